@@ -3,8 +3,8 @@ import { Etcd3 } from 'etcd3';
 import {
   type EtcdCluster,
   emptyEtcdCluster,
-  healthy,
   initialClusterOf,
+  waitUntilEtcdHealthy,
 } from '../test/support/etcd-launcher.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 
@@ -20,7 +20,7 @@ export async function withDatabase<T>(
     const member = await cluster.addBlank();
     const flags = [`--quota-backend-bytes=${4 * 1024 * megabyte}`, '--snapshot-count=200'];
     member.start('new', initialClusterOf(cluster.members), flags);
-    await healthy(member);
+    await waitUntilEtcdHealthy(member);
     await fill(member.clientUrl, megabytes);
     return await use(member.clientUrl);
   } finally {

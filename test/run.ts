@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { setPriority } from 'node:os';
 
 /** Ten is a tenth of the share of those that need their time now. */
-const behindOthers = 10;
+const lowPriority = 10;
 
 interface Lane {
   readonly name: string;
@@ -31,9 +31,9 @@ interface Result {
 }
 
 function run({ name, command, isShown }: Lane): Promise<Result> {
-  return new Promise((done, failed) => {
+  return new Promise((resolve, failed) => {
     const child = spawn('sh', ['-c', `${command} 2>&1`], { stdio: ['ignore', 'pipe', 'inherit'] });
-    if (!isShown && child.pid !== undefined) setPriority(child.pid, behindOthers);
+    if (!isShown && child.pid !== undefined) setPriority(child.pid, lowPriority);
     let output = '';
     child.stdout.setEncoding('utf8').on('data', (text: string) => {
       output += text;
@@ -44,7 +44,7 @@ function run({ name, command, isShown }: Lane): Promise<Result> {
       const code = exit ?? 1;
       process.stdout.write(isShown ? '' : `\n${output}`);
       process.stdout.write(`\n${name}: ${code === 0 ? 'passed' : `failed (${code})`}.\n`);
-      done({ code, output });
+      resolve({ code, output });
     });
   });
 }
@@ -54,8 +54,8 @@ const counts = results.map(({ code, output }) => {
   const found = /^(\d+) passed, (\d+) failed, (\d+) skipped$/m.exec(output);
   const [passed = 0, failed = 0, skipped = 0] = (found ?? []).slice(1).map(Number);
   // A lane that ends before it has counted has failed, whatever its exit code.
-  const isBroken = code !== 0 || found === null;
-  return { passed, failed: Math.max(failed, Number(isBroken)), skipped };
+  const hasFailed = code !== 0 || found === null;
+  return { passed, failed: Math.max(failed, Number(hasFailed)), skipped };
 });
 // Again at the end: the output of the first lane is thousands of lines up.
 const failed = results.flatMap(({ output }) => output.match(/^failed: .+$/gm) ?? []);

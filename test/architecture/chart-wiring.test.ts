@@ -31,7 +31,7 @@ function fieldsOf(path: string, name: string): readonly string[] {
 }
 
 describe('the published facts', () => {
-  function findMiswritten(
+  function findWriterProblems(
     fields: readonly string[],
     definitions: Readonly<Record<string, { readonly publishes: object }>>,
   ): readonly string[] {
@@ -44,7 +44,9 @@ describe('the published facts', () => {
   }
 
   test('are the fields of the read model, and each has one writer', () => {
-    expect(findMiswritten(fieldsOf('machines/context.ts', 'NodeContext'), contexts)).toEqual([]);
+    expect(findWriterProblems(fieldsOf('machines/context.ts', 'NodeContext'), contexts)).toEqual(
+      [],
+    );
   });
 
   test('the check detects violations', () => {
@@ -52,7 +54,7 @@ describe('the published facts', () => {
       a: { publishes: { one: 0, two: 0 } },
       b: { publishes: { two: 0, x: 0 } },
     };
-    expect(findMiswritten(['none', 'one', 'two'], definitions)).toEqual([
+    expect(findWriterProblems(['none', 'one', 'two'], definitions)).toEqual([
       'none has 0 writers',
       'two has 2 writers',
       'x is not in the read model',
@@ -75,28 +77,31 @@ describe('states that can be active together', () => {
       .map((action) => `effect ${Reflect.get(action, 'id')}`);
   }
 
-  function findShared(supervisor: AnyStateMachine, children: Machines): readonly string[] {
+  function findSharedNames(supervisor: AnyStateMachine, children: Machines): readonly string[] {
     const shared: string[] = [];
-    const together = (parts: readonly (readonly string[])[]) => {
+    const mergeConcurrent = (parts: readonly (readonly string[])[]) => {
       const names = parts.flatMap((part) => [...new Set(part)]);
       shared.push(...names.filter((name, at) => names.indexOf(name) !== at));
       return [...new Set(names)];
     };
-    const inState = (node: AnyStateNode): readonly string[] => {
-      const inner = Object.values(node.states).map(inState);
-      return together([
+    const namesInState = (node: AnyStateNode): readonly string[] => {
+      const inner = Object.values(node.states).map(namesInState);
+      return mergeConcurrent([
         Object.keys(node.config.after ?? {}).map((delay) => `delay ${delay}`),
-        ...node.invoke.map(({ id }) => (children[id] ? inChart(children[id]) : [`effect ${id}`])),
+        ...node.invoke.map(({ id }) =>
+          children[id] ? namesInChart(children[id]) : [`effect ${id}`],
+        ),
         ...(node.type === 'parallel' ? inner : [inner.flat()]),
       ]);
     };
-    const inChart = (chart: AnyStateMachine) => together([spawnedBy(chart), inState(chart.root)]);
-    inChart(supervisor);
+    const namesInChart = (chart: AnyStateMachine) =>
+      mergeConcurrent([spawnedBy(chart), namesInState(chart.root)]);
+    namesInChart(supervisor);
     return shared;
   }
 
   test('share no delay name and no effect id', () => {
-    expect(findShared(charts.node, charts)).toEqual([]);
+    expect(findSharedNames(charts.node, charts)).toEqual([]);
   });
 
   const waits = { after: { pause: {} } };
@@ -120,7 +125,7 @@ describe('states that can be active together', () => {
       [],
     ],
   ])('the check handles %s', (_, config, shared) => {
-    expect(findShared(createMachine(config), children)).toEqual(shared);
+    expect(findSharedNames(createMachine(config), children)).toEqual(shared);
   });
 });
 

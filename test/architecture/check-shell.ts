@@ -1,10 +1,10 @@
 // `npm run check:shell`. It is not part of `npm test`, because ShellCheck is not an npm package.
 import { spawnSync } from 'node:child_process';
-import { projectFolder } from './project-files.ts';
+import { projectDirectory } from './project-files.ts';
 import { shellScripts } from './shell-scripts.ts';
 
 const { status, error } = spawnSync('shellcheck', shellScripts(), {
-  cwd: projectFolder,
+  cwd: projectDirectory,
   stdio: 'inherit',
 });
 if (error !== undefined) {

@@ -9,7 +9,7 @@ import { etcdUnit } from '../../src/cli/release/etcd-unit.ts';
 import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { longestGapMs } from '../../src/config/cron.ts';
 import { options } from '../../src/config/options.ts';
-import { backupShape, manifestShape } from '../support/kubernetes-shapes.ts';
+import { backupManifestSchema, manifestSchema } from '../support/kubernetes-shapes.ts';
 import { load } from '../unit/config/machine.ts';
 import { projectFiles, readFiles, readProjectFile } from './project-files.ts';
 
@@ -28,26 +28,26 @@ test('deployment files set only variables that e2d reads', () => {
 
 describe('the Dockerfile', () => {
   const lines = readProjectFile('Dockerfile').replaceAll('\\\n', ' ').split('\n');
-  const wordsOf = (instruction: string) =>
+  const argumentsOf = (instruction: string) =>
     lines
       .filter((line) => line.startsWith(`${instruction} `))
       .map((line) => line.split(/\s+/).slice(1));
 
   test('builds on a pinned release, and does not run as root', () => {
-    expect(wordsOf('ARG')[0]).toEqual(['BASE=node:22-bookworm-slim']);
-    expect(wordsOf('FROM').map(([image]) => image)).toEqual(['$BASE', '$BASE']);
-    expect(wordsOf('USER')).toEqual([['node']]);
-    expect(wordsOf('HEALTHCHECK')).toHaveLength(1);
+    expect(argumentsOf('ARG')[0]).toEqual(['BASE=node:22-bookworm-slim']);
+    expect(argumentsOf('FROM').map(([image]) => image)).toEqual(['$BASE', '$BASE']);
+    expect(argumentsOf('USER')).toEqual([['node']]);
+    expect(argumentsOf('HEALTHCHECK')).toHaveLength(1);
   });
 
   test('copies only paths that exist and that .dockerignore allows', () => {
-    const admitted = readProjectFile('.dockerignore').match(/^!.+$/gm) ?? [];
-    const sources = wordsOf('COPY')
+    const allowed = readProjectFile('.dockerignore').match(/^!.+$/gm) ?? [];
+    const sources = argumentsOf('COPY')
       .filter(([first = '']) => !first.startsWith('--'))
       .flatMap((words) => words.slice(0, -1));
     const files = projectFiles();
     for (const source of sources) {
-      expect(admitted).toContain(`!${source}`);
+      expect(allowed).toContain(`!${source}`);
       expect(files.some((path) => path === source || path.startsWith(`${source}/`))).toBe(true);
     }
   });
@@ -79,7 +79,7 @@ describe('the systemd units', () => {
   });
 
   test('that wait for etcd do not delay boot, and still stop at shutdown', () => {
-    const released = etcdUnit({
+    const releasedUnit = etcdUnit({
       name: 'n1',
       dataDir: '/data',
       program: '/bin/true',
@@ -88,10 +88,10 @@ describe('the systemd units', () => {
       uid: 1,
       gid: 1,
     });
-    const units = [released, ...readFiles(/\.service$/).map((unit) => unit.text)];
-    const waiting = units.filter((unit) => unit.includes('\nType=notify\n'));
-    expect(waiting.length).toBeGreaterThanOrEqual(3);
-    for (const unit of waiting) {
+    const units = [releasedUnit, ...readFiles(/\.service$/).map((unit) => unit.text)];
+    const notifyUnits = units.filter((unit) => unit.includes('\nType=notify\n'));
+    expect(notifyUnits.length).toBeGreaterThanOrEqual(3);
+    for (const unit of notifyUnits) {
       expect(unit.split('\n')).toEqual(
         expect.arrayContaining([
           'DefaultDependencies=no',
@@ -107,9 +107,9 @@ describe('the systemd units', () => {
   const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
 
   test.skipIf(!hasSystemd)('pass systemd-analyze verify and its security check', () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-units-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const units = ['e2d.service', 'e2d@events.service'].map((name) => join(folder, name));
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-units-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const units = ['e2d.service', 'e2d@events.service'].map((name) => join(directory, name));
     for (const unit of units) {
       const source = readProjectFile(`docs/deploy/${basename(unit).replace('@events', '@')}`);
       // Use a binary that exists on every machine.
@@ -117,11 +117,11 @@ describe('the systemd units', () => {
     }
     const run = (...args: string[]) => spawnSync('systemd-analyze', args, { encoding: 'utf8' });
     const verified = run('verify', '--man=no', ...units);
-    const ofUnits = verified.stderr.split('\n').filter((line) => line.includes(folder));
-    expect([verified.status, ofUnits]).toEqual([0, []]);
+    const unitWarnings = verified.stderr.split('\n').filter((line) => line.includes(directory));
+    expect([verified.status, unitWarnings]).toEqual([0, []]);
     // The threshold is in tenths, so this is 2.5 on a scale of 10.
-    const judged = run('security', '--offline=true', '--threshold=25', ...units);
-    expect(judged.status, judged.stdout + judged.stderr).toBe(0);
+    const securityCheck = run('security', '--offline=true', '--threshold=25', ...units);
+    expect(securityCheck.status, securityCheck.stdout + securityCheck.stderr).toBe(0);
   });
 });
 
@@ -143,10 +143,10 @@ test('every example has a backup store placeholder, which e2d rejects until it i
   }
 });
 
-const tlsFiles = (folder: string) =>
+const tlsFiles = (directory: string) =>
   Object.fromEntries(
     ['ca', 'server', 'peer', 'client', 'gossip']
-      .flatMap((name) => [`${folder}/${name}.crt`, `${folder}/${name}.key`])
+      .flatMap((name) => [`${directory}/${name}.crt`, `${directory}/${name}.key`])
       .map((path) => [path, 'PEM']),
   );
 
@@ -166,7 +166,7 @@ test('the AWS options are valid, and enable TLS and encrypted snapshots', async 
 describe.each(manifests)('%s', (name) => {
   // Kubernetes follows YAML 1.1, and reads 0400 as an octal number.
   const documents = parseAllDocuments(readProjectFile(`docs/deploy/${name}`), { version: '1.1' });
-  const parsed = documents.map((document) => manifestShape.parse(document.toJS()));
+  const parsed = documents.map((document) => manifestSchema.parse(document.toJS()));
   const pods = parsed.flatMap((one) => {
     if (one.kind === 'Pod') return [one.spec];
     return one.kind === 'DaemonSet' ? [one.spec.template.spec] : [];
@@ -198,8 +198,8 @@ describe.each(manifests)('%s', (name) => {
     const given = env.flatMap(({ name, value }) =>
       value === undefined ? [] : [[name, value.replace('BUCKET', 'backups')]],
     );
-    const folder = /^(.*)\/ca\.crt$/.exec(Object.fromEntries(given).E2D_CA_CERT)?.[1] ?? '';
-    const config = await load({ env: Object.fromEntries(given), files: tlsFiles(folder) });
+    const directory = /^(.*)\/ca\.crt$/.exec(Object.fromEntries(given).E2D_CA_CERT)?.[1] ?? '';
+    const config = await load({ env: Object.fromEntries(given), files: tlsFiles(directory) });
     expect(config).toMatchObject({ requiredSize: 3, http: { port: 7982 } });
     expect(config.tls).not.toBeNull();
   });
@@ -208,7 +208,7 @@ describe.each(manifests)('%s', (name) => {
 test('the Kubernetes backup job runs a valid command and uses only mounted paths', () => {
   const text = readProjectFile('docs/deploy/backup-cronjob.yaml');
   const [claim, job] = parseAllDocuments(text, { version: '1.1' }).map((document) =>
-    backupShape.parse(document.toJS()),
+    backupManifestSchema.parse(document.toJS()),
   );
   if (claim?.kind !== 'PersistentVolumeClaim' || job?.kind !== 'CronJob') throw new Error(text);
   expect(longestGapMs(job.spec.schedule)).toBe(6 * 3_600_000);

@@ -2,14 +2,14 @@ import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { charts } from '../../machines/index.ts';
 import { generateFiles } from '../../src/visualize/files.ts';
-import { projectFolder, readProjectFile } from './project-files.ts';
+import { projectDirectory, readProjectFile } from './project-files.ts';
 
 test('the diagrams match the charts: run `npm run visualize` when this fails', async () => {
-  const wanted = await generateFiles(charts);
-  const present = readdirSync(`${projectFolder}visualizations`);
-  const missing = [...wanted.keys()].filter((name) => !present.includes(name));
-  const stale = present.filter((name) => !wanted.has(name));
-  const different = [...wanted]
+  const expected = await generateFiles(charts);
+  const present = readdirSync(`${projectDirectory}visualizations`);
+  const missing = [...expected.keys()].filter((name) => !present.includes(name));
+  const stale = present.filter((name) => !expected.has(name));
+  const different = [...expected]
     .filter(([name]) => present.includes(name))
     .filter(([name, text]) => readProjectFile(`visualizations/${name}`) !== text)
     .map(([name]) => name);

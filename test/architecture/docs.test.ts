@@ -10,10 +10,10 @@ import { renderStatus } from '../../src/cli/status/render.ts';
 import { createFindings } from '../../src/config/given.ts';
 import { readValues } from '../../src/config/values.ts';
 import { degraded } from '../unit/cli/status-example.ts';
-import { projectFolder, readFiles, readProjectFile } from './project-files.ts';
+import { projectDirectory, readFiles, readProjectFile } from './project-files.ts';
 import { proseOf } from './text-checks.ts';
 
-const exists = (path: string): boolean => existsSync(join(projectFolder, path));
+const exists = (path: string): boolean => existsSync(join(projectDirectory, path));
 
 function findBrokenLinks(path: string, markdown: string): readonly string[] {
   return [...proseOf(markdown).matchAll(/\]\(([^)\s]+)\)/g)]
@@ -57,13 +57,13 @@ function callsIn(markdown: string): readonly string[] {
   );
 }
 
-const ownFile = '/etc/e2d.yaml';
+const defaultConfigPath = '/etc/e2d.yaml';
 
 /** Returns the lines of fenced shell code that change an option in the default config file. */
 function optionChangesIn(markdown: string): readonly string[] {
   return commandsOf(markdown)
     .map((words) => words.join(' '))
-    .filter((line) => line.startsWith('sed -i ') && line.endsWith(` ${ownFile}`));
+    .filter((line) => line.startsWith('sed -i ') && line.endsWith(` ${defaultConfigPath}`));
 }
 
 /** Returns the e2d commands in prose, which may omit irrelevant arguments. */
@@ -129,13 +129,13 @@ describe('documents', () => {
   const optionChanges = readFiles(/^docs\/.*\.md$/).flatMap(({ text }) => optionChangesIn(text));
 
   test.each(optionChanges)('change an option idempotently: %s', (line) => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-option-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const file = join(folder, 'e2d.yaml');
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-option-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, 'e2d.yaml');
     const before = 'data-dir: /var/lib/e2d/etcd\nbootstrap-addrs: [n1, n2]\n';
     writeFileSync(file, before);
     const type = () => {
-      execFileSync('sh', ['-c', line.replace(ownFile, file)]);
+      execFileSync('sh', ['-c', line.replace(defaultConfigPath, file)]);
       return readFileSync(file, 'utf8');
     };
     const after = type();
@@ -197,11 +197,11 @@ describe('docs/runbooks.md', () => {
     ['A restore test failed', { snapshots: { ...snapshots, proof: failed } }],
   ])('quotes the status word for word: %s', (heading, change) => {
     const [, section = ''] = readProjectFile('docs/runbooks.md').split(`\n## ${heading}\n`);
-    const [, seen = ''] = /\*\*Symptom\.\*\*(.*)/.exec(section) ?? [];
-    const quotes = seen.split('`').filter((text, at) => at % 2 === 1 && text.includes(' '));
+    const [, symptom = ''] = /\*\*Symptom\.\*\*(.*)/.exec(section) ?? [];
+    const quotes = symptom.split('`').filter((text, at) => at % 2 === 1 && text.includes(' '));
     expect(quotes).not.toEqual([]);
-    const shown = renderStatus({ ...degraded, ...change });
-    for (const quote of quotes) expect(shown).toContain(quote);
+    const statusText = renderStatus({ ...degraded, ...change });
+    for (const quote of quotes) expect(statusText).toContain(quote);
   });
 });
 

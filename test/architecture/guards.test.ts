@@ -6,12 +6,12 @@ import { type Cut, catcherOf, cutsOf, type Guard, takeOut } from '../guards/guar
 import { guards, rulesWithoutGuards } from '../guards/guards.ts';
 import { renderTable, tablePath } from '../guards/table.ts';
 import { baselineDoubts, describeUncertainty } from '../guards/verdict.ts';
-import { projectFolder, readProjectFile } from './project-files.ts';
+import { projectDirectory, readProjectFile } from './project-files.ts';
 
-const exists = (path: string): boolean => existsSync(projectFolder + path);
+const exists = (path: string): boolean => existsSync(projectDirectory + path);
 
 /** Checks whether the text has a test with this name, literally or through placeholders. */
-function holdsTest(text: string, name: string): boolean {
+function containsTest(text: string, name: string): boolean {
   if (text.includes(name)) return true;
   const titles = [...text.matchAll(/'([^'\n]*%[sdij][^'\n]*)'/g)].map(([, title = '']) => title);
   return titles.some((title) => {
@@ -37,7 +37,7 @@ function problemsOf(guard: Guard): readonly string[] {
   return [
     ...(id.startsWith(`${rule}-`) ? [] : [`${id}: its id does not begin with ${rule}-`]),
     ...cutsOf(guard).flatMap((cut) => problemsOfCut(cut).map((problem) => `${id}: ${problem}`)),
-    ...('seed' in guard.caughtBy || holdsTest(readProjectFile(testFile), name)
+    ...('seed' in guard.caughtBy || containsTest(readProjectFile(testFile), name)
       ? []
       : [`${id}: ${testFile} has no test "${name}"`]),
   ];
@@ -55,9 +55,9 @@ describe('the list of guards', () => {
 
   test('covers every rule, or says why it cannot', () => {
     const covered = new Set(guards.map(({ rule }) => rule));
-    const excused = new Set(Object.keys(rulesWithoutGuards));
+    const exempt = new Set(Object.keys(rulesWithoutGuards));
     for (const rule of Object.keys(rules)) {
-      expect([rule, covered.has(rule as never) !== excused.has(rule)]).toEqual([rule, true]);
+      expect([rule, covered.has(rule as never) !== exempt.has(rule)]).toEqual([rule, true]);
     }
   });
 
@@ -66,23 +66,25 @@ describe('the list of guards', () => {
   });
 });
 
-const [known] = guards as [Guard];
+const [sampleGuard] = guards as [Guard];
 
 /** Verifies guards in a separate process, because vitest cannot run inside vitest. */
-function prove(list: readonly Guard[]): unknown {
+function verifyGuards(list: readonly Guard[]): unknown {
   const script = `
     import { proveGuards } from './test/guards/prove.ts';
     const proofs = await proveGuards(JSON.parse(process.env.E2D_GUARDS));
     process.stdout.write(JSON.stringify(proofs));
     process.exitCode = 0;`;
-  const outer = Object.entries(process.env).filter(([name]) => !/^(VITEST|NODE_ENV)/.test(name));
+  const inheritedEnv = Object.entries(process.env).filter(
+    ([name]) => !/^(VITEST|NODE_ENV)/.test(name),
+  );
   const { stdout, stderr, status } = spawnSync(
     process.execPath,
     ['--import', 'tsx', '--input-type=module', '--eval', script],
     {
-      cwd: projectFolder,
+      cwd: projectDirectory,
       encoding: 'utf8',
-      env: { ...Object.fromEntries(outer), E2D_GUARDS: JSON.stringify(list) },
+      env: { ...Object.fromEntries(inheritedEnv), E2D_GUARDS: JSON.stringify(list) },
     },
   );
   if (status !== 0) throw new Error(`the proof ended with ${status}: ${stderr}`);
@@ -93,8 +95,12 @@ test('removes a few guards for real, and reports one whose removal no test detec
   const sample = guards.filter(({ id }) =>
     ['S2-own-data-first', 'S7-unanimous', 'S11-time-out'].includes(id),
   );
-  const idle = { ...known, id: 'idle', without: `${known.find} /* nothing is taken out */` };
-  expect(prove([...sample, idle])).toMatchObject({
+  const noOpGuard = {
+    ...sampleGuard,
+    id: 'idle',
+    without: `${sampleGuard.find} /* nothing is taken out */`,
+  };
+  expect(verifyGuards([...sample, noOpGuard])).toMatchObject({
     baseline: [],
     proofs: [
       { doubt: null },
@@ -106,29 +112,29 @@ test('removes a few guards for real, and reports one whose removal no test detec
 });
 
 describe('each of these checks', () => {
-  const { test: name } = catcherOf(known);
-  const seen = { isTakenOut: true, broken: [], passed: [], failed: [`x > ${name}`] };
+  const { test: name } = catcherOf(sampleGuard);
+  const runResult = { isTakenOut: true, broken: [], passed: [], failed: [`x > ${name}`] };
 
   test.each<[string, Partial<Parameters<typeof describeUncertainty>[1]>, RegExp]>([
     ['whose test passes without it', { failed: [], passed: [name] }, /no test detects/],
     ['whose test is not there', { failed: ['x > another'] }, /has no test/],
     ['whose file the test does not load', { isTakenOut: false }, /does not load/],
     ['that cannot be taken out without breaking the file', { broken: ['a.ts'] }, /proves nothing/],
-  ])('rejects a guard %s', (_, changes, doubt) => {
-    expect(describeUncertainty(known, seen)).toBeNull();
-    expect(describeUncertainty(known, { ...seen, ...changes })).toMatch(doubt);
+  ])('rejects a guard %s', (_, changes, expectedMessage) => {
+    expect(describeUncertainty(sampleGuard, runResult)).toBeNull();
+    expect(describeUncertainty(sampleGuard, { ...runResult, ...changes })).toMatch(expectedMessage);
   });
 
   test('rejects tests that fail or do not run while all guards are in place', () => {
-    const well = { broken: [], passed: [`x > ${name}`], failed: [] };
-    expect(baselineDoubts([known], well)).toEqual([]);
-    expect(baselineDoubts([known], { ...well, failed: ['y'] })).toHaveLength(1);
-    expect(baselineDoubts([known], { ...well, passed: [] })).toHaveLength(1);
-    expect(baselineDoubts([known], { ...well, broken: ['a.ts'] })).toHaveLength(1);
+    const passingRun = { broken: [], passed: [`x > ${name}`], failed: [] };
+    expect(baselineDoubts([sampleGuard], passingRun)).toEqual([]);
+    expect(baselineDoubts([sampleGuard], { ...passingRun, failed: ['y'] })).toHaveLength(1);
+    expect(baselineDoubts([sampleGuard], { ...passingRun, passed: [] })).toHaveLength(1);
+    expect(baselineDoubts([sampleGuard], { ...passingRun, broken: ['a.ts'] })).toHaveLength(1);
   });
 
   test('removes only text that occurs exactly once', () => {
-    const guard = { ...known, find: 'b', without: 'x' };
+    const guard = { ...sampleGuard, find: 'b', without: 'x' };
     expect(takeOut(guard, 'abc')).toBe('axc');
     expect(() => takeOut(guard, 'abcb')).toThrow(/2 times/);
     expect(() => takeOut(guard, 'ac')).toThrow(/0 times/);
@@ -136,15 +142,15 @@ describe('each of these checks', () => {
 
   test('finds entries that refer to missing files, code or tests', () => {
     const caughtBy = { file: 'test/architecture/guards.test.ts', test: ['no such', 'name'].join() };
-    expect(problemsOf({ ...known, caughtBy })).toHaveLength(1);
-    expect(problemsOf({ ...known, file: 'machines/nowhere.ts' })).toHaveLength(1);
-    expect(problemsOf({ ...known, find: 'nowhere in that file' })).toHaveLength(1);
-    expect(problemsOf({ ...known, without: known.find })).toHaveLength(1);
-    expect(problemsOf({ ...known, rule: 'S21' })).toHaveLength(1);
+    expect(problemsOf({ ...sampleGuard, caughtBy })).toHaveLength(1);
+    expect(problemsOf({ ...sampleGuard, file: 'machines/nowhere.ts' })).toHaveLength(1);
+    expect(problemsOf({ ...sampleGuard, find: 'nowhere in that file' })).toHaveLength(1);
+    expect(problemsOf({ ...sampleGuard, without: sampleGuard.find })).toHaveLength(1);
+    expect(problemsOf({ ...sampleGuard, rule: 'S21' })).toHaveLength(1);
   });
 
   test('reads titles with placeholders', () => {
-    expect(holdsTest("test.each(rows)('of %i, %s', f)", 'of 3, b')).toBe(true);
-    expect(holdsTest("test.each(rows)('of %i, %s', f)", 'of 3')).toBe(false);
+    expect(containsTest("test.each(rows)('of %i, %s', f)", 'of 3, b')).toBe(true);
+    expect(containsTest("test.each(rows)('of %i, %s', f)", 'of 3')).toBe(false);
   });
 });

@@ -59,9 +59,9 @@ const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly str
         cited.filter((rule) => !(rule in rules)).map((rule) => `${source}, ${trigger}: ${rule}`),
       ),
 
-  'awaits every outcome of what it invokes': findUnawaited,
+  'awaits every outcome of what it invokes': findUnhandledOutcomes,
 
-  'leaves every state by itself: time, a fact or an outcome leads out of it': findStuck,
+  'leaves every state by itself: time, a fact or an outcome leads out of it': findStuckStates,
 
   'is small enough to read': (machine) => {
     const count = statesOf(machine).length - 1;
@@ -70,7 +70,7 @@ const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly str
 };
 
 /** A transient problem must not leave a chart in a state that only an operator can end. */
-function findStuck(machine: AnyStateMachine): readonly string[] {
+function findStuckStates(machine: AnyStateMachine): readonly string[] {
   const leaves = statesOf(machine).filter(
     ({ kind, states }) => kind !== 'final' && states.length === 0,
   );
@@ -89,7 +89,7 @@ function statesOf(machine: AnyStateMachine) {
 }
 
 /** A stream may fail, and an effect may also succeed. A child chart reports with messages. */
-function findUnawaited(machine: AnyStateMachine): readonly string[] {
+function findUnhandledOutcomes(machine: AnyStateMachine): readonly string[] {
   return nodesOf(machine.root).flatMap((node) =>
     node.invoke.flatMap(({ id, src }) => {
       if (isChartName(id)) return [];
@@ -125,7 +125,7 @@ describe.each(Object.entries(charts))('the %s chart', (_, machine) => {
 
 describe('each of these checks', () => {
   const described = { description: 'x' };
-  const ofSize = (id: string, length: number) => {
+  const machineOfSize = (id: string, length: number) => {
     const states = Object.fromEntries(Array.from({ length }, (_, at) => [`s${at}`, described]));
     return createMachine({ id, initial: 's0', states });
   };
@@ -139,8 +139,8 @@ describe('each of these checks', () => {
       'can enter every state',
       createMachine({ initial: 'a', states: { a: described, b: described } }),
     ],
-    ['is small enough to read', ofSize('node', 31)],
-    ['is small enough to read', ofSize('duty', 56)],
+    ['is small enough to read', machineOfSize('node', 31)],
+    ['is small enough to read', machineOfSize('duty', 56)],
     ['cites rules that exist', createMachine({ on: { go: { meta: { rule: 'S99' } } } })],
     [
       'leaves every state by itself: time, a fact or an outcome leads out of it',
@@ -171,7 +171,7 @@ describe('each of these checks', () => {
     const machine = setup({
       actors: { stream: fromEventObservable(() => ({ subscribe: () => ({ unsubscribe() {} }) })) },
     }).createMachine({ invoke: { src: 'stream', onError: { actions: [] } } });
-    expect(findUnawaited(machine)).toEqual([]);
+    expect(findUnhandledOutcomes(machine)).toEqual([]);
   });
 
   test('a chart with an unknown target fails to load', () => {

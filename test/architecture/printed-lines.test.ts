@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { printedBlocks } from '../support/printed-blocks.ts';
+import { docsShellBlocks } from '../support/printed-blocks.ts';
 import { readProjectFile } from './project-files.ts';
 
 /** The code blocks that no test runs verbatim, and why. */
@@ -68,10 +68,10 @@ test('the shell lines of every page are run by a test, or exempted for a reason'
     .join('')
     // The formatter moves a long argument to its own line.
     .replaceAll(/printed\(\s+(.+),\s+\)/g, 'printed($1)');
-  const places = [...printedBlocks().keys()];
-  const isRun = (place: string) =>
-    [`'${place}'`, `"${place}"`].some((quoted) => source.includes(`printed(${quoted})`));
-  expect(places.filter((place) => !isRun(place) && !(place in exempt))).toEqual([]);
-  const isNeedless = (place: string) => !places.includes(place) || isRun(place);
-  expect(Object.keys(exempt).filter(isNeedless)).toEqual([]);
+  const locations = [...docsShellBlocks().keys()];
+  const isRun = (location: string) =>
+    [`'${location}'`, `"${location}"`].some((quoted) => source.includes(`printed(${quoted})`));
+  expect(locations.filter((location) => !isRun(location) && !(location in exempt))).toEqual([]);
+  const isStaleExemption = (location: string) => !locations.includes(location) || isRun(location);
+  expect(Object.keys(exempt).filter(isStaleExemption)).toEqual([]);
 });

@@ -3,28 +3,28 @@ import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 /** The project directory, with a trailing slash. */
-export const projectFolder = fileURLToPath(new URL('../../', import.meta.url));
+export const projectDirectory = fileURLToPath(new URL('../../', import.meta.url));
 
 /** Returns the project-relative paths of all tracked and unignored files. */
 export function projectFiles(): readonly string[] {
   const listed = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard'], {
-    cwd: projectFolder,
+    cwd: projectDirectory,
     encoding: 'utf8',
     maxBuffer: 64 * 1024 * 1024,
   });
   return [...new Set(listed.split('\0'))]
-    .filter((path) => path !== '' && existsSync(projectFolder + path))
+    .filter((path) => path !== '' && existsSync(projectDirectory + path))
     .sort();
 }
 
 export function readProjectFile(path: string): string {
-  return readFileSync(projectFolder + path, 'utf8');
+  return readFileSync(projectDirectory + path, 'utf8');
 }
 
 /** The files that match, with their text. */
-export function readFiles(matching: RegExp): readonly SourceFile[] {
+export function readFiles(pattern: RegExp): readonly SourceFile[] {
   return projectFiles()
-    .filter((path) => matching.test(path))
+    .filter((path) => pattern.test(path))
     .map((path) => ({ path, text: readProjectFile(path) }));
 }
 

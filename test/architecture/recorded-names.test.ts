@@ -32,8 +32,8 @@ const inUse = {
 const frozen: typeof inUse = JSON.parse(readProjectFile('test/architecture/recorded-names.json'));
 
 test.each(['effects', 'delays'] as const)('the %s keep the names that are in logs', (kind) => {
-  const gone = frozen[kind].filter((name) => !inUse[kind].includes(name));
-  expect(gone, 'Event logs that contain these names would no longer replay.').toEqual([]);
+  const removed = frozen[kind].filter((name) => !inUse[kind].includes(name));
+  expect(removed, 'Event logs that contain these names would no longer replay.').toEqual([]);
   const added = inUse[kind].filter((name) => !frozen[kind].includes(name));
   expect(added, 'Add these names to recorded-names.json.').toEqual([]);
 });

@@ -29,9 +29,9 @@ export function findWideLines({ path, text }: SourceFile): readonly Violation[] 
   if (wide.length === 0) {
     return [];
   }
-  const excused = linesOfTexts(parse(path, text));
+  const exemptLines = linesWithLongLiterals(parse(path, text));
   return wide
-    .filter((line) => !excused.has(line))
+    .filter((line) => !exemptLines.has(line))
     .map((line) => {
       const columns = columnsOf(lines[line - 1] ?? '');
       return `${path}:${line}: ${columns} columns, at most ${LIMITS.columns}`;
@@ -42,19 +42,19 @@ function columnsOf(line: string): number {
   return [...line].length;
 }
 
-const LONG_TEXT = 30;
+const LONG_LITERAL_COLUMNS = 30;
 
 /** Returns the lines with a long literal, which the formatter cannot wrap. */
-function linesOfTexts(source: ts.SourceFile): ReadonlySet<number> {
-  const texts = nodesOf(source).filter(
+function linesWithLongLiterals(source: ts.SourceFile): ReadonlySet<number> {
+  const literals = nodesOf(source).filter(
     (node) =>
       ts.isStringLiteralLike(node) ||
       ts.isTemplateExpression(node) ||
       ts.isRegularExpressionLiteral(node),
   );
   return new Set(
-    texts
-      .filter((node) => node.getWidth(source) >= LONG_TEXT)
+    literals
+      .filter((node) => node.getWidth(source) >= LONG_LITERAL_COLUMNS)
       .flatMap((node) => {
         const first = lineOf(source, node.getStart(source));
         const count = lineOf(source, node.getEnd()) - first + 1;
@@ -99,8 +99,8 @@ export function findSpreadArguments({ path, text }: SourceFile): readonly Violat
     .filter((call) => call.arguments.some(ts.isSpreadElement))
     .filter((call) => VARIADIC.test(call.expression.getText(source)))
     .map((call) => {
-      const place = `${path}:${lineOf(source, call.arguments.pos)}`;
-      return `${place}: a long list overflows the stack as arguments: use a loop, or largest()`;
+      const location = `${path}:${lineOf(source, call.arguments.pos)}`;
+      return `${location}: a long list overflows the stack as arguments: use a loop, or largest()`;
     });
 }
 

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join, relative } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
-import { projectFiles, projectFolder, readFiles } from './project-files.ts';
+import { projectDirectory, projectFiles, readFiles } from './project-files.ts';
 import { shellScripts } from './shell-scripts.ts';
 
 const script = /\.[cm]?[jt]sx?$/;
@@ -14,8 +14,8 @@ describe('the linters', () => {
     );
     // One cheap rule is enough to make Biome list the files that it reads.
     const args = ['lint', '--verbose', '--colors=off', '--only=suspicious/noDebugger', '.'];
-    const { stdout } = spawnSync(join(projectFolder, 'node_modules/.bin/biome'), args, {
-      cwd: projectFolder,
+    const { stdout } = spawnSync(join(projectDirectory, 'node_modules/.bin/biome'), args, {
+      cwd: projectDirectory,
       encoding: 'utf8',
     });
     const linted = new Set(stdout.match(/(?<=^ {2}- ).+$/gm));
@@ -41,7 +41,7 @@ describe('the type check', () => {
   test('covers all of the source and nothing else', () => {
     const checked = [...daemon.fileNames, ...page.fileNames];
     const source = projectFiles().filter((path) => /^(src|machines)\//.test(path));
-    expect(checked.map((path) => relative(projectFolder, path)).sort()).toEqual(
+    expect(checked.map((path) => relative(projectDirectory, path)).sort()).toEqual(
       source.filter((path) => script.test(path)),
     );
   });
@@ -56,7 +56,7 @@ describe('the type check', () => {
 test('the type assertions in tests compile', () => {
   const paths = readFiles(/^test\/.*\.test\.ts$/)
     .filter(({ text }) => /\bexpectTypeOf[<(]|^ *\/\/ @ts-expect-error/m.test(text))
-    .map(({ path }) => projectFolder + path);
+    .map(({ path }) => projectDirectory + path);
   const program = ts.createProgram(paths, readConfig('test/tsconfig.json').options);
   const errors = paths.flatMap((path) =>
     program.getSemanticDiagnostics(program.getSourceFile(path)),
@@ -67,7 +67,7 @@ test('the type assertions in tests compile', () => {
 
 function readConfig(path: string): ts.ParsedCommandLine {
   const host = { ...ts.sys, onUnRecoverableConfigFileDiagnostic: () => undefined };
-  const config = ts.getParsedCommandLineOfConfigFile(projectFolder + path, {}, host);
+  const config = ts.getParsedCommandLineOfConfigFile(projectDirectory + path, {}, host);
   if (config === undefined) throw new Error(`Cannot read ${path}.`);
   return config;
 }

@@ -9,7 +9,7 @@ import { refOf, sbomFile, sbomText } from '../supply-chain/sbom.ts';
 import { readProjectFile } from './project-files.ts';
 
 /** The direct dependencies. A new one needs a reason, because it runs with e2d's privileges. */
-const direct = {
+const directDependencies = {
   '@aws-sdk/client-auto-scaling': 'the members of an auto-scaling group',
   '@aws-sdk/client-ec2': 'the addresses of instances',
   '@aws-sdk/client-s3': 'snapshots in S3',
@@ -33,27 +33,31 @@ const direct = {
   yaml: 'the configuration file',
   zod: 'shapes of what comes from outside',
 };
-const mostProductionPackages = 163;
+const maxProductionPackages = 163;
 const licences = ['0BSD', 'Apache-2.0', 'BSD-3-Clause', 'ISC', 'MIT'];
 /** Its script only prints a version warning, and the project never runs it. */
 const withInstallScript = ['protobufjs'];
 
 describe('production packages', () => {
   test('are only those that e2d needs', () => {
-    expect(Object.keys(readManifest().dependencies).sort()).toEqual(Object.keys(direct).sort());
-    expect(productionPackages().length).toBeLessThanOrEqual(mostProductionPackages);
+    expect(Object.keys(readManifest().dependencies).sort()).toEqual(
+      Object.keys(directDependencies).sort(),
+    );
+    expect(productionPackages().length).toBeLessThanOrEqual(maxProductionPackages);
   });
 
   test('have licences that are compatible with that of e2d', () => {
-    const others = productionPackages().filter(({ license = '' }) => !licences.includes(license));
-    expect(others.map(({ path, license }) => `${path}: ${license}`)).toEqual([]);
+    const incompatible = productionPackages().filter(
+      ({ license = '' }) => !licences.includes(license),
+    );
+    expect(incompatible.map(({ path, license }) => `${path}: ${license}`)).toEqual([]);
   });
 
   test('are pinned by a SHA-512 hash in the lockfile', () => {
-    const loose = productionPackages().filter(
+    const unhashed = productionPackages().filter(
       ({ integrity = '' }) => !/^sha512-[A-Za-z0-9+/]{86}==$/.test(integrity),
     );
-    expect(loose.map(({ path }) => path)).toEqual([]);
+    expect(unhashed.map(({ path }) => path)).toEqual([]);
   });
 
   test('run no install scripts', () => {
@@ -78,13 +82,13 @@ describe('all packages', () => {
   });
 
   test('are not tied to a registry in the lockfile', () => {
-    const bound = lockedPackages().filter(({ resolved }) => resolved !== undefined);
-    expect(bound.map(({ path }) => path)).toEqual([]);
+    const tiedToRegistry = lockedPackages().filter(({ resolved }) => resolved !== undefined);
+    expect(tiedToRegistry.map(({ path }) => path)).toEqual([]);
   });
 
   test('without a hash are optional dev tools for other platforms', () => {
-    const loose = lockedPackages().filter(({ integrity }) => integrity === undefined);
-    expect(loose.filter(({ dev, optional }) => !(dev && optional))).toEqual([]);
+    const unhashed = lockedPackages().filter(({ integrity }) => integrity === undefined);
+    expect(unhashed.filter(({ dev, optional }) => !(dev && optional))).toEqual([]);
   });
 });
 
@@ -97,21 +101,21 @@ describe('the SBOM', () => {
 
   test('lists exactly the production packages that npm reports', () => {
     // Use "npm ls", because "npm sbom --omit=dev" omits packages that a dev tool also needs (zod).
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-sbom-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-sbom-'));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     for (const file of ['package.json', 'package-lock.json']) {
-      writeFileSync(join(folder, file), readProjectFile(file));
+      writeFileSync(join(directory, file), readProjectFile(file));
     }
     const args = ['ls', '--all', '--omit=dev', '--json', '--package-lock-only'];
-    const printed = execFileSync('npm', args, {
-      cwd: folder,
+    const output = execFileSync('npm', args, {
+      cwd: directory,
       encoding: 'utf8' as const,
       maxBuffer: 2 ** 25,
       stdio: ['ignore', 'pipe', 'ignore'],
     });
     const { components } = JSON.parse(committed) as { components: { 'bom-ref': string }[] };
     const listed = components.map((one) => one['bom-ref']).sort();
-    expect(listed).toEqual([...new Set(refsUnder(JSON.parse(printed) as Tree))].sort());
+    expect(listed).toEqual([...new Set(refsUnder(JSON.parse(output) as Tree))].sort());
   });
 
   test('lists the dependencies of each package', () => {
@@ -140,19 +144,19 @@ function refsUnder({ dependencies = {} }: Tree): readonly string[] {
 
 describe('an audit', () => {
   test('fails on a high-severity vulnerability', () => {
-    const weak = { name: 'x', severity: 'high', range: '<2' };
-    const slight = { name: 'y', severity: 'moderate' };
-    expect(auditVerdict(JSON.stringify({ vulnerabilities: { x: weak, y: slight } }))).toEqual({
+    const high = { name: 'x', severity: 'high', range: '<2' };
+    const moderate = { name: 'y', severity: 'moderate' };
+    expect(auditVerdict(JSON.stringify({ vulnerabilities: { x: high, y: moderate } }))).toEqual({
       kind: 'vulnerable',
       sentences: ['x <2: high'],
     });
-    expect(auditVerdict(JSON.stringify({ vulnerabilities: { y: slight } })).kind).toBe('clean');
+    expect(auditVerdict(JSON.stringify({ vulnerabilities: { y: moderate } })).kind).toBe('clean');
   });
 
   test.each(['', '{}', 'null', '<html>', '{"message":"no","error":{"summary":"","code":"E"}}'])(
     'without a report counts as unanswered: %s',
-    (printed) => {
-      expect(auditVerdict(printed).kind).toBe('unanswered');
+    (output) => {
+      expect(auditVerdict(output).kind).toBe('unanswered');
     },
   );
 });

@@ -1,6 +1,6 @@
 import type { TestModule } from 'vitest/node';
 import { startVitest } from 'vitest/node';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { catcherOf, type Guard } from './guard.ts';
 import { TakeOut } from './take-out-plugin.ts';
 import { baselineDoubts, describeUncertainty, type Observed } from './verdict.ts';
@@ -27,7 +27,7 @@ export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
   const takeOuts = new Map(guards.map((guard) => [guard, new TakeOut(guard)]));
   const tests = [...new Set(guards.map((guard) => catcherOf(guard).test))];
   const vitest = await startVitest('test', [], {
-    root: projectFolder,
+    root: projectDirectory,
     config: false,
     watch: false,
     globalSetup: ['test/support/isolation.ts'],

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { type RuleId, rules } from '../../machines/rules.ts';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { cutsOf, eachCatcher, type Guard, seedTestFile } from './guard.ts';
 import { guards, rulesWithoutGuards } from './guards.ts';
 
@@ -25,7 +25,7 @@ export function renderTable(): string {
 }
 
 export function writeTable(): void {
-  writeFileSync(projectFolder + tablePath, renderTable());
+  writeFileSync(projectDirectory + tablePath, renderTable());
 }
 
 function sectionOf(rule: RuleId): string {

@@ -1,5 +1,5 @@
 import type { Plugin } from 'vitest/config';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { type Cut, cutsOf, type Guard, takeOut } from './guard.ts';
 
 /** Rewrites the guard's files as they are loaded; the files on disk are not changed. */
@@ -9,7 +9,7 @@ export class TakeOut {
 
   constructor(guard: Guard) {
     this.#left = new Set(cutsOf(guard));
-    const cuts = new Map(cutsOf(guard).map((cut) => [projectFolder + cut.file, cut]));
+    const cuts = new Map(cutsOf(guard).map((cut) => [projectDirectory + cut.file, cut]));
     this.plugin = {
       name: 'take-out-guard',
       enforce: 'pre',

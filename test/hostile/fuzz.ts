@@ -36,7 +36,7 @@ export interface Budget {
   readonly only?: number;
 }
 
-export interface Count {
+export interface FuzzStats {
   readonly name: string;
   readonly inputs: number;
   /** The number of inputs that the parser accepted. */
@@ -45,19 +45,19 @@ export interface Count {
 }
 
 /** A parser failure, with the input that caused it. */
-export class Broken extends Error {
+export class FuzzFailure extends Error {
   constructor(
     target: Target,
     at: { seed: number; index: number; input: Uint8Array },
-    why: unknown,
+    cause: unknown,
   ) {
-    const text = why instanceof Error ? (why.stack ?? why.message) : String(why);
+    const text = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
     const bytes = Buffer.from(at.input);
-    const shown = bytes.subarray(0, 300).toString('base64');
+    const excerpt = bytes.subarray(0, 300).toString('base64');
     super(
       `${target.name}, seed ${at.seed}, input ${at.index} (${bytes.length} bytes): ` +
-        `${text.slice(0, 1500)}\n${shown}`,
-      { cause: why },
+        `${text.slice(0, 1500)}\n${excerpt}`,
+      { cause: cause },
     );
   }
 }
@@ -65,67 +65,68 @@ export class Broken extends Error {
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
-const leastInputs = 20;
-const hangsAfterMs = 10_000;
-const mostKeptBytes = 64 * 2 ** 20;
-const longestMessage = 32 * 1024;
+const minInputs = 20;
+const hangTimeoutMs = 10_000;
+const maxRetainedBytes = 64 * 2 ** 20;
+const maxMessageLength = 32 * 1024;
 
 /**
  * Fuzzes a target with inputs that depend only on the seed.
  * @throws Broken
  */
-export async function fuzz(target: Target, budget: Budget): Promise<Count> {
-  const stock = { corpus: bytesOf(target.corpus), words: bytesOf(target.words ?? []) };
-  const texts = target.syntax === 'json' ? stock.corpus.map((one) => Buffer.from(one)) : [];
+export async function fuzz(target: Target, budget: Budget): Promise<FuzzStats> {
+  const material = { corpus: bytesOf(target.corpus), words: bytesOf(target.words ?? []) };
+  const texts = target.syntax === 'json' ? material.corpus.map((one) => Buffer.from(one)) : [];
   const unhandled: unknown[] = [];
-  const note = (reason: unknown) => unhandled.push(reason);
-  process.on('unhandledRejection', note).on('uncaughtException', note);
-  const before = keptBytes();
+  const recordUnhandled = (reason: unknown) => unhandled.push(reason);
+  process.on('unhandledRejection', recordUnhandled).on('uncaughtException', recordUnhandled);
+  const before = retainedBytes();
   const startedMs = performance.now();
   let [inputs, taken, slowestMs] = [0, 0, 0];
   try {
     for (let index = budget.only ?? 0; index < budget.inputs; index += 1) {
-      const random = new SeededRandom(mix(budget.seed, index));
+      const random = new SeededRandom(seedForInput(budget.seed, index));
       const input =
         texts.length > 0 && random.chance(0.6)
           ? Buffer.from(mutatedJson(random.pick(texts).toString('utf8'), random))
-          : mutated(stock, random);
-      const broken = (why: unknown) => new Broken(target, { seed: budget.seed, index, input }, why);
-      const fed = await feed(target, input, random);
-      if (fed.error !== undefined) throw broken(fed.error);
-      if (unhandled.length > 0) throw broken(unhandled[0]);
-      const polluted = pollution();
-      if (polluted !== null) throw broken(polluted);
-      if (fed.elapsedMs > (target.maxMs ?? 250)) {
-        const again = await fastest(target, input, mix(budget.seed, index));
-        if (again > (target.maxMs ?? 250)) throw broken(`it took ${again.toFixed(0)} ms`);
+          : mutated(material, random);
+      const failure = (cause: unknown) =>
+        new FuzzFailure(target, { seed: budget.seed, index, input }, cause);
+      const result = await feed(target, input, random);
+      if (result.error !== undefined) throw failure(result.error);
+      if (unhandled.length > 0) throw failure(unhandled[0]);
+      const polluted = findPrototypePollution();
+      if (polluted !== null) throw failure(polluted);
+      if (result.elapsedMs > (target.maxMs ?? 250)) {
+        const retryMs = await fastestRunMs(target, input, seedForInput(budget.seed, index));
+        if (retryMs > (target.maxMs ?? 250)) throw failure(`it took ${retryMs.toFixed(0)} ms`);
       }
       inputs += 1;
-      if (fed.taken) taken += 1;
-      slowestMs = Math.max(slowestMs, fed.elapsedMs);
+      if (result.taken) taken += 1;
+      slowestMs = Math.max(slowestMs, result.elapsedMs);
       if (budget.only !== undefined) break;
-      const isOver = performance.now() - startedMs > budget.durationMs;
-      if (isOver && inputs >= leastInputs) break;
+      const isTimeUp = performance.now() - startedMs > budget.durationMs;
+      if (isTimeUp && inputs >= minInputs) break;
     }
     // An unhandled rejection is reported in a later turn of the event loop.
     await new Promise((resolve) => setTimeout(resolve, 5));
     if (unhandled.length > 0) throw unhandled[0];
-    const kept = keptBytes() - before;
-    if (kept > mostKeptBytes) throw new Error(`${target.name} keeps ${kept} bytes`);
+    const retained = retainedBytes() - before;
+    if (retained > maxRetainedBytes) throw new Error(`${target.name} keeps ${retained} bytes`);
   } finally {
-    process.off('unhandledRejection', note).off('uncaughtException', note);
+    process.off('unhandledRejection', recordUnhandled).off('uncaughtException', recordUnhandled);
     await target.close?.();
   }
   return { name: target.name, inputs, taken, slowestMs };
 }
 
-interface Fed {
+interface FeedResult {
   readonly taken: boolean;
   readonly error?: unknown;
   readonly elapsedMs: number;
 }
 
-async function feed(target: Target, input: Uint8Array, random: SeededRandom): Promise<Fed> {
+async function feed(target: Target, input: Uint8Array, random: SeededRandom): Promise<FeedResult> {
   const startedMs = performance.now();
   const cpuMs = cpuTimer();
   // Do not count time that other processes used. Hangs are detected separately.
@@ -143,7 +144,7 @@ async function feed(target: Target, input: Uint8Array, random: SeededRandom): Pr
 function problemOf(target: Target, error: unknown): unknown {
   if (!(target.expected ?? isDocumented)(error)) return error;
   const text = error instanceof Error ? error.message : '';
-  if (text.length > longestMessage) return `its error is a text of ${text.length} characters`;
+  if (text.length > maxMessageLength) return `its error is a text of ${text.length} characters`;
   const secret = target.secrets?.find((one) => text.includes(one));
   return secret === undefined ? null : `its error tells a secret: ${text}`;
 }
@@ -152,7 +153,7 @@ export function isDocumented(error: unknown): boolean {
   return error instanceof E2dError && Object.hasOwn(codes, error.code);
 }
 
-async function fastest(target: Target, input: Uint8Array, seed: number): Promise<number> {
+async function fastestRunMs(target: Target, input: Uint8Array, seed: number): Promise<number> {
   let best = Number.POSITIVE_INFINITY;
   for (let attempt = 0; attempt < 4; attempt += 1) {
     best = Math.min(best, (await feed(target, input, new SeededRandom(seed))).elapsedMs);
@@ -163,20 +164,20 @@ async function fastest(target: Target, input: Uint8Array, seed: number): Promise
 async function failOnHang(work: Promise<unknown>): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   const hung = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('it hangs')), underLoad(hangsAfterMs));
+    timer = setTimeout(() => reject(new Error('it hangs')), underLoad(hangTimeoutMs));
   });
   await Promise.race([work, hung]).finally(() => clearTimeout(timer));
 }
 
 /** Returns the memory in use after garbage collection. */
-function keptBytes(): number {
+function retainedBytes(): number {
   collectGarbage();
   const { heapUsed, external } = process.memoryUsage();
   return heapUsed + external;
 }
 
 /** Detects prototype pollution. */
-function pollution(): string | null {
+function findPrototypePollution(): string | null {
   for (const shared of [Object.prototype, Array.prototype, Function.prototype, String.prototype]) {
     const [key] = Object.keys(shared);
     if (key !== undefined) return `it put ${key} into a prototype`;
@@ -188,6 +189,6 @@ function bytesOf(inputs: readonly (string | Uint8Array)[]): readonly Uint8Array[
   return inputs.map((input) => (typeof input === 'string' ? Buffer.from(input) : input));
 }
 
-function mix(seed: number, index: number): number {
+function seedForInput(seed: number, index: number): number {
   return (Math.imul(seed, 0x9e3779b1) ^ Math.imul(index + 1, 0x85ebca6b)) >>> 0;
 }

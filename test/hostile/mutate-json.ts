@@ -46,32 +46,35 @@ const numbers = [
 /** Returns the JSON with some parts replaced, removed, repeated or moved. */
 export function mutatedJson(text: string, random: SeededRandom): string {
   let value = JSON.parse(text) as Json;
-  for (let left = random.pick([1, 1, 2, 4]); left > 0; left -= 1) value = changed(value, random, 0);
-  const written = withNesting(JSON.stringify(value));
+  for (let remaining = random.pick([1, 1, 2, 4]); remaining > 0; remaining -= 1)
+    value = mutateValue(value, random, 0);
+  const serialized = expandNesting(JSON.stringify(value));
   // Add a literal `__proto__` key, which an assignment cannot create.
-  return random.chance(0.1) ? written.replace('{', '{"__proto__":{"polluted":true},') : written;
+  return random.chance(0.1)
+    ? serialized.replace('{', '{"__proto__":{"polluted":true},')
+    : serialized;
 }
 
-function changed(value: Json, random: SeededRandom, depth: number): Json {
+function mutateValue(value: Json, random: SeededRandom, depth: number): Json {
   const isLeaf = typeof value !== 'object' || value === null;
-  if (isLeaf || random.chance(0.12)) return hostile(value, random, depth);
+  if (isLeaf || random.chance(0.12)) return hostileValue(value, random, depth);
   if (Array.isArray(value)) {
-    if (value.length === 0) return [hostile(null, random, depth)];
+    if (value.length === 0) return [hostileValue(null, random, depth)];
     const at = random.integer(0, value.length - 1);
     const element = value[at] ?? null;
     if (random.chance(0.1)) return value.filter((_, index) => index !== at);
     if (random.chance(0.1)) return [...value, ...Array<Json>(random.integer(1, 300)).fill(element)];
-    return value.map((one, index) => (index === at ? changed(one, random, depth + 1) : one));
+    return value.map((one, index) => (index === at ? mutateValue(one, random, depth + 1) : one));
   }
   const keys = Object.keys(value);
   const key = keys.length === 0 ? 'a' : random.pick(keys);
   const { [key]: chosen = null, ...rest } = value;
   if (random.chance(0.08)) return rest;
   if (random.chance(0.08)) return { ...value, [random.pick(texts)]: chosen };
-  return { ...value, [key]: changed(chosen, random, depth + 1) };
+  return { ...value, [key]: mutateValue(chosen, random, depth + 1) };
 }
 
-function hostile(value: Json, random: SeededRandom, depth: number): Json {
+function hostileValue(value: Json, random: SeededRandom, depth: number): Json {
   switch (random.integer(0, 9)) {
     case 0:
       return null;
@@ -88,7 +91,7 @@ function hostile(value: Json, random: SeededRandom, depth: number): Json {
         ? value.repeat(2 ** random.integer(1, 10)).slice(0, 1e5)
         : [];
     case 7:
-      return depth < 3 ? nested(random) : {};
+      return depth < 3 ? nestingPlaceholder(random) : {};
     case 8:
       return [value, value];
     default:
@@ -97,13 +100,13 @@ function hostile(value: Json, random: SeededRandom, depth: number): Json {
 }
 
 /** A placeholder for nesting that JSON.parse accepts, but that overflows a recursive reader. */
-function nested(random: SeededRandom): Json {
+function nestingPlaceholder(random: SeededRandom): Json {
   return `${random.pick(['nested list', 'nested map'])} ${random.pick([10, 1000, 20_000])}`;
 }
 
 /** Expands only the first placeholder, so that copies of it do not inflate the input. */
-function withNesting(written: string): string {
-  return written.replace(/"nested (list|map) (\d+)"/, (_, kind: string, depth: string) => {
+function expandNesting(serialized: string): string {
+  return serialized.replace(/"nested (list|map) (\d+)"/, (_, kind: string, depth: string) => {
     const [open, close] = kind === 'list' ? ['[', ']'] : ['{"a":', '}'];
     return `${open.repeat(Number(depth))}"x"${close.repeat(Number(depth))}`;
   });

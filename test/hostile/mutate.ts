@@ -1,15 +1,15 @@
 import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
 
 /** The material for mutations. */
-export interface Stock {
+export interface MutationMaterial {
   readonly corpus: readonly Uint8Array[];
   /** Tokens that are meaningful to the parser, or that often break parsers of its kind. */
   readonly words: readonly Uint8Array[];
 }
 
-type Change = (input: Buffer, random: SeededRandom, stock: Stock) => Buffer;
+type Mutation = (input: Buffer, random: SeededRandom, material: MutationMaterial) => Buffer;
 
-const longest = 256 * 1024;
+const maxInputBytes = 256 * 1024;
 const boundaries = [
   0n,
   1n,
@@ -60,7 +60,7 @@ const hostileTexts = [
   '{}',
 ];
 
-const changes: readonly Change[] = [
+const mutations: readonly Mutation[] = [
   // Change one bit or one byte.
   (input, random) => replaced(input, random, 1, (byte) => byte ^ (1 << random.integer(0, 7))),
   (input, random) => replaced(input, random, 1, () => random.integer(0, 255)),
@@ -69,47 +69,52 @@ const changes: readonly Change[] = [
     const size = random.pick([1, 2, 4, 8]);
     const number = Buffer.alloc(8);
     const value = BigInt.asUintN(size * 8, random.pick(boundaries) + BigInt(random.integer(-1, 1)));
-    const isBig = random.chance(0.5);
-    if (isBig) number.writeBigUInt64BE(value);
+    const isBigEndian = random.chance(0.5);
+    if (isBigEndian) number.writeBigUInt64BE(value);
     else number.writeBigUInt64LE(value);
-    const bytes = isBig ? number.subarray(8 - size) : number.subarray(0, size);
-    const at = place(input, random);
+    const bytes = isBigEndian ? number.subarray(8 - size) : number.subarray(0, size);
+    const at = randomOffset(input, random);
     return Buffer.concat([input.subarray(0, at), bytes, input.subarray(at + size)]);
   },
   // Truncate.
-  (input, random) => input.subarray(0, place(input, random)),
-  (input, random) => input.subarray(place(input, random)),
+  (input, random) => input.subarray(0, randomOffset(input, random)),
+  (input, random) => input.subarray(randomOffset(input, random)),
   // Remove, repeat or move a range.
   (input, random) => {
-    const [from, to] = range(input, random);
+    const [from, to] = randomRange(input, random);
     return Buffer.concat([input.subarray(0, from), input.subarray(to)]);
   },
   (input, random) => {
-    const [from, to] = range(input, random);
-    const times = Math.min(2 ** random.integer(0, 12), Math.ceil(longest / Math.max(1, to - from)));
+    const [from, to] = randomRange(input, random);
+    const times = Math.min(
+      2 ** random.integer(0, 12),
+      Math.ceil(maxInputBytes / Math.max(1, to - from)),
+    );
     const copies = Array.from({ length: times }, () => input.subarray(from, to));
     return Buffer.concat([input.subarray(0, from), ...copies, input.subarray(from)]);
   },
   (input, random) => {
-    const [from, to] = range(input, random);
+    const [from, to] = randomRange(input, random);
     const rest = Buffer.concat([input.subarray(0, from), input.subarray(to)]);
-    return inserted(rest, place(rest, random), input.subarray(from, to));
+    return inserted(rest, randomOffset(rest, random), input.subarray(from, to));
   },
   // Splice with another input.
   (input, random, { corpus }) => {
     const other = Buffer.from(random.pick(corpus));
     return Buffer.concat([
-      input.subarray(0, place(input, random)),
-      other.subarray(place(other, random)),
+      input.subarray(0, randomOffset(input, random)),
+      other.subarray(randomOffset(other, random)),
     ]);
   },
   // Insert tokens or noise, or replace a decimal number.
   (input, random, { words }) =>
     words.length === 0
       ? input
-      : inserted(input, place(input, random), Buffer.from(random.pick(words))),
-  (input, random) => inserted(input, place(input, random), Buffer.from(random.pick(hostileTexts))),
-  (input, random) => inserted(input, place(input, random), noise(random, random.integer(1, 64))),
+      : inserted(input, randomOffset(input, random), Buffer.from(random.pick(words))),
+  (input, random) =>
+    inserted(input, randomOffset(input, random), Buffer.from(random.pick(hostileTexts))),
+  (input, random) =>
+    inserted(input, randomOffset(input, random), noise(random, random.integer(1, 64))),
   (input, random) => {
     const text = input.toString('latin1');
     const numbers = [...text.matchAll(/\d+/g)];
@@ -121,12 +126,12 @@ const changes: readonly Change[] = [
 ];
 
 /** Returns a valid input with one to eight mutations, or occasionally pure noise. */
-export function mutated(stock: Stock, random: SeededRandom): Uint8Array {
+export function mutated(material: MutationMaterial, random: SeededRandom): Uint8Array {
   if (random.chance(0.02)) return noise(random, random.integer(0, 4096));
-  let input: Buffer = Buffer.from(random.pick(stock.corpus));
-  for (let left = random.pick([1, 1, 1, 2, 3, 8]); left > 0; left -= 1) {
-    input = random.pick(changes)(input, random, stock);
-    if (input.length > longest) input = input.subarray(0, longest);
+  let input: Buffer = Buffer.from(random.pick(material.corpus));
+  for (let remaining = random.pick([1, 1, 1, 2, 3, 8]); remaining > 0; remaining -= 1) {
+    input = random.pick(mutations)(input, random, material);
+    if (input.length > maxInputBytes) input = input.subarray(0, maxInputBytes);
   }
   return new Uint8Array(input);
 }
@@ -135,12 +140,12 @@ export function noise(random: SeededRandom, length: number): Buffer {
   return Buffer.from(Array.from({ length }, () => random.integer(0, 255)));
 }
 
-function place(input: Buffer, random: SeededRandom): number {
+function randomOffset(input: Buffer, random: SeededRandom): number {
   return random.integer(0, input.length);
 }
 
-function range(input: Buffer, random: SeededRandom): readonly [number, number] {
-  const from = place(input, random);
+function randomRange(input: Buffer, random: SeededRandom): readonly [number, number] {
+  const from = randomOffset(input, random);
   const length = random.chance(0.5) ? random.integer(0, 16) : random.integer(0, input.length);
   return [from, Math.min(input.length, from + length)];
 }
@@ -156,7 +161,7 @@ function replaced(
   change: (byte: number) => number,
 ): Buffer {
   const output = Buffer.from(input);
-  for (let left = count; left > 0 && output.length > 0; left -= 1) {
+  for (let remaining = count; remaining > 0 && output.length > 0; remaining -= 1) {
     const at = random.integer(0, output.length - 1);
     output[at] = change(output[at] ?? 0);
   }

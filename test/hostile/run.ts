@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { type Count, fuzz, type Target } from './fuzz.ts';
+import { type FuzzStats, fuzz, type Target } from './fuzz.ts';
 import { targets } from './targets.ts';
 
 /**
@@ -21,33 +21,33 @@ async function main(args: string[]): Promise<number> {
     },
     allowPositionals: true,
   });
-  const chosen = choose(positionals);
+  const selected = selectTargets(positionals);
   const seed = Number(values.seed);
-  const durationMs = (Number(values.minutes) * 60_000) / chosen.length;
+  const durationMs = (Number(values.minutes) * 60_000) / selected.length;
   process.stdout.write(`seed ${seed}, ${(durationMs / 1000).toFixed(1)} s for each target\n`);
   const only = values.only === undefined ? {} : { only: Number(values.only) };
   const budget = { seed, inputs: Number.MAX_SAFE_INTEGER, durationMs, ...only };
-  let broken = 0;
-  for (const target of chosen) {
+  let failures = 0;
+  for (const target of selected) {
     try {
-      process.stdout.write(`${lineOf(await fuzz(target, budget))}\n`);
+      process.stdout.write(`${formatStats(await fuzz(target, budget))}\n`);
     } catch (error) {
-      broken += 1;
+      failures += 1;
       process.stdout.write(`BROKEN ${error instanceof Error ? error.message : String(error)}\n`);
     }
   }
-  return broken === 0 ? 0 : 1;
+  return failures === 0 ? 0 : 1;
 }
 
-function choose(texts: readonly string[]): readonly Target[] {
-  const chosen = targets.filter(
+function selectTargets(texts: readonly string[]): readonly Target[] {
+  const selected = targets.filter(
     ({ name }) => texts.length === 0 || texts.some((text) => name.includes(text)),
   );
-  if (chosen.length === 0) throw new Error(`no target is called ${texts.join(', ')}`);
-  return chosen;
+  if (selected.length === 0) throw new Error(`no target is called ${texts.join(', ')}`);
+  return selected;
 }
 
-function lineOf({ name, inputs, taken, slowestMs }: Count): string {
+function formatStats({ name, inputs, taken, slowestMs }: FuzzStats): string {
   const counts = `${String(inputs).padStart(9)} inputs, ${String(taken).padStart(9)} taken`;
   return `${name.padEnd(26)}${counts}, slowest ${slowestMs.toFixed(1)} ms`;
 }

@@ -34,8 +34,8 @@ export async function buildWithGo({ version, cacheDir, signal }: GoBuild): Promi
     const env = { ...process.env, GOFLAGS: '-mod=mod', GOWORK: 'off', CGO_ENABLED: '0' };
     const go = (args: readonly string[], timeoutMs: number) =>
       runBinary('go', { args, env, cwd, signal, timeoutMs });
-    const wanted = Object.values(modules).map((module) => `${module}@v${version}`);
-    await go(['get', ...wanted], fetchTimeoutMs);
+    const moduleVersions = Object.values(modules).map((module) => `${module}@v${version}`);
+    await go(['get', ...moduleVersions], fetchTimeoutMs);
     for (const [name, module] of Object.entries(modules)) {
       const built = join(workDir, name);
       await go(['build', '-trimpath', '-ldflags=-s -w', '-o', built, module], buildTimeoutMs);

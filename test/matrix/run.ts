@@ -23,11 +23,11 @@ async function main(args: readonly string[]): Promise<number> {
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => stop.abort());
   const obtainOnly = args.includes('--obtain-only');
   const tests = args.find((arg) => arg.startsWith('--tests='))?.slice('--tests='.length);
-  const named = args.filter((arg) => !arg.startsWith('--'));
+  const requestedVersions = args.filter((arg) => !arg.startsWith('--'));
   const write = (text: string) => process.stdout.write(text);
   const onProgress = progressLines({ isTerminal: process.stdout.isTTY, write });
   const rows: { candidate: Candidate; outcome: Outcome | null }[] = [];
-  for (const wanted of named.length > 0 ? named : defaultVersions) {
+  for (const wanted of requestedVersions.length > 0 ? requestedVersions : defaultVersions) {
     write(`\n# etcd ${wanted}\n`);
     const candidate = await obtain(wanted, { signal: stop.signal, onProgress });
     const { binaries } = candidate;
@@ -39,7 +39,7 @@ async function main(args: readonly string[]): Promise<number> {
         outcome: await testWith(binaries, tests ?? lifecycleTests, stop.signal),
       });
   }
-  write(`\n${rows.map(({ candidate, outcome }) => lineOf(candidate, outcome)).join('\n')}\n`);
+  write(`\n${rows.map(({ candidate, outcome }) => formatResult(candidate, outcome)).join('\n')}\n`);
   const tested = rows.filter(({ outcome }) => outcome !== null);
   return tested.length > 0 && tested.every(({ outcome }) => outcome !== 'failed') ? 0 : 1;
 }
@@ -61,7 +61,7 @@ async function testWith(
   return code === 0 ? 'passed' : 'failed';
 }
 
-function lineOf(candidate: Candidate, outcome: Outcome | null): string {
+function formatResult(candidate: Candidate, outcome: Outcome | null): string {
   if (candidate.binaries === null) {
     return `etcd ${candidate.wanted}: not tested, ${candidate.reasons.join('; ')}`;
   }

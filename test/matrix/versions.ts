@@ -12,21 +12,21 @@ export type Candidate =
   | { readonly wanted: string; readonly binaries: EtcdBinaries }
   | { readonly wanted: string; readonly binaries: null; readonly reasons: readonly string[] };
 
-export interface Obtaining {
+export interface ObtainOptions {
   readonly signal: AbortSignal;
   readonly onProgress: OnProgress;
 }
 
 /** Gets `3.5`, `3.5.30`, ...: as e2d itself would, else built from source with Go. */
-export async function obtain(wanted: string, obtaining: Obtaining): Promise<Candidate> {
+export async function obtain(wanted: string, options: ObtainOptions): Promise<Candidate> {
   // The matrix decides which etcd is used, not an etcd that the environment names.
   const { E2D_ETCD_BIN_DIR: _, E2D_ETCD_VERSION: __, ...env } = process.env;
   const reasons: string[] = [];
   try {
-    const binaries = await locateEtcd({ version: wanted, env, ...obtaining });
+    const binaries = await locateEtcd({ version: wanted, env, ...options });
     return { wanted, binaries };
   } catch (error) {
-    obtaining.signal.throwIfAborted();
+    options.signal.throwIfAborted();
     reasons.push(textOf(error));
   }
   try {
@@ -34,11 +34,11 @@ export async function obtain(wanted: string, obtaining: Obtaining): Promise<Cand
     const version = chooseRelease(pin, { env })?.version ?? parseEtcdVersion(wanted);
     if (version === null) throw new Error(`no patch version of ${wanted} is known`);
     const text = `Building etcd ${version} with Go`;
-    obtaining.onProgress({ kind: 'step', text });
+    options.onProgress({ kind: 'step', text });
     const cacheDir = cacheDirOf({ env });
-    return { wanted, binaries: await buildWithGo({ version, cacheDir, signal: obtaining.signal }) };
+    return { wanted, binaries: await buildWithGo({ version, cacheDir, signal: options.signal }) };
   } catch (error) {
-    obtaining.signal.throwIfAborted();
+    options.signal.throwIfAborted();
     reasons.push(`built with Go: ${textOf(error)}`);
     return { wanted, binaries: null, reasons };
   }

@@ -3,7 +3,7 @@ import { readProjectFile } from '../architecture/project-files.ts';
 
 export const referenceFile = 'docs/e2db/reference.md';
 
-const folder = 'src/e2db/';
+const directory = 'src/e2db/';
 
 /** The chapters, each with the files whose exports it has, in the order of `index.ts`. */
 const chapters = {
@@ -15,13 +15,13 @@ const chapters = {
 
 /** Returns the page: every export with its comment and its type. */
 export function referenceText(): string {
-  const exported = exportsOf(readProjectFile(`${folder}index.ts`));
+  const exported = exportsOf(readProjectFile(`${directory}index.ts`));
   const parts = Object.entries(chapters).map(([title, files]) => {
     const entries = files.flatMap((file) => entriesOf(file, exported.get(file) ?? []));
     return `## ${title}\n\n${entries.join('\n\n')}`;
   });
-  const known = new Set<string>(Object.values(chapters).flat());
-  const missing = [...exported.keys()].filter((file) => !known.has(file));
+  const coveredFiles = new Set<string>(Object.values(chapters).flat());
+  const missing = [...exported.keys()].filter((file) => !coveredFiles.has(file));
   if (missing.length > 0) throw new Error(`no chapter has ${missing.join(', ')}`);
   return `${introduction}\n\n${parts.join('\n\n')}\n`;
 }
@@ -45,7 +45,7 @@ function exportsOf(index: string): ReadonlyMap<string, readonly string[]> {
 }
 
 function entriesOf(file: string, names: readonly string[]): readonly string[] {
-  const path = `${folder}${file}.ts`;
+  const path = `${directory}${file}.ts`;
   const { outputText, diagnostics = [] } = ts.transpileDeclaration(readProjectFile(path), {
     fileName: path,
     reportDiagnostics: true,
@@ -78,13 +78,15 @@ const internals =
 
 function entryOf(name: string, statement: ts.Statement): string {
   const comments = ts.getJSDocCommentsAndTags(statement).filter(ts.isJSDoc);
-  const said = comments.map(({ comment }) => ts.getTextOfJSDocComment(comment) ?? '').join('\n');
+  const commentText = comments
+    .map(({ comment }) => ts.getTextOfJSDocComment(comment) ?? '')
+    .join('\n');
   const code = statement
     .getText()
     .replace(/^export /, '')
     .replace(/^declare /, '')
     .replace(internals, '')
     .replace(/^( {4})+/gm, (indent) => ' '.repeat(indent.length / 2));
-  const text = said.replace(/\n(?!\n|- )/g, ' ').trim();
+  const text = commentText.replace(/\n(?!\n|- )/g, ' ').trim();
   return `### ${name}\n\n${text}\n\n\`\`\`ts\n${code}\n\`\`\``;
 }

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { referenceFile, referenceText } from './e2db-reference.ts';
 import { referencePages } from './pages.ts';
 
@@ -8,5 +8,5 @@ for (const [path, render] of Object.entries({
   ...referencePages,
   [referenceFile]: referenceText,
 })) {
-  writeFileSync(join(projectFolder, path), render());
+  writeFileSync(join(projectDirectory, path), render());
 }

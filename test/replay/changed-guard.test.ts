@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { charts } from '../../machines/index.ts';
 import { callE2d } from '../support/call-e2d.ts';
-import { setsFolder } from './read-story.ts';
+import { setsDirectory } from './read-story.ts';
 
 test('a changed guard makes replay fail at the decision that it changes', async () => {
   for (const { implementations } of Object.values(charts)) {
@@ -12,7 +12,7 @@ test('a changed guard makes replay fail at the decision that it changes', async 
     guards['removalIsDue'] = () => false;
     onTestFinished(() => void Object.assign(guards, { removalIsDue: original }));
   }
-  const { exit, out } = await callE2d('replay', join(setsFolder, '3c31f5e0/replacement'));
+  const { exit, out } = await callE2d('replay', join(setsDirectory, '3c31f5e0/replacement'));
   expect(exit).toBe(1);
   expect(out).toMatch(/recorded: start remove \(S11: .*\n {4}replayed: none\n/);
 });

@@ -7,14 +7,14 @@ import { checkpointOf, snapshotOf } from '../../machines/runtime/checkpoint.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { callE2d } from '../support/call-e2d.ts';
 import { probe, removalRun, segmentText } from '../unit/journal/replay/recorded-run.ts';
-import { readStory } from './read-story.ts';
+import { readScenario } from './read-story.ts';
 
-function throughJson<T>(value: T): T {
+function jsonRoundTrip<T>(value: T): T {
   return JSON.parse(JSON.stringify(value));
 }
 
 /** Reads the charts directly, so that it also sees a field that `checkpointOf` leaves out. */
-function wholeState({ charts, context, value }: NodeSnapshot) {
+function fullState({ charts, context, value }: NodeSnapshot) {
   const inCharts = chartNames.map((name) => {
     const chart = charts[name];
     // A chart's copy of another chart's fact may be stale. It is refreshed before each event.
@@ -23,19 +23,19 @@ function wholeState({ charts, context, value }: NodeSnapshot) {
     const children = Object.keys(chart.children).toSorted();
     return { name, value: chart.value, own: Object.fromEntries(own), children };
   });
-  return throughJson({ value, context, inCharts });
+  return jsonRoundTrip({ value, context, inCharts });
 }
 
 test.each(['lost-disk', 'replacement', 'total-loss'] as const)(
   'a checkpoint loses nothing at any decision of %s',
   async (story) => {
-    const steps = (await readStory(story))
+    const steps = (await readScenario(story))
       .flatMap((run) => run.steps)
       .filter(({ effects, snapshot }) => effects.length > 0 && snapshot.status === 'active');
     expect(steps.length).toBeGreaterThan(20);
     for (const { entry, snapshot } of steps) {
-      const restored = snapshotOf(throughJson(checkpointOf(snapshot)));
-      expect(wholeState(restored), `after entry ${entry.seq}`).toEqual(wholeState(snapshot));
+      const restored = snapshotOf(jsonRoundTrip(checkpointOf(snapshot)));
+      expect(fullState(restored), `after entry ${entry.seq}`).toEqual(fullState(snapshot));
     }
   },
 );

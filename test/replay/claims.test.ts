@@ -3,8 +3,8 @@ import type { NodeContext } from '../../machines/context.ts';
 import type { MemberStatus } from '../../machines/facts.ts';
 import { keptMemberOf } from '../../machines/membership/due-removal.ts';
 import type { Reason } from '../../machines/runtime/reason.ts';
-import { type RecordedRun, readStory } from './read-story.ts';
-import { type StoryName, stories } from './stories.ts';
+import { type RecordedRun, readScenario } from './read-story.ts';
+import { type ScenarioName, scenarioDescriptions } from './stories.ts';
 
 /** Something that a node had done, with what it was asked with. */
 interface Action {
@@ -17,7 +17,7 @@ interface Action {
 }
 
 /** A story and what can be read off its runs. */
-class Told {
+class RecordedScenario {
   readonly runs: readonly RecordedRun[];
 
   constructor(runs: readonly RecordedRun[]) {
@@ -34,9 +34,10 @@ class Told {
 
   /** The node that was started twice. */
   get restarted(): readonly [RecordedRun, RecordedRun] {
-    const twice = this.nodes.filter((node) => this.runsOf(node).length === 2);
-    const [before, after] = this.runsOf(twice[0] ?? '');
-    if (twice.length !== 1 || !before || !after) throw new Error(`started twice: ${twice}`);
+    const restartedNodes = this.nodes.filter((node) => this.runsOf(node).length === 2);
+    const [before, after] = this.runsOf(restartedNodes[0] ?? '');
+    if (restartedNodes.length !== 1 || !before || !after)
+      throw new Error(`started twice: ${restartedNodes}`);
     return [before, after];
   }
 
@@ -46,11 +47,11 @@ class Told {
   }
 }
 
-async function told(name: StoryName): Promise<Told> {
-  return new Told(await readStory(name));
+async function loadScenario(name: ScenarioName): Promise<RecordedScenario> {
+  return new RecordedScenario(await readScenario(name));
 }
 
-function endOf({ steps, file }: RecordedRun): NodeContext {
+function finalContext({ steps, file }: RecordedRun): NodeContext {
   const last = steps.at(-1);
   if (last === undefined) throw new Error(`${file} is empty`);
   return last.snapshot.context;
@@ -72,20 +73,20 @@ function actionsOf(runs: readonly RecordedRun[]): readonly Action[] {
   );
 }
 
-const changing = ['addLearner', 'replaceMember', 'changeMembership'];
+const membershipEffects = ['addLearner', 'replaceMember', 'changeMembership'];
 
 /** Requests to change the member list. */
-function changesOf(runs: readonly RecordedRun[]): readonly Action[] {
-  return actionsOf(runs).filter(({ src }) => changing.includes(src));
+function membershipChangesOf(runs: readonly RecordedRun[]): readonly Action[] {
+  return actionsOf(runs).filter(({ src }) => membershipEffects.includes(src));
 }
 
 /** The requests as `node effect rule`, each once: a request that came too early is made again. */
-function wordsOf(actions: readonly Action[]): readonly string[] {
+function summarizeActions(actions: readonly Action[]): readonly string[] {
   return [...new Set(actions.map(({ node, id, reason }) => `${node} ${id} ${reason.rule}`))];
 }
 
 /** Whether the node itself was the latest leader that it knew of. */
-function led(steps: RecordedRun['steps']): boolean {
+function wasLeader(steps: RecordedRun['steps']): boolean {
   const known = steps.flatMap(({ snapshot: { context } }) => {
     const status = statusIn(context);
     return status === null || status.leaderId === null ? [] : [status];
@@ -103,13 +104,13 @@ function statusIn({ probe }: NodeContext): MemberStatus | null {
 /** The part of a run before something is true for the first time. */
 function stepsBefore(
   { steps }: RecordedRun,
-  isOver: (step: RecordedRun['steps'][number]) => boolean,
+  predicate: (step: RecordedRun['steps'][number]) => boolean,
 ): RecordedRun['steps'] {
-  const end = steps.findIndex(isOver);
+  const end = steps.findIndex(predicate);
   return end < 0 ? [] : steps.slice(0, end);
 }
 
-function misses(context: NodeContext): readonly string[] {
+function unreachablePeers(context: NodeContext): readonly string[] {
   return context.peers.filter(({ liveness }) => liveness !== 'alive').map(({ name }) => name);
 }
 
@@ -126,7 +127,7 @@ function memberIdsOf(runs: readonly RecordedRun[]): readonly string[] {
 }
 
 function clusterIdsOf(runs: readonly RecordedRun[]): readonly unknown[] {
-  return [...new Set(runs.map((run) => endOf(run).identity.clusterId))];
+  return [...new Set(runs.map((run) => finalContext(run).identity.clusterId))];
 }
 
 /** Whether a cluster had quorum for its first ten seconds hangs on how fast the machine was. */
@@ -142,15 +143,15 @@ function eventsOf(
 }
 
 /** Whether the run saw the node other than alive. */
-function missed(run: RecordedRun, node: string): boolean {
-  return run.steps.some(({ snapshot: { context } }) => misses(context).includes(node));
+function sawUnreachable(run: RecordedRun, node: string): boolean {
+  return run.steps.some(({ snapshot: { context } }) => unreachablePeers(context).includes(node));
 }
 
-const settled =
+const steadyState =
   'active.running.(etcd.up.healthy quorum.held standing.voting membership.watching backup.idle proof.idle certificates.watching orders.heeding pulse.beating space.enough succession.recent tlsMigration.watching endpoints.left changes.idle controlStore.left)';
 
-test(`bootstrap: ${stories.bootstrap}`, async () => {
-  const { runs, nodes } = await told('bootstrap');
+test(`bootstrap: ${scenarioDescriptions.bootstrap}`, async () => {
+  const { runs, nodes } = await loadScenario('bootstrap');
   expect([nodes, runs.length]).toEqual([['n1', 'n2', 'n3'], 3]);
   for (const run of runs) {
     expect(pathsOf(run)).toEqual([null, 'bootstrap-new']);
@@ -158,22 +159,22 @@ test(`bootstrap: ${stories.bootstrap}`, async () => {
       { reason: { rule: 'S7' } },
     ]);
     expect(memberIdsOf([run])).toHaveLength(1);
-    expect(statesOf(run)).toContain(settled);
+    expect(statesOf(run)).toContain(steadyState);
     expect(statesOf(run).at(-1)).toBe('stopped');
   }
   expect(memberIdsOf(runs)).toHaveLength(3);
   expect(clusterIdsOf(runs)).toHaveLength(1);
-  expect(new Set(runs.map((run) => endOf(run).identity.lineage)).size, 'one plan').toBe(1);
-  expect(changesOf(runs)).toEqual([]);
+  expect(new Set(runs.map((run) => finalContext(run).identity.lineage)).size, 'one plan').toBe(1);
+  expect(membershipChangesOf(runs)).toEqual([]);
 });
 
-test(`power-cycle: ${stories['power-cycle']}`, async () => {
-  const story = await told('power-cycle');
-  expect(story.nodes).toEqual(['n1', 'n2', 'n3']);
-  for (const node of story.nodes) {
-    const [before, after] = story.runsOf(node);
+test(`power-cycle: ${scenarioDescriptions['power-cycle']}`, async () => {
+  const scenario = await loadScenario('power-cycle');
+  expect(scenario.nodes).toEqual(['n1', 'n2', 'n3']);
+  for (const node of scenario.nodes) {
+    const [before, after] = scenario.runsOf(node);
     expect(pathsOf(after!)).toEqual([null, 'restart-existing']);
-    expect(endOf(after!).store, 'no store was asked').toBe('none');
+    expect(finalContext(after!).store, 'no store was asked').toBe('none');
     const actions = actionsOf([after!]);
     expect(actions.map(({ src }) => src)).toEqual([
       'prepare',
@@ -185,153 +186,164 @@ test(`power-cycle: ${stories['power-cycle']}`, async () => {
     ]);
     expect(actions[2]?.reason.rule).toBe('S9');
     expect(memberIdsOf([before!, after!])).toHaveLength(1);
-    expect(statesOf(after!).at(-1)).toBe(settled);
+    expect(statesOf(after!).at(-1)).toBe(steadyState);
   }
-  expect(clusterIdsOf(story.runs)).toHaveLength(1);
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(clusterIdsOf(scenario.runs)).toHaveLength(1);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });
 
-test(`lost-disk: ${stories['lost-disk']}`, async () => {
-  const story = await told('lost-disk');
-  const [before, after] = story.restarted;
-  expect(led(before.steps), 'it was the leader').toBe(true);
-  const [old] = memberIdsOf([before]);
+test(`lost-disk: ${scenarioDescriptions['lost-disk']}`, async () => {
+  const scenario = await loadScenario('lost-disk');
+  const [before, after] = scenario.restarted;
+  expect(wasLeader(before.steps), 'it was the leader').toBe(true);
+  const [oldMemberId] = memberIdsOf([before]);
   expect(after.steps[1]?.snapshot.context).toMatchObject({
     identity: { memberId: null, clusterId: null },
     data: { kind: 'none' },
   });
   expect(pathsOf(after)).toEqual([null, 'remove-dead-then-rejoin']);
-  const changes = changesOf(story.runs);
-  expect(wordsOf(changes)).toEqual([
+  const changes = membershipChangesOf(scenario.runs);
+  expect(summarizeActions(changes)).toEqual([
     `${after.node} replaceMember S12`,
     `${after.node} promote S13`,
   ]);
-  expect(changes[0]?.memberId).toBe(old);
-  const [renewed] = memberIdsOf([after]).filter((id) => id !== old);
-  expect(renewed).toBeDefined();
-  expect(endOf(after).identity.memberId).toBe(renewed);
-  expect(statesOf(after).at(-1)).toBe(settled);
-  for (const run of story.others(before.node)) expect(memberIdsOf([run])).toHaveLength(1);
-  expect(clusterIdsOf(story.runs)).toHaveLength(1);
+  expect(changes[0]?.memberId).toBe(oldMemberId);
+  const [newMemberId] = memberIdsOf([after]).filter((id) => id !== oldMemberId);
+  expect(newMemberId).toBeDefined();
+  expect(finalContext(after).identity.memberId).toBe(newMemberId);
+  expect(statesOf(after).at(-1)).toBe(steadyState);
+  for (const run of scenario.others(before.node)) expect(memberIdsOf([run])).toHaveLength(1);
+  expect(clusterIdsOf(scenario.runs)).toHaveLength(1);
 });
 
 test.each([
-  { name: 'partition', claim: stories.partition },
-  { name: 'long-partition', claim: stories['long-partition'] },
+  { name: 'partition', claim: scenarioDescriptions.partition },
+  { name: 'long-partition', claim: scenarioDescriptions['long-partition'] },
 ] as const)('$name: $claim', async ({ name }) => {
-  const story = await told(name);
-  const alone = ({ snapshot: { context } }: RecordedRun['steps'][number]) =>
-    misses(context).length === 2;
-  const [cutOff, ...more] = story.runs.filter(({ steps }) => steps.some(alone));
+  const scenario = await loadScenario(name);
+  const isIsolated = ({ snapshot: { context } }: RecordedRun['steps'][number]) =>
+    unreachablePeers(context).length === 2;
+  const [isolatedRun, ...more] = scenario.runs.filter(({ steps }) => steps.some(isIsolated));
   expect(more).toEqual([]);
-  expect(led(stepsBefore(cutOff!, alone)), 'it was the leader').toBe(true);
-  const whileAlone = cutOff!.steps.filter(alone).map(({ entry: { state } }) => state);
-  expect(whileAlone.filter((state) => state.includes('quorum.lost'))).not.toEqual([]);
-  for (const run of story.others(cutOff!.node)) {
-    expect(missed(run, cutOff!.node)).toBe(true);
-    const leaderId = statusIn(endOf(run))?.leaderId;
-    expect(leaderId, 'the majority has another leader').not.toBe(memberIdsOf([cutOff!])[0]);
-    expect(leaderId).toBe(statusIn(endOf(cutOff!))?.leaderId);
+  expect(wasLeader(stepsBefore(isolatedRun!, isIsolated)), 'it was the leader').toBe(true);
+  const statesWhileIsolated = isolatedRun!.steps
+    .filter(isIsolated)
+    .map(({ entry: { state } }) => state);
+  expect(statesWhileIsolated.filter((state) => state.includes('quorum.lost'))).not.toEqual([]);
+  for (const run of scenario.others(isolatedRun!.node)) {
+    expect(sawUnreachable(run, isolatedRun!.node)).toBe(true);
+    const leaderId = statusIn(finalContext(run))?.leaderId;
+    expect(leaderId, 'the majority has another leader').not.toBe(memberIdsOf([isolatedRun!])[0]);
+    expect(leaderId).toBe(statusIn(finalContext(isolatedRun!))?.leaderId);
   }
-  const kept = story.runs.flatMap(({ steps }) =>
+  const keptMemberIds = scenario.runs.flatMap(({ steps }) =>
     steps.flatMap(({ snapshot: { context } }) => keptMemberOf(context)?.memberId ?? []),
   );
   const isLong = name === 'long-partition';
-  expect([...new Set(kept)]).toEqual(isLong ? memberIdsOf([cutOff!]) : []);
-  for (const run of story.runs) {
+  expect([...new Set(keptMemberIds)]).toEqual(isLong ? memberIdsOf([isolatedRun!]) : []);
+  for (const run of scenario.runs) {
     expect(memberIdsOf([run])).toHaveLength(1);
-    expect(statesOf(run).at(-1)).toBe(settled);
+    expect(statesOf(run).at(-1)).toBe(steadyState);
   }
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });
 
-test(`replacement: ${stories.replacement}`, async () => {
-  const story = await told('replacement');
-  expect(story.nodes).toEqual(['n1', 'n2', 'n3', 'n4']);
-  const [successor] = story.runsOf('n4');
-  const survivors = story.others('n4').filter((run) => changesOrLasts(run, story));
-  const gone = story.others('n4').find((run) => !survivors.includes(run));
+test(`replacement: ${scenarioDescriptions.replacement}`, async () => {
+  const scenario = await loadScenario('replacement');
+  expect(scenario.nodes).toEqual(['n1', 'n2', 'n3', 'n4']);
+  const [successor] = scenario.runsOf('n4');
+  const survivors = scenario.others('n4').filter((run) => outlastsFirstRemoval(run, scenario));
+  const lostRun = scenario.others('n4').find((run) => !survivors.includes(run));
   expect(survivors).toHaveLength(2);
-  const [lost] = memberIdsOf([gone!]);
-  const removals = changesOf(survivors);
+  const [lostMemberId] = memberIdsOf([lostRun!]);
+  const removals = membershipChangesOf(survivors);
   expect(removals.length).toBeGreaterThan(0);
   for (const removal of removals) {
-    expect(removal).toMatchObject({ id: 'remove', memberId: lost, reason: { rule: 'S11' } });
+    expect(removal).toMatchObject({
+      id: 'remove',
+      memberId: lostMemberId,
+      reason: { rule: 'S11' },
+    });
   }
   expect(pathsOf(successor!)).toEqual([null, 'join']);
-  expect(wordsOf(changesOf([successor!]))).toEqual(['n4 addLearner S13', 'n4 promote S13']);
-  const urls = new Set(story.runs.map(({ header }) => header.settings['peerUrl']));
+  expect(summarizeActions(membershipChangesOf([successor!]))).toEqual([
+    'n4 addLearner S13',
+    'n4 promote S13',
+  ]);
+  const urls = new Set(scenario.runs.map(({ header }) => header.settings['peerUrl']));
   expect(urls.size, 'each node has an address of its own').toBe(4);
   expect(
-    endOf(successor!)
+    finalContext(successor!)
       .observation?.members.map(({ id }) => id)
       .sort(),
   ).toEqual([...survivors, successor!].flatMap((run) => memberIdsOf([run])).sort());
-  expect(clusterIdsOf(story.runs)).toHaveLength(1);
+  expect(clusterIdsOf(scenario.runs)).toHaveLength(1);
 });
 
 /** Whether the run goes on after the first removal. */
-function changesOrLasts(run: RecordedRun, story: Told): boolean {
+function outlastsFirstRemoval(run: RecordedRun, scenario: RecordedScenario): boolean {
   const wallMs = ({ header }: RecordedRun, atMs: number) =>
     Date.parse(header.begunAt) - header.begunAtMs + atMs;
-  const [removal] = story.runs.flatMap((one) =>
-    changesOf([one])
+  const [removal] = scenario.runs.flatMap((one) =>
+    membershipChangesOf([one])
       .filter(({ id }) => id === 'remove')
       .map(({ seq }) => wallMs(one, one.entries[seq - 1]?.atMs ?? 0)),
   );
   return wallMs(run, run.entries.at(-1)?.atMs ?? 0) > (removal ?? Number.POSITIVE_INFINITY);
 }
 
-test(`paused: ${stories.paused}`, async () => {
-  const story = await told('paused');
+test(`paused: ${scenarioDescriptions.paused}`, async () => {
+  const scenario = await loadScenario('paused');
   const wasFrozen = ({ entry: { event } }: RecordedRun['steps'][number]) =>
     event.type === 'loop.delayed' && Number(event['delayMs']) > 4_000;
-  const [frozen, ...more] = story.runs.filter(({ steps }) => steps.some(wasFrozen));
+  const [frozen, ...more] = scenario.runs.filter(({ steps }) => steps.some(wasFrozen));
   expect(more).toEqual([]);
-  expect(led(stepsBefore(frozen!, wasFrozen)), 'it was the leader').toBe(true);
-  for (const run of story.runs) {
+  expect(wasLeader(stepsBefore(frozen!, wasFrozen)), 'it was the leader').toBe(true);
+  for (const run of scenario.runs) {
     expect(statesOf(run).filter((state) => state.includes('removing'))).toEqual([]);
     expect(memberIdsOf([run])).toHaveLength(1);
-    expect(statesOf(run).at(-1)).toBe(settled);
-    if (run !== frozen) expect(missed(run, frozen!.node)).toBe(true);
+    expect(statesOf(run).at(-1)).toBe(steadyState);
+    if (run !== frozen) expect(sawUnreachable(run, frozen!.node)).toBe(true);
   }
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });
 
-test(`etcd-killed: ${stories['etcd-killed']}`, async () => {
-  const story = await told('etcd-killed');
-  const [hit, ...more] = story.runs.filter((run) => eventsOf(run, 'etcd.exited').length > 0);
+test(`etcd-killed: ${scenarioDescriptions['etcd-killed']}`, async () => {
+  const scenario = await loadScenario('etcd-killed');
+  const [affectedRun, ...more] = scenario.runs.filter(
+    (run) => eventsOf(run, 'etcd.exited').length > 0,
+  );
   expect(more).toEqual([]);
-  expect(eventsOf(hit!, 'etcd.exited')).toMatchObject([{ reason: { kind: 'killed' } }]);
-  const launches = actionsOf([hit!]).filter(({ src }) => src === 'launchEtcd');
+  expect(eventsOf(affectedRun!, 'etcd.exited')).toMatchObject([{ reason: { kind: 'killed' } }]);
+  const launches = actionsOf([affectedRun!]).filter(({ src }) => src === 'launchEtcd');
   expect(launches.map(({ reason }) => reason.rule)).toEqual(['S7', 'S9']);
-  const pids = hit!.steps.flatMap(({ snapshot: { context } }) => context.pid ?? []);
+  const pids = affectedRun!.steps.flatMap(({ snapshot: { context } }) => context.pid ?? []);
   expect(new Set(pids).size).toBe(2);
-  expect(memberIdsOf([hit!])).toHaveLength(1);
-  expect(statesOf(hit!).at(-1)).toBe(settled);
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(memberIdsOf([affectedRun!])).toHaveLength(1);
+  expect(statesOf(affectedRun!).at(-1)).toBe(steadyState);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });
 
-test(`e2d-killed: ${stories['e2d-killed']}`, async () => {
-  const story = await told('e2d-killed');
-  const [before, after] = story.restarted;
-  const { pid } = endOf(before);
+test(`e2d-killed: ${scenarioDescriptions['e2d-killed']}`, async () => {
+  const scenario = await loadScenario('e2d-killed');
+  const [before, after] = scenario.restarted;
+  const { pid } = finalContext(before);
   expect(pid).not.toBeNull();
-  expect(endOf(after)).toMatchObject({ adoptedPid: pid, pid });
+  expect(finalContext(after)).toMatchObject({ adoptedPid: pid, pid });
   expect(pathsOf(after)).toEqual([null, 'restart-existing']);
   expect(
     actionsOf([after]).map(({ src }) => src),
     'no etcd is started',
   ).toEqual(['prepare', 'expireMovedAside', 'keepRecord', 'rememberReach', 'publishCertificates']);
   expect(memberIdsOf([before, after])).toHaveLength(1);
-  expect(statesOf(after).at(-1)).toBe(settled);
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(statesOf(after).at(-1)).toBe(steadyState);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });
 
-test(`total-loss: ${stories['total-loss']}`, async () => {
-  const story = await told('total-loss');
-  const [before = [], after = []] = [0, 1].map((life) =>
-    story.nodes.map((node) => story.runsOf(node)[life]!),
+test(`total-loss: ${scenarioDescriptions['total-loss']}`, async () => {
+  const scenario = await loadScenario('total-loss');
+  const [before = [], after = []] = [0, 1].map((runIndex) =>
+    scenario.nodes.map((node) => scenario.runsOf(node)[runIndex]!),
   );
   const plans = after.map(({ steps }) =>
     steps
@@ -346,7 +358,7 @@ test(`total-loss: ${stories['total-loss']}`, async () => {
     const actions = actionsOf([run]).map(({ src }) => src);
     const steps = ['stageSnapshot', 'installSnapshot', 'launchEtcd', 'recordCluster'];
     expect(actions.filter((src) => steps.includes(src))).toEqual(steps);
-    expect(endOf(run).identity.lineage).toBe(plan?.plan.id);
+    expect(finalContext(run).identity.lineage).toBe(plan?.plan.id);
   }
   expect(
     after.flatMap((run) => actionsOf([run])).filter(({ id }) => id === 'chooseSnapshot'),
@@ -354,5 +366,5 @@ test(`total-loss: ${stories['total-loss']}`, async () => {
   expect(clusterIdsOf(before)).toHaveLength(1);
   expect(clusterIdsOf(after)).toHaveLength(1);
   expect(clusterIdsOf([...before, ...after])).toHaveLength(2);
-  expect(changesOf(story.runs)).toEqual([]);
+  expect(membershipChangesOf(scenario.runs)).toEqual([]);
 });

@@ -1,31 +1,31 @@
 import { expect, test } from 'vitest';
 import { logSteps } from '../../src/node/reports/log-lines.ts';
-import { readStory } from './read-story.ts';
-import type { StoryName } from './stories.ts';
+import { readScenario } from './read-story.ts';
+import type { ScenarioName } from './stories.ts';
 
 /** What the log of each run tells of the cluster, from warnings up, when the run is replayed. */
-async function newsOf(name: StoryName): Promise<readonly string[]> {
+async function warningsOf(name: ScenarioName): Promise<readonly string[]> {
   return (await logOf(name)).filter(({ isNews }) => isNews).map(({ line }) => line);
 }
 
-async function logOf(name: StoryName) {
-  const runs = await readStory(name);
+async function logOf(name: ScenarioName) {
+  const runs = await readScenario(name);
   return runs.flatMap(({ node, steps }) => {
     const lines: { readonly line: string; readonly isNews: boolean }[] = [];
-    const say = (level: string) => (fields: object, text: string) => {
+    const logAt = (level: string) => (fields: object, text: string) => {
       lines.push({
         line: `${node} ${level} ${text}`,
         isNews: 'news' in fields && level !== 'info',
       });
     };
     const log = {
-      info: say('info'),
-      warn: say('warn'),
-      error: say('error'),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
       debug: () => undefined,
     };
-    const note = logSteps(log as never);
-    for (const { entry, ...step } of steps) note({ ...step, ...entry, effects: step.effects });
+    const logStep = logSteps(log as never);
+    for (const { entry, ...step } of steps) logStep({ ...step, ...entry, effects: step.effects });
     return lines;
   });
 }
@@ -34,8 +34,8 @@ const matching = (lines: readonly string[], pattern: RegExp) =>
   lines.filter((line) => pattern.test(line));
 
 test('a cluster that begins, and one that stays as it is, is no news', async () => {
-  expect(await newsOf('bootstrap')).toEqual([]);
-  expect(await newsOf('power-cycle')).toEqual([]);
+  expect(await warningsOf('bootstrap')).toEqual([]);
+  expect(await warningsOf('power-cycle')).toEqual([]);
 });
 
 test('a healthy start takes ten lines of a log', async () => {
@@ -43,13 +43,13 @@ test('a healthy start takes ten lines of a log', async () => {
   const nodes = [...new Set(lines.map((line) => line.split(' ', 1)[0]))];
   expect(nodes).toHaveLength(3);
   for (const node of nodes) {
-    const own = lines.filter((line) => line.startsWith(`${node} `));
-    expect(own.length, own.join('\n')).toBeLessThanOrEqual(10);
+    const nodeLines = lines.filter((line) => line.startsWith(`${node} `));
+    expect(nodeLines.length, nodeLines.join('\n')).toBeLessThanOrEqual(10);
   }
 });
 
 test('a node that is cut off tells of the lost quorum once, and once of its return', async () => {
-  const lines = await newsOf('partition');
+  const lines = await warningsOf('partition');
   const [lost, ...more] = matching(lines, /(lost|regained) quorum/);
   expect(lost).toMatch(
     /^(n\d) error \1 lost quorum, and accepts no writes until 2 of the 3 voters can reach each other\. Unreachable: n\d and n\d\.$/,
@@ -58,17 +58,17 @@ test('a node that is cut off tells of the lost quorum once, and once of its retu
 });
 
 test('a node that is gone is told of by its name, and so is the removal of its member', async () => {
-  const lines = await newsOf('replacement');
-  const death =
+  const lines = await warningsOf('replacement');
+  const unreachableWarning =
     / warn n\d at http:\S+ is unreachable: .*\. A new node can replace it once it has been down for \d+m?s \(--health-check-timeout\)\.$/;
-  expect(matching(lines, death)).toHaveLength(2);
+  expect(matching(lines, unreachableWarning)).toHaveLength(2);
   const removals = matching(lines, / warn n\d \(member [0-9a-f]+\) was removed from the cluster/);
   expect(removals).toHaveLength(2);
   expect(matching(removals, /this node removed it, because it was down for /)).toHaveLength(1);
 });
 
 test('a total loss is told on every node, and what was restored for it', async () => {
-  const lines = await newsOf('total-loss');
+  const lines = await warningsOf('total-loss');
   expect(matching(lines, / error No node has the cluster's data any more\. /)).toHaveLength(3);
   const restored =
     / warn Restoring the cluster from snapshot \S+ \(revision \d+, taken at 20\S+Z\)\. /;

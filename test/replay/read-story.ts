@@ -6,10 +6,10 @@ import { openLogs } from '../../src/journal/open-logs.ts';
 import type { Divergence } from '../../src/journal/replay/divergence.ts';
 import type { ReplayedStep } from '../../src/journal/replay/run-fold.ts';
 import { RunReplay } from '../../src/journal/replay/run-replay.ts';
-import type { StoryName } from './stories.ts';
+import type { ScenarioName } from './stories.ts';
 
-export const recordingsFolder = join(import.meta.dirname, 'recordings');
-export const setsFolder = join(import.meta.dirname, 'sets');
+export const recordingsDirectory = join(import.meta.dirname, 'recordings');
+export const setsDirectory = join(import.meta.dirname, 'sets');
 
 /** One run of one node's e2d, read and replayed. */
 export interface RecordedRun {
@@ -24,7 +24,10 @@ export interface RecordedRun {
 
 /** The directories of all sets of recordings. */
 export function recordingSets(): readonly string[] {
-  return [recordingsFolder, ...readdirSync(setsFolder).map((name) => join(setsFolder, name))];
+  return [
+    recordingsDirectory,
+    ...readdirSync(setsDirectory).map((name) => join(setsDirectory, name)),
+  ];
 }
 
 export function filesOf(set: string): readonly string[] {
@@ -39,9 +42,9 @@ export function checksumOf(set: string): string {
 }
 
 /** Returns all runs of a story, in the order in which they began. */
-export async function readStory(
-  name: StoryName,
-  set = recordingsFolder,
+export async function readScenario(
+  name: ScenarioName,
+  set = recordingsDirectory,
 ): Promise<readonly RecordedRun[]> {
   const runs = await openLogs([join(set, name)]);
   return Promise.all(
@@ -55,13 +58,13 @@ export async function readStory(
         file: segment.file,
         header,
         entries,
-        ...fold(header, entries),
+        ...replayEntries(header, entries),
       };
     }),
   );
 }
 
-function fold(
+function replayEntries(
   header: Header,
   entries: readonly Entry[],
 ): Pick<RecordedRun, 'steps' | 'divergence'> {

@@ -5,8 +5,14 @@ import { basename, dirname, join, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { callE2d } from '../support/call-e2d.ts';
-import { checksumOf, filesOf, recordingSets, recordingsFolder, setsFolder } from './read-story.ts';
-import { storyNames } from './stories.ts';
+import {
+  checksumOf,
+  filesOf,
+  recordingSets,
+  recordingsDirectory,
+  setsDirectory,
+} from './read-story.ts';
+import { scenarioNames } from './stories.ts';
 
 const advice = 'A decision has changed. See test/replay/recordings/README.md if that is intended.';
 
@@ -48,9 +54,9 @@ describe.each(recordingSets().map((set) => [basename(set), set]))('the set %s', 
   });
 });
 
-test.each([recordingsFolder, join(setsFolder, '3c31f5e0')])('%s has every story', (set) => {
-  const stories = new Set(filesOf(set).map((file) => basename(dirname(file))));
-  expect(stories).toEqual(new Set(storyNames));
+test.each([recordingsDirectory, join(setsDirectory, '3c31f5e0')])('%s has every story', (set) => {
+  const scenarios = new Set(filesOf(set).map((file) => basename(dirname(file))));
+  expect(scenarios).toEqual(new Set(scenarioNames));
 });
 
 test.each([
@@ -62,7 +68,7 @@ test.each([
 ])('a format 1 log in which %s was edited fails', async (_, pattern, replacement, message) => {
   const directory = await mkdtemp(join(tmpdir(), 'e2d-recordings-'));
   onTestFinished(() => rm(directory, { recursive: true }));
-  const lines = linesOf(join(setsFolder, '3c31f5e0/bootstrap/n1.jsonl.gz'));
+  const lines = linesOf(join(setsDirectory, '3c31f5e0/bootstrap/n1.jsonl.gz'));
   const index = lines.findIndex((line) => line.includes('"src":"recordCluster"'));
   lines[index] = lines[index]?.replace(pattern, replacement) ?? '';
   await writeFile(join(directory, 'n1.jsonl'), `${lines.slice(0, index + 1).join('\n')}\n`);

@@ -1,5 +1,5 @@
 /** What each scenario in `recordings/` shows. `claims.test.ts` checks these descriptions. */
-export const stories = {
+export const scenarioDescriptions = {
   bootstrap: 'Three empty nodes agree on one plan, form a cluster, and are then stopped cleanly.',
   'power-cycle':
     'All three nodes and their etcd processes are killed at once. Each restarts from its own data, without reading the backup store.',
@@ -21,6 +21,6 @@ export const stories = {
     'All three nodes lose their disks. They agree on one snapshot, each restores that file, and the cluster continues as a new lineage.',
 } as const;
 
-export type StoryName = keyof typeof stories;
+export type ScenarioName = keyof typeof scenarioDescriptions;
 
-export const storyNames = Object.keys(stories) as readonly StoryName[];
+export const scenarioNames = Object.keys(scenarioDescriptions) as readonly ScenarioName[];

@@ -4,7 +4,7 @@ import { failureLines } from '../../src/simulation/report-failure.ts';
 import { runScenario } from '../../src/simulation/run-scenario.ts';
 
 /** One test for each of these seeds: every safety rule holds, and the cluster heals. */
-export function holdSeeds(from: number, count: number): void {
+export function testSeeds(from: number, count: number): void {
   const seeds = Array.from({ length: count }, (_, index) => from + index);
   test.each(seeds)('seed %i holds', async (seed) => {
     const result = await runScenario(drawScenario(seed));

@@ -1,3 +1,3 @@
-import { holdSeeds } from './hold-seeds.ts';
+import { testSeeds } from './hold-seeds.ts';
 
-holdSeeds(1, 15);
+testSeeds(1, 15);

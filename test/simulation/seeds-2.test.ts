@@ -1,3 +1,3 @@
-import { holdSeeds } from './hold-seeds.ts';
+import { testSeeds } from './hold-seeds.ts';
 
-holdSeeds(16, 15);
+testSeeds(16, 15);

@@ -18,25 +18,25 @@ const failureSchema = z.object({
   error: z.looseObject({ code: z.string().optional(), summary: z.string().optional() }).optional(),
 });
 
-const grave = ['high', 'critical'];
+const failingSeverities = ['high', 'critical'];
 
 /** Reads what `npm audit --json` printed. Only a whole report is taken for an answer. */
-export function auditVerdict(printed: string): AuditVerdict {
-  const content = parsed(printed);
+export function auditVerdict(output: string): AuditVerdict {
+  const content = parseJson(output);
   const report = reportSchema.safeParse(content);
   if (report.success) {
     const found = Object.values(report.data.vulnerabilities);
     const sentences = found
-      .filter(({ severity }) => grave.includes(severity))
+      .filter(({ severity }) => failingSeverities.includes(severity))
       .map(({ name, severity, range }) => `${name} ${range}: ${severity}`);
     return sentences.length === 0 ? { kind: 'clean' } : { kind: 'vulnerable', sentences };
   }
   const failure = failureSchema.safeParse(content).data;
-  const said = failure?.error?.summary || failure?.message || failure?.error?.code;
-  return { kind: 'unanswered', reason: said || 'npm audit printed no report' };
+  const message = failure?.error?.summary || failure?.message || failure?.error?.code;
+  return { kind: 'unanswered', reason: message || 'npm audit printed no report' };
 }
 
-function parsed(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { auditVerdict } from './audit-verdict.ts';
 
 /**
@@ -8,7 +8,7 @@ import { auditVerdict } from './audit-verdict.ts';
  */
 const command = ['audit', '--omit=dev', '--audit-level=high', '--json', '--fetch-retries=0'];
 const { stdout } = spawnSync('npm', command, {
-  cwd: projectFolder,
+  cwd: projectDirectory,
   encoding: 'utf8',
   timeout: 60_000,
 });

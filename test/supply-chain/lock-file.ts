@@ -60,14 +60,18 @@ export function productionPackages(): readonly LockedPackage[] {
 }
 
 /** The one that a package gets when it asks for a name: the nearest above it. */
-export function resolved(
+export function resolvePackage(
   all: readonly LockedPackage[],
   from: string,
   name: string,
 ): LockedPackage | undefined {
-  for (let folder = from; ; folder = folder.replace(/\/?node_modules\/(@[^/]+\/)?[^/]+$/, '')) {
-    const path = `${folder === '' ? '' : `${folder}/`}node_modules/${name}`;
+  for (
+    let directory = from;
+    ;
+    directory = directory.replace(/\/?node_modules\/(@[^/]+\/)?[^/]+$/, '')
+  ) {
+    const path = `${directory === '' ? '' : `${directory}/`}node_modules/${name}`;
     const found = all.find((one) => one.path === path);
-    if (found !== undefined || folder === '') return found;
+    if (found !== undefined || directory === '') return found;
   }
 }

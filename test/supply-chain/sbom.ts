@@ -3,7 +3,7 @@ import {
   type Manifest,
   productionPackages,
   readManifest,
-  resolved,
+  resolvePackage,
 } from './lock-file.ts';
 
 export const sbomFile = 'docs/sbom.cdx.json';
@@ -20,7 +20,7 @@ export function sbomText(): string {
     bomFormat: 'CycloneDX',
     specVersion: '1.5',
     version: 1,
-    metadata: { component: { ...ownComponent(manifest) } },
+    metadata: { component: { ...rootComponent(manifest) } },
     components: distinct(packages).map(component),
     dependencies: [
       { ref: refOf(manifest), dependsOn: refsOf(packages, '', manifest.dependencies) },
@@ -33,7 +33,7 @@ export function sbomText(): string {
   return `${JSON.stringify(sbom, null, 1)}\n`;
 }
 
-function ownComponent(manifest: Manifest) {
+function rootComponent(manifest: Manifest) {
   const { name, version, description, license } = manifest;
   return {
     'bom-ref': refOf(manifest),
@@ -69,10 +69,10 @@ function distinct(packages: readonly LockedPackage[]): readonly LockedPackage[] 
 function refsOf(
   packages: readonly LockedPackage[],
   from: string,
-  asked: Readonly<Record<string, string>>,
+  dependencies: Readonly<Record<string, string>>,
 ): readonly string[] {
-  return Object.keys(asked)
-    .map((name) => resolved(packages, from, name))
+  return Object.keys(dependencies)
+    .map((name) => resolvePackage(packages, from, name))
     .filter((found) => found !== undefined)
     .map(refOf)
     .sort();

@@ -9,10 +9,10 @@ import { peer } from './builders.ts';
  */
 export async function announceNode(
   host: string,
-  { seeds, ...said }: Partial<Peer> & { readonly seeds: readonly string[] },
+  { seeds, ...overrides }: Partial<Peer> & { readonly seeds: readonly string[] },
 ): Promise<() => Promise<void>> {
   const urls = { peerUrl: `http://${host}:2380`, clientUrl: `http://${host}:2379` };
-  const announcement = { ...peer('stranger', urls), ...said };
+  const announcement = { ...peer('stranger', urls), ...overrides };
   const gossip = createGossip({
     name: announcement.name,
     bind: { addr: host, port: 7980 },

@@ -12,22 +12,24 @@ const script = join(import.meta.dirname, 'booted-machine.sh');
 export function bootBlocker(): string | null {
   if (process.geteuid?.() !== 0) return 'it takes root';
   if (!existsSync('/lib/systemd/systemd')) return 'systemd is not there';
-  const mayMount = ['--mount', '--cgroup', 'mount', '-t', 'cgroup2', 'cgroup2', '/mnt'];
-  return spawnSync('unshare', mayMount).status === 0 ? null : 'control groups cannot be mounted';
+  const mountProbeArgs = ['--mount', '--cgroup', 'mount', '-t', 'cgroup2', 'cgroup2', '/mnt'];
+  return spawnSync('unshare', mountProbeArgs).status === 0
+    ? null
+    : 'control groups cannot be mounted';
 }
 
 /** A machine with its own systemd and this host's binaries. Its writes are discarded at the end. */
 export class BootedMachine {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'e2d-booted-'));
-  readonly #shell = spawn('unshare', ['--mount', 'bash', script, this.#folder], {
+  readonly #directory = mkdtempSync(join(tmpdir(), 'e2d-booted-'));
+  readonly #shell = spawn('unshare', ['--mount', 'bash', script, this.#directory], {
     stdio: 'ignore',
   });
-  readonly #endNow = (): void => signal(this.#pid(), 'SIGKILL');
+  readonly #killNow = (): void => signal(this.#pid(), 'SIGKILL');
 
   static async boot(): Promise<BootedMachine> {
     const machine = new BootedMachine();
-    process.on('exit', machine.#endNow);
-    await machine.#isUp();
+    process.on('exit', machine.#killNow);
+    await machine.#waitUntilUp();
     return machine;
   }
 
@@ -35,23 +37,32 @@ export class BootedMachine {
   async reboot(): Promise<void> {
     const before = this.#pid();
     await this.run('systemctl --no-block reboot');
-    const isNew = () => this.#pid() !== before;
-    await waitUntil(isNew, { what: 'the machine boots again', withinMs: 90_000 });
-    await this.#isUp();
+    const hasRebooted = () => this.#pid() !== before;
+    await waitUntil(hasRebooted, { what: 'the machine boots again', withinMs: 90_000 });
+    await this.#waitUntilUp();
   }
 
   /** Runs a shell script on the machine and returns its output. Rejects if it fails. */
   run(lines: string, input = ''): Promise<string> {
-    const into = ['--mount', '--pid', '--net', '--uts', '--ipc', '--cgroup', '--root', '--wd'];
-    const args = [`--target=${this.#pid()}`, ...into, 'bash', '-euc', lines];
+    const namespaceFlags = [
+      '--mount',
+      '--pid',
+      '--net',
+      '--uts',
+      '--ipc',
+      '--cgroup',
+      '--root',
+      '--wd',
+    ];
+    const args = [`--target=${this.#pid()}`, ...namespaceFlags, 'bash', '-euc', lines];
     return new Promise((done, fail) => {
       const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
       const options = { timeout: underLoad(120_000), env };
       // Process groups span namespaces. Without its own group, a script that signals process 0
       // would stop or kill all tests.
-      const child = execFile('setsid', ['nsenter', ...args], options, (problem, stdout, stderr) => {
-        if (problem === null) done(stdout.trim());
-        else fail(new Error(`${lines}: ${problem.message}\n${stdout}${stderr}`));
+      const child = execFile('setsid', ['nsenter', ...args], options, (error, stdout, stderr) => {
+        if (error === null) done(stdout.trim());
+        else fail(new Error(`${lines}: ${error.message}\n${stdout}${stderr}`));
       });
       // If the script exits without reading its input, the exit code decides whether it failed.
       child.stdin?.on('error', () => undefined).end(input);
@@ -70,14 +81,14 @@ export class BootedMachine {
   }
 
   async end(): Promise<void> {
-    const over = new Promise((done) => this.#shell.once('exit', done));
-    process.off('exit', this.#endNow);
+    const exited = new Promise((done) => this.#shell.once('exit', done));
+    process.off('exit', this.#killNow);
     await killAndWait(this.#pid());
-    await over;
-    rmSync(this.#folder, { recursive: true, force: true });
+    await exited;
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 
-  async #isUp(): Promise<void> {
+  async #waitUntilUp(): Promise<void> {
     await waitUntil(() => this.run('systemctl is-system-running').catch(() => null), {
       what: 'systemd runs',
       withinMs: 60_000,
@@ -85,6 +96,6 @@ export class BootedMachine {
   }
 
   #pid(): number {
-    return Number(readFileSync(join(this.#folder, 'pid'), 'utf8'));
+    return Number(readFileSync(join(this.#directory, 'pid'), 'utf8'));
   }
 }

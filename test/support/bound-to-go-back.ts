@@ -20,13 +20,13 @@ export const callOff = { kind: 'callOff', snapshotId: null, lineage: 'l1' } as c
 export function acknowledgedBootstrapRun(snapshot?: BootstrapPlan['snapshot']): ChartRun {
   const { snapshot: _, ...empty } = plan;
   const pinned = snapshot === undefined ? empty : { ...empty, snapshot };
-  const own = identity('a', { plan: { stage: 'acknowledged', plan: pinned } });
-  return new ChartRun().done('prepare', prepared({ identity: own }));
+  const ownIdentity = identity('a', { plan: { stage: 'acknowledged', plan: pinned } });
+  return new ChartRun().done('prepare', prepared({ identity: ownIdentity }));
 }
 
 /** `a` has acknowledged the plan, and its e2d has restarted. Its etcd is still running. */
-export function bound(coordinator: Partial<Peer>): ChartRun {
-  const known = identity('a', {
+export function acknowledgedRollbackRun(coordinator: Partial<Peer>): ChartRun {
+  const memberIdentity = identity('a', {
     memberId: 'ma',
     clusterId: 'c1',
     lineage: 'l1',
@@ -45,49 +45,57 @@ export function bound(coordinator: Partial<Peer>): ChartRun {
   return new ChartRun()
     .done(
       'prepare',
-      prepared({ identity: known, data: { kind: 'readable', member: null }, adoptedPid: 7 }),
+      prepared({
+        identity: memberIdentity,
+        data: { kind: 'readable', member: null },
+        adoptedPid: 7,
+      }),
     )
     .send({ type: 'gossip.changed', atMs: 0, peers });
 }
 
-const mate = (name: string, changes: Partial<Peer> = {}): Peer =>
+const runningPeer = (name: string, changes: Partial<Peer> = {}): Peer =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1', ...changes });
 
 /** The gossip that `a` gets about `b` and `c`, which run in the same cluster. */
-export function mates(b: Partial<Peer> = {}, c: Partial<Peer> = {}) {
-  return { type: 'gossip.changed', atMs: 0, peers: [mate('b', b), mate('c', c)] } as const;
+export function peersGossip(b: Partial<Peer> = {}, c: Partial<Peer> = {}) {
+  return {
+    type: 'gossip.changed',
+    atMs: 0,
+    peers: [runningPeer('b', b), runningPeer('c', c)],
+  } as const;
 }
 
-const taken = { kind: 'taken', id: 's9', revision: 90, storedBytes: 1, atMs: 0 } as const;
+const snapshotTaken = { kind: 'taken', id: 's9', revision: 90, storedBytes: 1, atMs: 0 } as const;
 
 /** `a` got a request to roll back its cluster, and is about to choose the snapshot. */
-export function ordered(): ChartRun {
+export function rollbackRequestedRun(): ChartRun {
   return settledVoter()
-    .send(mates())
+    .send(peersGossip())
     .send({
       type: 'operator.restore.requested',
       order: { kind: 'goBack', snapshotId: 's1', lineage: 'l1' },
     })
-    .done('takeSnapshot', taken, 'secureBeforeRestore');
+    .done('takeSnapshot', snapshotTaken, 'secureBeforeRestore');
 }
 
 /** `a` has announced its rollback plan, and has staged its own data. */
-export function coordinating(): ChartRun {
+export function coordinatingRun(): ChartRun {
   const choice = { id: 's1', sha256: 'f'.repeat(64), revision: 7 };
-  const run = ordered().done('chooseSnapshot', { choice, passedOver: [] });
+  const run = rollbackRequestedRun().done('chooseSnapshot', { choice, passedOver: [] });
   run.done('vouchForOrder', { planId: run.input('vouchForOrder').plan.id }).writes('pinRestore');
   return run.done('stageSnapshot', { planId: run.input('stageSnapshot').plan.id });
 }
 
 /** The gossip that `a` gets about the plan that `c` proposes. */
-export function asked() {
+export function proposalGossip() {
   const vote = { id: plan.id, stage: 'acknowledged', proposal: proposalOf(plan) } as const;
-  return mates({}, { status: 'restoring', plan: vote });
+  return peersGossip({}, { status: 'restoring', plan: vote });
 }
 
 /** The cluster has confirmed the rollback to `a`, which then fails `times` times to stage it. */
-export function failing(times: number): ChartRun {
-  const run = settledVoter().send(asked());
+export function failedStagingRun(times: number): ChartRun {
+  const run = settledVoter().send(proposalGossip());
   for (let failure = 1; failure <= times; failure += 1) {
     if (failure > 1) run.elapse('claimRetry');
     run.done('vouchForOrder', { planId: plan.id }, 'askForOrder');

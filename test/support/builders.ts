@@ -117,7 +117,7 @@ export function lifecycleFacts(changes: Partial<LifecycleFacts> = {}): Lifecycle
 }
 
 /** The result of a disk check. By default it finds no data. */
-export function hostSurvey(changes: Partial<HostCheck> = {}): HostCheck {
+export function hostCheck(changes: Partial<HostCheck> = {}): HostCheck {
   return { data: { kind: 'none' }, abandonedStart: false, stamp: null, ...changes };
 }
 

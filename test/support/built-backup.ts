@@ -9,9 +9,9 @@ import {
   buildRecord,
   NOW_MS,
   objectsOf,
-  type RecordGiven,
+  type RecordOverrides,
 } from '../unit/backup/catalogue/build-entries.ts';
-import { putOf, stored } from '../unit/backup/chain/samples.ts';
+import { putOf, storeRevisions } from '../unit/backup/chain/samples.ts';
 import { MemoryStore } from './memory-store.ts';
 
 export const second = (count: number) => NOW_MS + count * 1_000;
@@ -22,13 +22,13 @@ export interface Write {
 }
 
 /** A backup store in memory, with real segments and snapshots that have only a record. */
-export class BuiltBackup {
+export class BackupFixture {
   readonly objects = new MemoryStore();
   readonly #hashes = new Map<string, RunningHash>();
 
   /** By default, revision N is written in second N. */
-  snapshot(revision: number, more: RecordGiven = {}): SnapshotRecord {
-    const record = buildRecord({ revision, takenAtMs: second(revision), ...more });
+  snapshot(revision: number, overrides: RecordOverrides = {}): SnapshotRecord {
+    const record = buildRecord({ revision, takenAtMs: second(revision), ...overrides });
     for (const [key, body] of Object.entries(objectsOf(record))) this.objects.put(key, body);
     this.#hashes.set(record.id, RunningHash.from(startOf(record), null));
     return record;
@@ -41,7 +41,7 @@ export class BuiltBackup {
     const changes = writes.map(({ value, seen }, index) => {
       return { revision: first + index, seen, leases: [], events: [putOf('key', value)] };
     });
-    await stored(this.objects, changes, { from: startOf(record), key: null, hash });
+    await storeRevisions(this.objects, changes, { from: startOf(record), key: null, hash });
     return this.segmentKey(record, first);
   }
 

@@ -15,8 +15,8 @@ export function bundledSimulation(): Plugin {
     name: 'bundled-simulation',
     enforce: 'pre',
     async resolveId(source, importer) {
-      const isOfSeeds = importer?.startsWith(join(root, 'test/simulation/'));
-      if (!isOfSeeds || !source.endsWith('/run-scenario.ts')) return null;
+      const isSimulationTest = importer?.startsWith(join(root, 'test/simulation/'));
+      if (!isSimulationTest || !source.endsWith('/run-scenario.ts')) return null;
       built ??= build({
         input: join(root, 'src/simulation/run-scenario.ts'),
         platform: 'node',

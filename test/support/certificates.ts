@@ -30,7 +30,7 @@ export interface LeafOptions extends Lifetime {
   readonly rsaBits?: number;
 }
 
-export interface AuthorityOptions extends Lifetime {
+export interface CaOptions extends Lifetime {
   /** The CA that signs its certificate. Default: self-signed. */
   readonly below?: CertificateAuthority;
   /** If false, the certificate lacks the CA extensions, but still signs others. */
@@ -50,13 +50,13 @@ export class CertificateAuthority {
   readonly name: string;
   readonly #key: KeyObject;
 
-  constructor(name = 'authority', options: AuthorityOptions = {}) {
+  constructor(name = 'authority', options: CaOptions = {}) {
     this.name = name;
     this.#key = options.key === undefined ? newKey() : createPrivateKey(options.key);
     this.key = privateKeyPem(this.#key);
-    const above = options.below ?? this;
-    const extensions = (options.isAuthority ?? true) ? asAuthority(this.#key) : [];
-    this.certificate = above.#issue({ commonName: name }, this.#key, { ...options, extensions });
+    const issuer = options.below ?? this;
+    const extensions = (options.isAuthority ?? true) ? caExtensionsFor(this.#key) : [];
+    this.certificate = issuer.#issue({ commonName: name }, this.#key, { ...options, extensions });
   }
 
   /** Issues a server and client certificate for these addresses. */
@@ -66,7 +66,7 @@ export class CertificateAuthority {
     const hosts = [...addresses, ...dnsNames];
     const ids = usages?.map((usage) => usageOids[`${usage}Auth`]) ?? [];
     const extensions = [
-      ...(options.isAuthority ? asAuthority(key) : []),
+      ...(options.isAuthority ? caExtensionsFor(key) : []),
       ...(ids.length === 0 ? [] : [extendedKeyUsage(ids)]),
       ...(hosts.length === 0 ? [] : [subjectAltName(hosts)]),
     ];
@@ -82,8 +82,8 @@ export class CertificateAuthority {
   ): string {
     const now = Date.now();
     return signedCertificate({
-      subject: anyName(subject),
-      issuer: anyName({ commonName: this.name }),
+      subject: uncheckedName(subject),
+      issuer: uncheckedName({ commonName: this.name }),
       validity: { notBefore: from ?? new Date(now - dayMs), notAfter: to ?? new Date(now + dayMs) },
       publicKey: createPublicKey(key),
       extensions,
@@ -93,7 +93,7 @@ export class CertificateAuthority {
 }
 
 /** Also encodes names that e2d would refuse, such as empty or misleading ones. */
-function anyName({ commonName, organizations = [] }: Subject): RelativeDistinguishedNames {
+function uncheckedName({ commonName, organizations = [] }: Subject): RelativeDistinguishedNames {
   const parts = [
     ...organizations.map((value) => ({ type: '2.5.4.10', value })),
     { type: '2.5.4.3', value: commonName },
@@ -118,6 +118,6 @@ function newKey(rsaBits?: number): KeyObject {
   return pair.privateKey;
 }
 
-function asAuthority(key: KeyObject): Extensions {
+function caExtensionsFor(key: KeyObject): Extensions {
   return caExtensions(createPublicKey(key));
 }

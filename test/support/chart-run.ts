@@ -11,7 +11,7 @@ import type { StepEffect } from '../../machines/runtime/run-chart.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
 import { statePath } from '../../machines/state-path.ts';
-import { hostSurvey, identity, settings, status } from './builders.ts';
+import { hostCheck, identity, settings, status } from './builders.ts';
 
 type Inputs = { [Name in keyof NodeEffects]: NodeEffects[Name]['input'] } & NodeObservers;
 
@@ -20,17 +20,17 @@ export class ChartRun {
   #snapshot: NodeSnapshot;
   /** All events so far, in order. */
   readonly events: AnyEventObject[] = [];
-  readonly #asked = new Map<string, unknown>();
+  readonly #runningInputs = new Map<string, unknown>();
   readonly #timers = new Map<string, Extract<StepEffect, { readonly kind: 'schedule' }>>();
   /** What the next disk checks report. If null, they confirm what the chart believes. */
   host: HostCheck | null = null;
   /** If false, a disk check stays open, so that a test can make it fail. */
   answersDiskChecks = true;
 
-  constructor(own: NodeSettings = settings()) {
-    const { snapshot, effects } = firstStep(own);
+  constructor(nodeSettings: NodeSettings = settings()) {
+    const { snapshot, effects } = firstStep(nodeSettings);
     this.#snapshot = snapshot;
-    this.#take(effects);
+    this.#applyEffects(effects);
   }
 
   get state(): string {
@@ -52,13 +52,14 @@ export class ChartRun {
 
   /** The IDs of the running effects and observers. */
   get running(): readonly string[] {
-    return [...this.#asked.keys()];
+    return [...this.#runningInputs.keys()];
   }
 
   /** Returns the input of a running effect or observer. */
   input<Name extends keyof Inputs>(_: Name, id: string = _): Inputs[Name] {
-    if (!this.#asked.has(id)) throw new Error(`${id} does not run; ${this.running.join()} do`);
-    return this.#asked.get(id) as Inputs[Name];
+    if (!this.#runningInputs.has(id))
+      throw new Error(`${id} does not run; ${this.running.join()} do`);
+    return this.#runningInputs.get(id) as Inputs[Name];
   }
 
   send(event: NodeEvent): this {
@@ -81,7 +82,8 @@ export class ChartRun {
   }
 
   fails(id: string, code = 'unavailable'): this {
-    if (!this.#asked.has(id)) throw new Error(`${id} does not run; ${this.running.join()} do`);
+    if (!this.#runningInputs.has(id))
+      throw new Error(`${id} does not run; ${this.running.join()} do`);
     const error = { code, message: `${id} failed` };
     return this.#step({ type: `xstate.error.actor.${id}`, error, actorId: id });
   }
@@ -104,30 +106,30 @@ export class ChartRun {
     this.events.push(event);
     const { snapshot, effects } = nextStep(this.#snapshot, event);
     this.#snapshot = snapshot;
-    this.#take(effects);
+    this.#applyEffects(effects);
     if (!this.answersDiskChecks) return this;
-    const seen = looked({ snapshot: this.#snapshot, effects }, this.host);
+    const seen = hostCheckReply({ snapshot: this.#snapshot, effects }, this.host);
     return seen === null ? this : this.#step(seen);
   }
 
   /** Reports another disk check with the result `host`. */
   looks(host: HostCheck | null = this.host): this {
     this.host = host;
-    return this.#step(hostSeen(this.#snapshot, host));
+    return this.#step(hostCheckEvent(this.#snapshot, host));
   }
 
-  #take(effects: readonly StepEffect[]): void {
+  #applyEffects(effects: readonly StepEffect[]): void {
     for (const effect of effects) {
-      if (effect.kind === 'start') this.#asked.set(effect.id, effect.input);
-      if (effect.kind === 'stop') this.#asked.delete(effect.id);
+      if (effect.kind === 'start') this.#runningInputs.set(effect.id, effect.input);
+      if (effect.kind === 'stop') this.#runningInputs.delete(effect.id);
       if (effect.kind === 'schedule') this.#timers.set(effect.id, effect);
       if (effect.kind === 'cancel') this.#timers.delete(effect.id);
     }
   }
 }
 
-function hostSeen({ context }: NodeSnapshot, host: HostCheck | null): NodeEvent {
-  const survey = host ?? hostSurvey({ data: context.data, stamp: 'files' });
+function hostCheckEvent({ context }: NodeSnapshot, host: HostCheck | null): NodeEvent {
+  const survey = host ?? hostCheck({ data: context.data, stamp: 'files' });
   return { type: 'host.surveyed', atMs: 0, survey };
 }
 
@@ -135,12 +137,12 @@ function hostSeen({ context }: NodeSnapshot, host: HostCheck | null): NodeEvent 
  * Returns the host's immediate answer if a step started a disk check, and null otherwise. The
  * answer is `host`, or by default what the chart believes.
  */
-export function looked(
+export function hostCheckReply(
   { snapshot, effects }: Step,
   host: HostCheck | null = null,
 ): NodeEvent | null {
   const last = effects.findLast((one) => one.id === 'surveyHost');
-  return last?.kind === 'start' ? hostSeen(snapshot, host) : null;
+  return last?.kind === 'start' ? hostCheckEvent(snapshot, host) : null;
 }
 
 export function prepared(changes: Partial<Prepared> = {}): Prepared {
@@ -175,18 +177,26 @@ export function observed(
 
 /** A voter in steady state in a 3-node cluster, with a healthy etcd. */
 export function settledVoter(
-  own: NodeSettings = settings(),
-  more: Partial<Identity> = {},
+  nodeSettings: NodeSettings = settings(),
+  overrides: Partial<Identity> = {},
 ): ChartRun {
-  const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', ...more });
-  return new ChartRun(own)
-    .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
+  const memberIdentity = identity('a', {
+    memberId: 'ma',
+    clusterId: 'c1',
+    lineage: 'l1',
+    ...overrides,
+  });
+  return new ChartRun(nodeSettings)
+    .done(
+      'prepare',
+      prepared({ identity: memberIdentity, data: { kind: 'readable', member: null } }),
+    )
     .done('launchEtcd', { pid: 7 })
     .send(probed());
 }
 
 /** Completes every pending write of the identity file. */
-export function pinAll(run: ChartRun): ChartRun {
+export function completeIdentityWrites(run: ChartRun): ChartRun {
   while (run.running.includes('writeIdentity')) {
     run.done('writeIdentity', run.input('writeIdentity').identity);
   }
@@ -194,8 +204,11 @@ export function pinAll(run: ChartRun): ChartRun {
 }
 
 /** A single-node cluster whose etcd was just launched for the first time. */
-export function launchedAlone(): ChartRun {
-  const own = identity('a', { requiredSize: 1 });
+export function launchedSingleNode(): ChartRun {
+  const nodeSettings = identity('a', { requiredSize: 1 });
   const run = new ChartRun(settings('a', { requiredSize: 1 }));
-  return pinAll(run.done('prepare', prepared({ identity: own }))).done('launchEtcd', { pid: 7 });
+  return completeIdentityWrites(run.done('prepare', prepared({ identity: nodeSettings }))).done(
+    'launchEtcd',
+    { pid: 7 },
+  );
 }

@@ -4,14 +4,21 @@ import type { Member } from '../../machines/facts.ts';
 import type { ChangeOutcome } from '../../machines/membership/effects.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
-import { failing, mates, plan } from './bound-to-go-back.ts';
+import { failedStagingRun, peersGossip, plan } from './bound-to-go-back.ts';
 import { identity, member, peer } from './builders.ts';
-import { ChartRun, launchedAlone, observed, prepared, probed, settledVoter } from './chart-run.ts';
+import {
+  ChartRun,
+  launchedSingleNode,
+  observed,
+  prepared,
+  probed,
+  settledVoter,
+} from './chart-run.ts';
 
-const silent = { code: 'unavailable', message: 'nobody answers' } as const;
+const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
 const data = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
 
-export const failed = { kind: 'failed', fault: silent } as const;
+export const failed = { kind: 'failed', fault: unavailableError } as const;
 
 export const admitted = {
   kind: 'done',
@@ -21,7 +28,7 @@ export const admitted = {
 } as const satisfies ChangeOutcome;
 
 /** The answer of a running cluster with the members b, c and `more`. */
-export function surveyed(...more: readonly Member[]) {
+export function clusterProbed(...more: readonly Member[]) {
   const members = [...more, member('b'), member('c')];
   const record = { lineage: 'l1', requiredSize: 3 };
   const answering = ['mb', 'mc'];
@@ -30,8 +37,8 @@ export function surveyed(...more: readonly Member[]) {
 }
 
 export function certificatesRead(changes: Partial<CertificateReading> = {}) {
-  const nothing = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
-  return { type: 'certificates.read', atMs: 0, reading: { ...nothing, ...changes } } as const;
+  const defaults = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
+  return { type: 'certificates.read', atMs: 0, reading: { ...defaults, ...changes } } as const;
 }
 
 export function registeringAddress(): ChartRun {
@@ -39,7 +46,7 @@ export function registeringAddress(): ChartRun {
   const moved = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1', movedFrom });
   return new ChartRun()
     .done('prepare', prepared({ identity: moved, data }))
-    .send(surveyed(member('a', { peerUrls: [movedFrom] })));
+    .send(clusterProbed(member('a', { peerUrls: [movedFrom] })));
 }
 
 export function undoingRestore(): ChartRun {
@@ -52,26 +59,26 @@ export function undoingRestore(): ChartRun {
 }
 
 /** Short runs that together start every chart. */
-export const chartWalks: Readonly<Record<string, () => ChartRun>> = {
-  'a new cluster': () => launchedAlone().send(probed()),
+export const chartScenarios: Readonly<Record<string, () => ChartRun>> = {
+  'a new cluster': () => launchedSingleNode().send(probed()),
   'a join': () =>
     new ChartRun()
       .done('prepare', prepared())
-      .send(surveyed())
+      .send(clusterProbed())
       .done('addLearner', failed)
       .elapse('changeRetry')
-      .send(surveyed())
+      .send(clusterProbed())
       .done('addLearner', failed),
   'a rejoin': () =>
     new ChartRun()
       .done('prepare', prepared())
-      .send(surveyed(member('a')))
+      .send(clusterProbed(member('a')))
       .done('replaceMember', admitted)
       .fails('rememberAdmission')
       .elapse('restartBackoff')
       .writes('rememberAdmission'),
   'a new address': () => registeringAddress().done('changeMembership', failed, 'registerAddress'),
-  'a restore that fails': () => failing(1).send(mates()),
+  'a restore that fails': () => failedStagingRun(1).send(peersGossip()),
   'a restore that is undone': () => undoingRestore().done('stopEtcd', null, 'endUnfollowedEtcd'),
   'a renewal and a restart': () =>
     settledVoter()
@@ -86,7 +93,7 @@ export const chartWalks: Readonly<Record<string, () => ChartRun>> = {
       .done('stopEtcd', null, 'endBeforeRestart'),
   'a crash and a stop': () =>
     settledVoter()
-      .send(probed({ linearizable: silent }))
+      .send(probed({ linearizable: unavailableError }))
       .send(observed(5_000, { members: [], statuses: {} }))
       .send({ type: 'etcd.exited', atMs: 6_000, reason: { kind: 'killed', sentence: 'killed' } })
       .send({ type: 'operator.stop.requested' })

@@ -20,32 +20,32 @@ const lockFile = join(tmpdir(), 'e2d-chromium.lock');
  * if this user is allowed to. Returns the reason if none is available.
  */
 export function provideChromium(): { readonly path: string } | { readonly reason: string } {
-  const named = process.env['TEST_CHROMIUM'];
-  if (named !== undefined && named !== '') {
-    if (existsSync(named)) return { path: named };
-    throw new Error(`TEST_CHROMIUM names ${named}, which is not there`);
+  const configured = process.env['TEST_CHROMIUM'];
+  if (configured !== undefined && configured !== '') {
+    if (existsSync(configured)) return { path: configured };
+    throw new Error(`TEST_CHROMIUM names ${configured}, which is not there`);
   }
   waitForInstallation();
-  const found = onPath();
+  const found = findOnPath();
   if (found !== null) return { path: found };
-  const [asRoot, problem] = rootCommandPrefix();
-  if (asRoot === null)
+  const [rootPrefix, problem] = rootCommandPrefix();
+  if (rootPrefix === null)
     return { reason: `${problem}: install chromium, or name one in TEST_CHROMIUM` };
-  install(asRoot);
-  const installed = onPath();
+  install(rootPrefix);
+  const installed = findOnPath();
   if (installed === null)
     throw new Error('the package chromium was installed, and brought no chromium');
   return { path: installed };
 }
 
-function onPath(): string | null {
-  const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/bin', '/snap/bin'];
-  const candidates = names.flatMap((name) => folders.map((folder) => join(folder, name)));
-  return candidates.find((path) => existsSync(path) && answers(path)) ?? null;
+function findOnPath(): string | null {
+  const directories = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/bin', '/snap/bin'];
+  const candidates = names.flatMap((name) => directories.map((directory) => join(directory, name)));
+  return candidates.find((path) => existsSync(path) && isWorkingBinary(path)) ?? null;
 }
 
 /** Some distributions ship a stub script that only prints installation instructions. */
-function answers(path: string): boolean {
+function isWorkingBinary(path: string): boolean {
   return spawnSync(path, ['--version'], { timeout: 30_000, stdio: 'ignore' }).status === 0;
 }
 
@@ -58,9 +58,9 @@ function rootCommandPrefix(): [readonly string[], null] | [null, string] {
 }
 
 /** Test files run in parallel, so one installs while the others wait. */
-function install(asRoot: readonly string[]): void {
+function install(rootPrefix: readonly string[]): void {
   const apt =
-    `${asRoot.join(' ')} env DEBIAN_FRONTEND=noninteractive apt-get -q ` +
+    `${rootPrefix.join(' ')} env DEBIAN_FRONTEND=noninteractive apt-get -q ` +
     '-o DPkg::Lock::Timeout=300 -o Acquire::Retries=3';
   const script =
     `chromium --version >/dev/null 2>&1 || { ${apt} update && ` +

@@ -12,7 +12,7 @@ import type { TestNode } from './test-node.ts';
 
 const run = promisify(execFile);
 
-export interface Witnesses {
+export interface ClusterMonitors {
   readonly writer: ContinuousWriter;
   readonly recorder: MembershipRecorder;
 }
@@ -20,20 +20,20 @@ export interface Witnesses {
 /** Asserts the invariants that must hold after every fault. */
 export async function expectNothingLost(
   cluster: TestCluster,
-  witnesses: Witnesses,
+  monitors: ClusterMonitors,
   nodes: readonly TestNode[] = cluster.nodes,
 ): Promise<HealthyView> {
   const view = await cluster.isHealthy(nodes);
-  await witnesses.writer.hasWritten(5);
+  await monitors.writer.hasWritten(5);
   for (const node of nodes) {
-    expect(await witnesses.writer.assertAllAcknowledged(node.gateway)).toBeGreaterThan(0);
+    expect(await monitors.writer.assertAllAcknowledged(node.gateway)).toBeGreaterThan(0);
     expect(node.etcdPids).toHaveLength(1);
   }
-  await witnesses.recorder.hasLooked();
-  expect([...witnesses.recorder.clusterIds], 'there was never a second cluster').toEqual([
+  await monitors.recorder.hasLooked();
+  expect([...monitors.recorder.clusterIds], 'there was never a second cluster').toEqual([
     view.clusterId,
   ]);
-  expect(witnesses.recorder.mostLearners, 'never more than one learner').toBeLessThanOrEqual(1);
+  expect(monitors.recorder.mostLearners, 'never more than one learner').toBeLessThanOrEqual(1);
   await expectEqualData(nodes);
   return view;
 }
@@ -58,8 +58,8 @@ export async function expectEqualData(
 
 /** Uses `etcdctl`, because the gateway has no HashKV at a given revision. */
 async function hashesOf(endpoints: readonly string[], revision: number): Promise<string[]> {
-  const folder = process.env['E2D_ETCD_BIN_DIR'];
-  const etcdctl = folder === undefined ? 'etcdctl' : join(folder, 'etcdctl');
+  const binDir = process.env['E2D_ETCD_BIN_DIR'];
+  const etcdctl = binDir === undefined ? 'etcdctl' : join(binDir, 'etcdctl');
   const args = [
     'endpoint',
     'hashkv',
@@ -70,6 +70,6 @@ async function hashesOf(endpoints: readonly string[], revision: number): Promise
   const { stdout } = await run(etcdctl, [...etcdctlFlags(endpoints), ...args], {
     env: { ...process.env, ETCDCTL_API: '3' },
   });
-  const answers = JSON.parse(stdout) as { readonly HashKV: { readonly hash: number } }[];
-  return answers.map((answer) => String(answer.HashKV.hash));
+  const responses = JSON.parse(stdout) as { readonly HashKV: { readonly hash: number } }[];
+  return responses.map((response) => String(response.HashKV.hash));
 }

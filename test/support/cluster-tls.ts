@@ -34,26 +34,28 @@ interface PairFiles {
  * from 127.0.0.1.
  */
 export class ClusterTls {
-  readonly authority = new CertificateAuthority('e2d-ca', life);
+  readonly authority = new CertificateAuthority('e2d-ca', defaultLifetime);
   readonly peerAuthority: CertificateAuthority;
   readonly caFile: string;
   readonly caKeyFile: string;
   readonly peerCaFile: string;
   /** The environment that enables etcd's JSON gateway for tests. Empty with `withoutGateway`. */
   readonly gatewayVariables: Readonly<Record<string, string>>;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #client: PairFiles;
   readonly #lifeMs: number | undefined;
   readonly #ownFiles: boolean;
   readonly #flags = new Map<string, readonly string[]>();
 
-  constructor(folder: string, options: ClusterTlsOptions = {}) {
+  constructor(directory: string, options: ClusterTlsOptions = {}) {
     const { separatePeers = false, withoutGateway = false, ownFiles = false, lifeMs } = options;
     this.#ownFiles = ownFiles;
     this.#lifeMs = lifeMs;
-    this.#folder = join(folder, 'tls');
-    mkdirSync(this.#folder);
-    this.peerAuthority = separatePeers ? new CertificateAuthority('peer-ca', life) : this.authority;
+    this.#directory = join(directory, 'tls');
+    mkdirSync(this.#directory);
+    this.peerAuthority = separatePeers
+      ? new CertificateAuthority('peer-ca', defaultLifetime)
+      : this.authority;
     this.caFile = this.file('ca.crt', `${this.authority.certificate}${options.alsoTrusted ?? ''}`);
     this.caKeyFile = this.file('ca.key', this.authority.key);
     this.peerCaFile = this.file('peer-ca.crt', this.peerAuthority.certificate);
@@ -80,12 +82,15 @@ export class ClusterTls {
 
   #issueFor(host: string): readonly string[] {
     const names = [host, '127.0.0.1'];
-    const short = this.#lifeMs === undefined ? {} : lifeFromNow(this.#lifeMs);
-    const server = this.authority.issue('etcd server', names, { ...asServer, ...short });
-    const peer = this.peerAuthority.issue('etcd peer', names, { ...life, ...short });
-    const own = this.#ownFiles;
-    const ca = own ? this.file(`${host}-ca.crt`, this.authority.certificate) : this.caFile;
-    const client = own
+    const shortLifetime = this.#lifeMs === undefined ? {} : lifetimeFromNow(this.#lifeMs);
+    const server = this.authority.issue('etcd server', names, { ...asServer, ...shortLifetime });
+    const peer = this.peerAuthority.issue('etcd peer', names, {
+      ...defaultLifetime,
+      ...shortLifetime,
+    });
+    const hasOwnFiles = this.#ownFiles;
+    const ca = hasOwnFiles ? this.file(`${host}-ca.crt`, this.authority.certificate) : this.caFile;
+    const client = hasOwnFiles
       ? this.pairFiles(`${host}-client`, this.authority.issue('etcd client', [], asClient))
       : this.#client;
     return [
@@ -109,17 +114,17 @@ export class ClusterTls {
   }
 
   file(name: string, text: string): string {
-    const path = join(this.#folder, name);
+    const path = join(this.#directory, name);
     writeFileSync(path, text, { mode: 0o600 });
     return path;
   }
 }
 
-function lifeFromNow(lifeMs: number): Lifetime {
+function lifetimeFromNow(lifeMs: number): Lifetime {
   return { from: new Date(Date.now() - 1_000), to: new Date(Date.now() + lifeMs) };
 }
 
 /** Long enough that e2d does not warn about expiry. */
-const life = { to: new Date(Date.now() + 90 * 86_400_000) };
-const asServer: LeafOptions = { ...life, usages: ['server'] };
-const asClient: LeafOptions = { ...life, usages: ['client'] };
+const defaultLifetime = { to: new Date(Date.now() + 90 * 86_400_000) };
+const asServer: LeafOptions = { ...defaultLifetime, usages: ['server'] };
+const asClient: LeafOptions = { ...defaultLifetime, usages: ['client'] };

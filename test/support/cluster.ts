@@ -10,7 +10,7 @@ import { TestNode, type TestNodeOptions } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** Where a node runs, if not on its own loopback address. */
-export type Place = Pick<TestNodeOptions, 'host'> &
+export type NodeLocation = Pick<TestNodeOptions, 'host'> &
   Partial<Pick<TestNodeOptions, 'commandPrefix' | 'reachableAt'>>;
 
 export interface TestClusterOptions {
@@ -20,7 +20,7 @@ export interface TestClusterOptions {
   /** Keeps e2d's default timeouts. Otherwise they are shortened. */
   readonly defaultTimeouts?: boolean;
   /** One place per node. Default: loopback addresses. */
-  readonly places?: readonly Place[];
+  readonly places?: readonly NodeLocation[];
   /** Passes no bootstrap addresses, so `flags` must configure discovery. */
   readonly isDiscovered?: boolean;
   /** Gives every node certificates, and connects to it only over TLS. */
@@ -55,7 +55,7 @@ export class TestCluster {
     this.tls = options.tls === undefined ? null : new ClusterTls(this.folder, options.tls);
     const timeouts = options.defaultTimeouts === true ? [] : shortTimeouts;
     this.#flags = [...timeouts, ...(options.flags ?? [])];
-    const places = options.places ?? this.#loopbackPlaces(options.size);
+    const places = options.places ?? this.#loopbackLocations(options.size);
     this.#bootstrapAddresses =
       options.size === 1 || options.isDiscovered ? [] : places.map((place) => `${place.host}:7980`);
     for (const place of places) this.addNode({ place });
@@ -63,14 +63,14 @@ export class TestCluster {
   }
 
   /** Returns a node with the name and files of a stopped one, at another address. */
-  moved(node: TestNode, options: { place?: Place; flags?: string[] } = {}): TestNode {
+  moved(node: TestNode, options: { place?: NodeLocation; flags?: string[] } = {}): TestNode {
     return this.addNode({ ...options, name: node.name, folder: dirname(node.dataDir) });
   }
 
   /** Adds a node that knows the cluster's bootstrap addresses, without starting it. */
   addNode(
     options: {
-      place?: Place;
+      place?: NodeLocation;
       name?: string | null;
       size?: number;
       flags?: string[];
@@ -184,19 +184,22 @@ export class TestCluster {
   /** Kills all processes and removes all files. `E2D_KEEP_TEST_FOLDERS=1` keeps the files. */
   async destroy(): Promise<void> {
     await Promise.all(this.#watchers.map((watcher) => watcher.stop()));
-    const isGone = () => {
+    const killAndCheckExited = () => {
       // Kill repeatedly, because an etcd that e2d was just spawning may appear only afterwards.
       this.#destroyNow();
       return this.nodes.every((node) => node.etcdPids.length === 0);
     };
-    await waitUntil(isGone, { what: 'every process of the cluster is gone', withinMs: 30_000 });
+    await waitUntil(killAndCheckExited, {
+      what: 'every process of the cluster is gone',
+      withinMs: 30_000,
+    });
     process.off('exit', this.#destroyNow);
     if (process.env['E2D_KEEP_TEST_FOLDERS'] === undefined) {
       rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
     }
   }
 
-  #loopbackPlaces(count: number): Place[] {
+  #loopbackLocations(count: number): NodeLocation[] {
     return Array.from({ length: count }, () => ({ host: this.#block.next() }));
   }
 }

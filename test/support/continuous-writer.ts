@@ -12,9 +12,9 @@ export interface Acknowledged {
 
 const writeTimeoutMs = 1_000;
 /** At 100 writes a second, a writer costs twice as much CPU as the idle cluster it writes to. */
-const defaultEveryMs = 50;
+const defaultIntervalMs = 50;
 /** The pace while a test is waiting for writes. */
-const awaitedEveryMs = 5;
+const awaitedIntervalMs = 5;
 /** A timer that is later than this shows that the test's own process was not running. */
 const tickMs = 100;
 
@@ -25,7 +25,7 @@ const tickMs = 100;
 export class ContinuousWriter {
   readonly acknowledged: Acknowledged[] = [];
   readonly #gateways: EtcdGateway[];
-  readonly #everyMs: number;
+  readonly #intervalMs: number;
   readonly #prefix: string;
   #sequence = 0;
   #awaitedCount = 0;
@@ -36,9 +36,9 @@ export class ContinuousWriter {
   readonly #loop: Promise<void>;
 
   /** Each writer of a cluster needs its own prefix. */
-  constructor(endpoints: readonly string[], everyMs = defaultEveryMs, prefix = '/written/') {
+  constructor(endpoints: readonly string[], intervalMs = defaultIntervalMs, prefix = '/written/') {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint));
-    this.#everyMs = everyMs;
+    this.#intervalMs = intervalMs;
     this.#prefix = prefix;
     this.#loop = this.#write();
   }
@@ -84,8 +84,8 @@ export class ContinuousWriter {
     const found = new Map((await reader.list(this.#prefix)).map((stored) => [stored.key, stored]));
     const wrong = expected.filter((write) => {
       const stored = found.get(this.#keyOf(write.sequence));
-      const isSame = isCopied || stored?.modRevision === write.revision;
-      return stored?.value !== String(write.sequence) || !isSame;
+      const revisionMatches = isCopied || stored?.modRevision === write.revision;
+      return stored?.value !== String(write.sequence) || !revisionMatches;
     });
     const first = wrong[0];
     if (first === undefined) return expected.length;
@@ -103,13 +103,13 @@ export class ContinuousWriter {
       if (gateway === undefined) throw new Error('a writer needs at least one endpoint');
       this.#sequence += 1;
       const sequence = this.#sequence;
-      let pauseMs = this.#everyMs;
+      let pauseMs = this.#intervalMs;
       try {
         const revision = await gateway.put(this.#keyOf(sequence), String(sequence), writeTimeoutMs);
         this.#tick();
         const [atMs, stalledMs] = [this.#tickedAtMs, this.#stalledMs];
         this.acknowledged.push({ sequence, revision, atMs, stalledMs });
-        if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedEveryMs;
+        if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedIntervalMs;
       } catch {
         preferred += 1;
       }

@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
-import { projectFolder } from '../architecture/project-files.ts';
+import { projectDirectory } from '../architecture/project-files.ts';
 
-const timesFolder = `${projectFolder}coverage/test-times`;
-const shown = 20;
+const timesDirectory = `${projectDirectory}coverage/test-times`;
+const maxListed = 20;
 
 /**
  * Prints the slowest files and then `N passed, N failed, N skipped`, which CI reads. Writes each
@@ -16,7 +16,7 @@ export default class CountReporter implements Reporter {
     const failed: string[] = [];
     const skipped: string[] = [];
     for (const module of modules) {
-      const file = relative(projectFolder, module.moduleId);
+      const file = relative(projectDirectory, module.moduleId);
       if (module.errors().length > 0) {
         count.failed += 1;
         failed.push(file);
@@ -29,7 +29,7 @@ export default class CountReporter implements Reporter {
       }
     }
     reportTimes(modules);
-    if (skipped.length <= shown) {
+    if (skipped.length <= maxListed) {
       process.stdout.write(skipped.map((name) => `\nskipped: ${name}`).join(''));
     }
     process.stdout.write(failed.map((name) => `\nfailed: ${name}`).join(''));
@@ -42,16 +42,16 @@ export default class CountReporter implements Reporter {
 function reportTimes(modules: readonly TestModule[]): void {
   const times = modules
     .map((module) => ({
-      file: relative(projectFolder, module.moduleId),
+      file: relative(projectDirectory, module.moduleId),
       ms: Math.round(module.diagnostic().duration),
     }))
     .sort((a, b) => b.ms - a.ms);
-  if (times.length <= shown) return;
-  mkdirSync(timesFolder, { recursive: true });
+  if (times.length <= maxListed) return;
+  mkdirSync(timesDirectory, { recursive: true });
   const [project = 'none'] = modules.map((module) => module.project.name);
-  writeFileSync(`${timesFolder}/${project}.json`, `${JSON.stringify(times, null, 2)}\n`);
+  writeFileSync(`${timesDirectory}/${project}.json`, `${JSON.stringify(times, null, 2)}\n`);
   const lines = times
-    .slice(0, shown)
+    .slice(0, maxListed)
     .map(({ file, ms }) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
   process.stdout.write(`\nThe slowest of ${times.length} files:\n${lines.join('\n')}\n`);
 }

@@ -1,6 +1,6 @@
 import { availableParallelism, loadavg } from 'node:os';
 
-const mostAddedMs = 120_000;
+const maxAddedMs = 120_000;
 
 /**
  * Converts a deadline for an idle machine into one for the current load. With four runnable threads
@@ -9,5 +9,5 @@ const mostAddedMs = 120_000;
 export function underLoad(idleMs: number): number {
   const [runnable = 0] = loadavg();
   const slowdown = Math.max(1, runnable / availableParallelism());
-  return Math.round(Math.min(idleMs * slowdown, idleMs + mostAddedMs));
+  return Math.round(Math.min(idleMs * slowdown, idleMs + maxAddedMs));
 }

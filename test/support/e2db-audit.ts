@@ -18,7 +18,7 @@ export async function allPairs(url: string, namespace: string): Promise<readonly
 }
 
 /** Asserts that the index entries match the rows exactly, and that no stale keys are left. */
-export async function expectWhole(
+export async function expectConsistentIndexes(
   url: string,
   namespace: string,
   tables: { readonly [name: string]: Table },
@@ -28,12 +28,12 @@ export async function expectWhole(
   const root = `/e2db/${namespace}/`;
   const schema = parseSchema(pairs.find(({ key }) => key === `${root}schema`));
   const expected = new Map<string, string>();
-  const known: string[] = [];
+  const tableFolders: string[] = [];
   for (const [name, stored] of Object.entries(schema.tables)) {
     const table = tables[name];
     if (table === undefined) throw new Error(`nobody declared ${name}`);
     const rows = new RowStore(table, { root, name, folder: stored.folder, secrets });
-    known.push(stored.folder);
+    tableFolders.push(stored.folder);
     for (const pair of pairs) {
       if (!pair.key.startsWith(rows.rows) || pair.key === `${rows.rows}\xff`) continue;
       const row = rows.decode(pair);
@@ -47,22 +47,25 @@ export async function expectWhole(
   const entries = pairs.filter(({ key }) => key.startsWith(`${root}index/`));
   expect(new Map(entries.map(({ key, value }) => [key, value.toString()]))).toEqual(expected);
   const folders = pairs.flatMap(({ key }) => /\/row\/([^/]+)\/[^\xff]/.exec(key)?.[1] ?? []);
-  expect([...new Set(folders)].filter((folder) => !known.includes(folder))).toEqual([]);
+  expect([...new Set(folders)].filter((folder) => !tableFolders.includes(folder))).toEqual([]);
 }
 
 /** Intercepts a request. `next` forwards it to etcd. */
-export type Tamper = (request: Request, next: () => Promise<TxnResponse>) => Promise<TxnResponse>;
+export type Interceptor = (
+  request: Request,
+  next: () => Promise<TxnResponse>,
+) => Promise<TxnResponse>;
 
 /** Returns a store whose transactions pass through `tamper`. */
-export function tampered(url: string, tamper: Tamper): Store {
+export function interceptedStore(url: string, interceptor: Interceptor): Store {
   const store = openStore(url, 5_000);
   return {
     ...store,
-    transact: (request) => tamper(request, () => store.transact(request)),
+    transact: (request) => interceptor(request, () => store.transact(request)),
   };
 }
 
-export const lostAnswer = () => new E2dbError('outcome-unknown', 'the connection was lost');
+export const lostResponseError = () => new E2dbError('outcome-unknown', 'the connection was lost');
 
 /** Checks whether a request contains a put or a delete. */
 export function isWrite({ success }: Request): boolean {

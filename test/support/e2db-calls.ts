@@ -21,7 +21,7 @@ const tables = { items, secrets };
 const keys = { old: Buffer.alloc(32, 1), new: Buffer.alloc(32, 2) };
 const item = { team: 'a', count: 0 };
 const stored = (id: number) => ({ id, ...item });
-const many = (length: number) => Array.from({ length }, () => item);
+const manyItems = (length: number) => Array.from({ length }, () => item);
 /** Longer than any test, so a lock or a row that is gone was released and did not expire. */
 const ttlSeconds = 900;
 
@@ -44,7 +44,7 @@ export async function openFixture(
     return db;
   };
   const db = await reopen(tables);
-  await db.items.insertMany(many(3));
+  await db.items.insertMany(manyItems(3));
   const close = () => {
     for (const one of opened) one.close();
   };
@@ -54,14 +54,14 @@ export async function openFixture(
 /** Prepares a call on a healthy cluster. The result makes the call and checks its effect. */
 export type Call = (fixture: Fixture) => Promise<() => Promise<void>>;
 
-const unprepared =
+const withoutSetup =
   (run: (fixture: Fixture) => Promise<void>): Call =>
   async (fixture) =>
   () =>
     run(fixture);
 
 const returns = (run: (db: Fixture['db']) => Promise<unknown>, expected: unknown): Call =>
-  unprepared(async ({ db }) => expect(await run(db)).toEqual(expected));
+  withoutSetup(async ({ db }) => expect(await run(db)).toEqual(expected));
 
 /** Checks the result of a write, and the `count` of all rows afterwards. */
 const writes = (
@@ -69,7 +69,7 @@ const writes = (
   expected: unknown,
   counts: readonly number[],
 ): Call =>
-  unprepared(async ({ db }) => {
+  withoutSetup(async ({ db }) => {
     expect(await run(db)).toEqual(expected);
     expect((await db.items.find().all()).map(({ count }) => count)).toEqual(counts);
   });
@@ -80,7 +80,7 @@ async function increment({ items }: Pick<Fixture['db'], 'items'>): Promise<numbe
 }
 
 /** Subscribes before the fault. Another connection then writes the counts 1 to 5. */
-function follows<T>(
+function emits<T>(
   source: (db: Fixture['db']) => Observable<T>,
   show: (value: T) => unknown,
   expected: readonly unknown[],
@@ -90,22 +90,22 @@ function follows<T>(
     const seen: unknown[] = [];
     source(db).subscribe({
       next: (value) => seen.push(show(value)),
-      error: (problem) => seen.push(problem),
+      error: (error) => seen.push(error),
     });
-    const sees = (count: number) =>
+    const waitForEvents = (count: number) =>
       waitUntil(() => seen.length >= count, {
         what: `${count} events have arrived`,
         withinMs: 90_000,
         explain: () => seen.join(),
       });
-    await sees(1);
+    await waitForEvents(1);
     await writer.tx(increment);
-    await sees(2);
+    await waitForEvents(2);
     return async () => {
       // A live query merges changes that arrive together, so each one is awaited.
       for (let count = 2; count <= 5; count += 1) {
         await writer.tx(increment);
-        await sees(count + 1);
+        await waitForEvents(count + 1);
       }
       expect(seen).toEqual(expected);
     };
@@ -114,21 +114,23 @@ function follows<T>(
 
 /** Each public call of e2db that talks to etcd. A name can have a variant after a space. */
 export const calls: Readonly<Record<string, Call>> = {
-  'open creates a table': unprepared(async ({ reopen }) => {
+  'open creates a table': withoutSetup(async ({ reopen }) => {
     const db = await reopen({ more: items });
     expect(await db.more.insert(item)).toEqual(stored(1));
   }),
   'open migrates a table': async ({ db, reopen }) => {
-    await db.items.insertMany(many(117));
+    await db.items.insertMany(manyItems(117));
     const migrate = { 2: (row: object) => ({ ...row, count: 7 }) };
     return async () => {
       const next = await reopen({ items: table(items.columns, { version: 2, migrate }) });
       expect(await next.items.find({ team: 'a', count: 7 }).count()).toBe(120);
     };
   },
-  readGoCluster: unprepared(async ({ etcd }) => expect(await readGoCluster(etcd)).toBeUndefined()),
+  readGoCluster: withoutSetup(async ({ etcd }) =>
+    expect(await readGoCluster(etcd)).toBeUndefined(),
+  ),
   'DatabaseItself.tx': writes((db) => db.tx(increment), 1, [1, 0, 0]),
-  'DatabaseItself.lock': unprepared(async ({ db }) => {
+  'DatabaseItself.lock': withoutSetup(async ({ db }) => {
     // With no time to wait, a lock that is stuck behind a lost request fails at once.
     const options = { ttlSeconds, waitMs: 0 };
     const members = await db.lock('job', async (held) => Object.keys(held), options);
@@ -176,7 +178,7 @@ export const calls: Readonly<Record<string, Call>> = {
   },
   'Sequence.next': returns((db) => db.sequence('order').next(), 1),
   'Sequence.take': returns((db) => db.sequence('order').take(3), [1, 2, 3]),
-  'DatabaseItself.drop': unprepared(async ({ db, reopen }) => {
+  'DatabaseItself.drop': withoutSetup(async ({ db, reopen }) => {
     await db.drop('items');
     expect(await (await reopen(tables)).items.find().count()).toBe(0);
   }),
@@ -194,9 +196,9 @@ export const calls: Readonly<Record<string, Call>> = {
     [0, 0, 0, 0],
   ),
   'TableHandle.insertMany': writes(
-    async (db) => (await db.items.insertMany(many(90))).length,
+    async (db) => (await db.items.insertMany(manyItems(90))).length,
     90,
-    many(93).map(() => 0),
+    manyItems(93).map(() => 0),
   ),
   'TableHandle.upsert': writes((db) => db.items.upsert(item), stored(4), [0, 0, 0, 0]),
   'TableHandle.update': writes(
@@ -215,7 +217,7 @@ export const calls: Readonly<Record<string, Call>> = {
   },
   'Query.Symbol(Symbol.asyncIterator)': async ({ db }) => {
     // The first page has 250 rows, so the scan reads its second page after the fault.
-    const rows = [...[1, 2, 3].map(stored), ...(await db.items.insertMany(many(260)))];
+    const rows = [...[1, 2, 3].map(stored), ...(await db.items.insertMany(manyItems(260)))];
     const scan = db.items.find()[Symbol.asyncIterator]();
     const seen = [(await scan.next()).value];
     await db.items.delete(263);
@@ -226,12 +228,12 @@ export const calls: Readonly<Record<string, Call>> = {
   },
   'Query.update': writes((db) => db.items.find({ count: 0 }).update({ count: 1 }), 3, [1, 1, 1]),
   'Query.delete': writes((db) => db.items.find({ team: 'a' }).delete(), 3, []),
-  'Query.watch': follows<Change<{ count: number }>>(
+  'Query.watch': emits<Change<{ count: number }>>(
     (db) => db.items.find().watch(),
     (change) => (change.type === 'reset' ? 'reset' : change.row.count),
     ['reset', 1, 2, 3, 4, 5],
   ),
-  'Query.live': follows(
+  'Query.live': emits(
     (db) => db.items.find().live(),
     ([first]) => first?.count,
     [0, 1, 2, 3, 4, 5],

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Agent as HttpAgent, request as overHttp } from 'node:http';
 import { Agent as HttpsAgent, request as overHttps } from 'node:https';
 import type { Member, MemberList, MemberStatus } from '../../machines/facts.ts';
-import { accessTo } from './client-access.ts';
+import { tlsFilesFor } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';
 
 export interface StoredKey {
@@ -27,7 +27,7 @@ export class EtcdGateway {
   constructor(endpoint: string, timeoutMs?: number) {
     this.endpoint = endpoint;
     this.#timeoutMs = timeoutMs;
-    const files = accessTo(endpoint);
+    const files = tlsFilesFor(endpoint);
     this.#scheme = files === null ? 'http' : 'https';
     this.#agent =
       files === null
@@ -43,8 +43,8 @@ export class EtcdGateway {
   /** Resolves to the revision of the write once etcd has acknowledged it. */
   async put(key: string, value: string, timeoutMs?: number): Promise<number> {
     const body = { key: encode(key), value: encode(value) };
-    const answer = await this.#call('/v3/kv/put', body, timeoutMs);
-    return Number(headerOf(answer)['revision']);
+    const response = await this.#call('/v3/kv/put', body, timeoutMs);
+    return Number(headerOf(response)['revision']);
   }
 
   /** Sends a write that every member refuses to apply. */
@@ -59,12 +59,12 @@ export class EtcdGateway {
   async list(prefix: string): Promise<StoredKey[]> {
     const bytes = Buffer.from(prefix);
     bytes[bytes.length - 1] = (bytes[bytes.length - 1] ?? 0) + 1;
-    const answer = await this.#call(
+    const response = await this.#call(
       '/v3/kv/range',
       { key: encode(prefix), range_end: bytes.toString('base64') },
       30_000,
     );
-    return listOf(answer['kvs']).map((pair) => ({
+    return listOf(response['kvs']).map((pair) => ({
       key: decode(pair['key']),
       value: decode(pair['value']),
       modRevision: Number(pair['mod_revision']),
@@ -79,31 +79,31 @@ export class EtcdGateway {
   /** Returns the member list. Without `linearizable`, it is the local one and may be stale. */
   async members(options: { readonly linearizable?: boolean } = {}): Promise<MemberList> {
     const linearizable = options.linearizable ?? false;
-    const answer = await this.#call(
+    const response = await this.#call(
       '/v3/cluster/member/list',
       linearizable ? { linearizable } : {},
     );
     return {
-      clusterId: idOf(headerOf(answer)['cluster_id']),
-      members: listOf(answer['members']).map(memberOf),
+      clusterId: idOf(headerOf(response)['cluster_id']),
+      members: listOf(response['members']).map(memberOf),
     };
   }
 
   async status(timeoutMs?: number): Promise<MemberStatus> {
-    const answer = await this.#call('/v3/maintenance/status', {}, timeoutMs);
-    const header = headerOf(answer);
-    const leaderId = idOf(answer['leader']);
+    const response = await this.#call('/v3/maintenance/status', {}, timeoutMs);
+    const header = headerOf(response);
+    const leaderId = idOf(response['leader']);
     return {
       memberId: idOf(header['member_id']),
       clusterId: idOf(header['cluster_id']),
       leaderId: leaderId === '0' ? null : leaderId,
-      raftTerm: Number(answer['raftTerm']),
-      raftIndex: Number(answer['raftIndex']),
-      raftAppliedIndex: Number(answer['raftAppliedIndex'] ?? 0),
+      raftTerm: Number(response['raftTerm']),
+      raftIndex: Number(response['raftIndex']),
+      raftAppliedIndex: Number(response['raftAppliedIndex'] ?? 0),
       revision: Number(header['revision']),
-      dbSizeBytes: Number(answer['dbSize']),
-      version: String(answer['version']),
-      learner: answer['isLearner'] === true,
+      dbSizeBytes: Number(response['dbSize']),
+      version: String(response['version']),
+      learner: response['isLearner'] === true,
     };
   }
 
@@ -144,8 +144,8 @@ function memberOf(entry: Json): Member {
   };
 }
 
-function headerOf(answer: Json): Json {
-  return (answer['header'] as Json | undefined) ?? {};
+function headerOf(response: Json): Json {
+  return (response['header'] as Json | undefined) ?? {};
 }
 
 function listOf(value: unknown): Json[] {

@@ -75,7 +75,7 @@ export class EtcdProcess {
   start(
     clusterState: 'new' | 'existing',
     initialCluster: string,
-    moreFlags: readonly string[] = [],
+    extraFlags: readonly string[] = [],
   ): void {
     this.#arguments = [
       ['--name', this.name],
@@ -88,7 +88,7 @@ export class EtcdProcess {
       ['--initial-cluster-state', clusterState],
       ['--logger', 'zap'],
       unsafeNoFsync() ? ['--unsafe-no-fsync'] : [],
-      moreFlags,
+      extraFlags,
     ].flat();
     this.restart();
   }
@@ -116,9 +116,9 @@ export class EtcdProcess {
     const child = this.#child;
     this.#child = undefined;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
-    const gone = new Promise((resolve) => child.once('close', resolve));
+    const closed = new Promise((resolve) => child.once('close', resolve));
     child.kill(signal);
-    await gone;
+    await closed;
   }
 
   /** Resolves once every thread has stopped, because the signal is asynchronous. */
@@ -175,18 +175,18 @@ export async function emptyEtcdCluster(): Promise<EtcdCluster> {
 /** Starts a cluster of `size` members and waits until each answers its health check. */
 export async function startEtcdCluster(
   size: number,
-  moreFlags: readonly string[] = [],
+  extraFlags: readonly string[] = [],
 ): Promise<EtcdCluster> {
   const cluster = await emptyEtcdCluster();
   for (let index = 0; index < size; index += 1) await cluster.addBlank();
   const initialCluster = initialClusterOf(cluster.members);
-  for (const member of cluster.members) member.start('new', initialCluster, moreFlags);
+  for (const member of cluster.members) member.start('new', initialCluster, extraFlags);
   try {
-    await Promise.all(cluster.members.map((member) => healthy(member)));
-  } catch (problem) {
+    await Promise.all(cluster.members.map((member) => waitUntilEtcdHealthy(member)));
+  } catch (error) {
     const logs = await Promise.all(cluster.members.map((member) => member.log()));
     await cluster.stop();
-    throw new Error(`the test cluster did not start: ${logs.join('\n')}`, { cause: problem });
+    throw new Error(`the test cluster did not start: ${logs.join('\n')}`, { cause: error });
   }
   return cluster;
 }
@@ -196,7 +196,7 @@ export function initialClusterOf(members: readonly EtcdProcess[]): string {
 }
 
 /** Waits until etcd's health endpoint reports that it serves linearizable reads. */
-export async function healthy(member: EtcdProcess, withinMs = 30_000): Promise<void> {
+export async function waitUntilEtcdHealthy(member: EtcdProcess, withinMs = 30_000): Promise<void> {
   const health = async () =>
     (await fetch(`${member.clientUrl}/health`, { signal: AbortSignal.timeout(2_000) })).ok;
   await waitUntil(health, { what: `${member.name} is healthy`, withinMs, everyMs: 20 });
@@ -207,12 +207,12 @@ function etcdPath(): string {
   return directory === undefined ? 'etcd' : join(directory, 'etcd');
 }
 
-let knowsUnsafeNoFsync: boolean | undefined;
+let supportsUnsafeNoFsync: boolean | undefined;
 
 function unsafeNoFsync(): boolean {
-  if (knowsUnsafeNoFsync === undefined) {
+  if (supportsUnsafeNoFsync === undefined) {
     const { stdout, stderr } = spawnSync(etcdPath(), ['--help'], { encoding: 'utf8' });
-    knowsUnsafeNoFsync = `${stdout}${stderr}`.includes('--unsafe-no-fsync');
+    supportsUnsafeNoFsync = `${stdout}${stderr}`.includes('--unsafe-no-fsync');
   }
-  return knowsUnsafeNoFsync;
+  return supportsUnsafeNoFsync;
 }

@@ -14,8 +14,8 @@ import { encodePacket } from './encode-packet.ts';
 import { LoopbackBlock } from './loopback.ts';
 import { waitUntil } from './wait-until.ts';
 
-const pingEveryMs = 20;
-const answerWithinMs = 500;
+const pingIntervalMs = 20;
+const pingTimeoutMs = 500;
 
 /** Measurements of a pool during one observation. */
 export interface PoolHealth {
@@ -42,7 +42,7 @@ export class FloodedPool {
   readonly #block = new LoopbackBlock();
   readonly #keyring = new Keyring([randomBytes(32)]);
   readonly #settings: Partial<GossipSettings>;
-  readonly #accused: string[] = [];
+  readonly #falselySuspected: string[] = [];
   readonly #problems: string[] = [];
   readonly #addresses: { addr: string; port: number }[] = [];
   #prober: Socket | undefined;
@@ -62,7 +62,8 @@ export class FloodedPool {
         settings: this.#settings,
       });
       gossip.events$.subscribe(({ type, member }) => {
-        if (type === 'suspected' || type === 'failed') this.#accused.push(`${type} ${member.name}`);
+        if (type === 'suspected' || type === 'failed')
+          this.#falselySuspected.push(`${type} ${member.name}`);
       });
       gossip.problems$.subscribe(({ code, message }) => this.#problems.push(`${code}: ${message}`));
       this.nodes.push(gossip);
@@ -78,28 +79,28 @@ export class FloodedPool {
     await once(this.#prober, 'listening');
   }
 
-  /** Floods the first node for `forMs`, and pings it at a steady rate meanwhile. */
-  async watch(flood: Flood, forMs: number): Promise<PoolHealth> {
+  /** Floods the first node for `durationMs`, and pings it at a steady rate meanwhile. */
+  async watch(flood: Flood, durationMs: number): Promise<PoolHealth> {
     // The prober has the key, and its first ping makes it a known sender.
     await this.#pingFor(200);
     const sent = flood === 'none' ? () => 0 : await this.#startFlood(flood);
     const before = sent();
-    const [accused, problems] = [this.#accused.length, this.#problems.length];
+    const [accused, problems] = [this.#falselySuspected.length, this.#problems.length];
     const delay = monitorEventLoopDelay({ resolution: 5 });
     delay.enable();
-    const trips = await this.#pingFor(forMs);
+    const roundTripsMs = await this.#pingFor(durationMs);
     delay.disable();
     const flooded = sent() - before;
     this.#flooder?.kill('SIGKILL');
-    const answered = trips.filter((ms) => ms !== null).sort((a, b) => a - b);
+    const answered = roundTripsMs.filter((ms) => ms !== null).sort((a, b) => a - b);
     const quantile = (share: number) => answered[Math.floor(answered.length * share)] ?? Infinity;
     return {
-      pings: trips.length,
-      answeredShare: answered.length / trips.length,
+      pings: roundTripsMs.length,
+      answeredShare: answered.length / roundTripsMs.length,
       roundTripP50Ms: quantile(0.5),
       roundTripP99Ms: quantile(0.99),
       loopDelayP99Ms: delay.percentile(99) / 1e6,
-      accused: this.#accused.slice(accused),
+      accused: this.#falselySuspected.slice(accused),
       problems: this.#problems.slice(problems),
       flooded,
     };
@@ -113,31 +114,31 @@ export class FloodedPool {
   }
 
   /** Returns round-trip times in ms, with null for a ping that was not answered in time. */
-  async #pingFor(forMs: number): Promise<(number | null)[]> {
+  async #pingFor(durationMs: number): Promise<(number | null)[]> {
     const prober = this.#prober;
     const [target] = this.#addresses;
     if (prober === undefined || target === undefined) throw new Error('not started');
     const sentAt: number[] = [];
-    const trips: (number | null)[] = [];
-    const heard = (bytes: Buffer) => {
+    const roundTripsMs: (number | null)[] = [];
+    const onPacket = (bytes: Buffer) => {
       for (const message of decodePacket(bytes, { keyring: this.#keyring }).messages) {
         if (message.type !== 'ack') continue;
         const ms = performance.now() - (sentAt[message.seqNo] ?? Number.NaN);
-        if (ms <= answerWithinMs) trips[message.seqNo] = ms;
+        if (ms <= pingTimeoutMs) roundTripsMs[message.seqNo] = ms;
       }
     };
-    prober.on('message', heard);
-    const endMs = performance.now() + forMs;
+    prober.on('message', onPacket);
+    const endMs = performance.now() + durationMs;
     while (performance.now() < endMs) {
       const seqNo = sentAt.push(performance.now()) - 1;
-      trips.push(null);
+      roundTripsMs.push(null);
       const ping = encodePacket([{ type: 'ping', seqNo, node: 'n1' }], { keyring: this.#keyring });
       prober.send(ping, target.port, target.addr);
-      await pause(pingEveryMs);
+      await pause(pingIntervalMs);
     }
-    await pause(answerWithinMs);
-    prober.off('message', heard);
-    return trips;
+    await pause(pingTimeoutMs);
+    prober.off('message', onPacket);
+    return roundTripsMs;
   }
 
   /** Starts the flood, and returns a function that gives the number sent so far. */
@@ -191,8 +192,8 @@ function floodPackets(flood: Flood): readonly string[] {
 function floodStreams(): readonly string[] {
   const keyring = new Keyring([randomBytes(32)]);
   const ping = { type: 'ping', seqNo: 1, node: 'n1' } as const;
-  const endless = (lengthBytes: number, follows: number) => {
-    const start = Buffer.alloc(5 + follows);
+  const truncatedFrame = (lengthBytes: number, bodyBytes: number) => {
+    const start = Buffer.alloc(5 + bodyBytes);
     start[0] = 10;
     start.writeUInt32BE(lengthBytes, 1);
     return start;
@@ -201,8 +202,8 @@ function floodStreams(): readonly string[] {
     new Uint8Array(0),
     randomBytes(300),
     encodeStream(ping, { role: 'dialler', keyring }),
-    endless(3 * 1024 * 1024, 200_000),
-    endless(0xffff_ffff, 10),
+    truncatedFrame(3 * 1024 * 1024, 200_000),
+    truncatedFrame(0xffff_ffff, 10),
   ].map(base64);
 }
 

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-const handedOut = new Set<number>();
+const allocatedPorts = new Set<number>();
 
 /**
  * Returns a port for another process to listen on. Port 0 is not safe: the kernel may give that
@@ -11,8 +11,8 @@ const handedOut = new Set<number>();
 export async function freePort(address = '127.0.0.1'): Promise<number> {
   for (;;) {
     const port = randomInt(10_000, 32_768);
-    if (handedOut.has(port)) continue;
-    handedOut.add(port);
+    if (allocatedPorts.has(port)) continue;
+    allocatedPorts.add(port);
     const server = createServer().listen(port, address);
     try {
       await once(server, 'listening');

@@ -49,10 +49,10 @@ export class VirtualClock implements Timers {
     throw new Error(`the condition did not hold within ${withinMs} virtual ms`);
   }
 
-  async #advance(untilMs: number, isEnough: () => boolean): Promise<boolean> {
+  async #advance(untilMs: number, isDone: () => boolean): Promise<boolean> {
     for (;;) {
-      await settle();
-      if (isEnough()) return true;
+      await flushMicrotasks();
+      if (isDone()) return true;
       const next = this.#next();
       if (next === undefined || next.dueMs > untilMs) break;
       this.#timers.delete(next.id);
@@ -60,7 +60,7 @@ export class VirtualClock implements Timers {
       next.run();
     }
     this.#nowMs = Math.max(this.#nowMs, untilMs);
-    return isEnough();
+    return isDone();
   }
 
   #next(): Timer | undefined {
@@ -79,7 +79,7 @@ export class VirtualClock implements Timers {
 export class NodeClock implements Timers {
   readonly #time: VirtualClock;
   readonly #offsetMs: number;
-  readonly #late = new Map<number, () => void>();
+  readonly #overdue = new Map<number, () => void>();
   #stalled = false;
 
   constructor(time: VirtualClock, offsetMs = 0) {
@@ -93,14 +93,14 @@ export class NodeClock implements Timers {
 
   setTimeout(run: () => void, ms: number): number {
     const handle = this.#time.setTimeout(() => {
-      if (this.#stalled) this.#late.set(handle, run);
+      if (this.#stalled) this.#overdue.set(handle, run);
       else run();
     }, ms);
     return handle;
   }
 
   clearTimeout(handle: number | NodeJS.Timeout): void {
-    this.#late.delete(Number(handle));
+    this.#overdue.delete(Number(handle));
     this.#time.clearTimeout(handle);
   }
 
@@ -110,15 +110,15 @@ export class NodeClock implements Timers {
 
   resume(): void {
     this.#stalled = false;
-    for (const [handle, run] of this.#late) {
-      this.#late.delete(handle);
+    for (const [handle, run] of this.#overdue) {
+      this.#overdue.delete(handle);
       run();
     }
   }
 }
 
 /** Lets pending promise callbacks run. */
-async function settle(): Promise<void> {
+async function flushMicrotasks(): Promise<void> {
   for (let turn = 0; turn < 8; turn += 1) await Promise.resolve();
 }
 
@@ -217,22 +217,25 @@ export class GossipNetwork {
 
   /** Connects after one latency. It is refused if nothing listens, and hangs if blocked. */
   connect(client: Host, to: SocketAddress, handlers: StreamHandlers): ByteStream {
-    const near = new SimulatedStream(this, client, handlers);
+    const clientEnd = new SimulatedStream(this, client, handlers);
     this.clock.setTimeout(() => {
       const host = this.#hosts.get(formatAddress(to));
-      if (near.closed || !this.passes(client.address.addr, to.addr, 'stream')) return;
+      if (clientEnd.closed || !this.passes(client.address.addr, to.addr, 'stream')) return;
       if (host === undefined) {
-        near.fail('connection refused');
+        clientEnd.fail('connection refused');
         return;
       }
       this.deliver(host, () => {
-        const far = new SimulatedStream(this, host, noHandlers);
-        far.join(near);
-        far.handlers = host.handlers.onStream(far, { addr: client.address.addr, port: 1 });
-        near.join(far);
+        const serverEnd = new SimulatedStream(this, host, noHandlers);
+        serverEnd.join(clientEnd);
+        serverEnd.handlers = host.handlers.onStream(serverEnd, {
+          addr: client.address.addr,
+          port: 1,
+        });
+        clientEnd.join(serverEnd);
       });
     }, this.latencyMs);
-    return near;
+    return clientEnd;
   }
 
   deliver(host: Host, read: () => void): void {
@@ -279,7 +282,7 @@ class SimulatedStream implements ByteStream {
   closed = false;
   readonly #network: GossipNetwork;
   readonly #host: Host;
-  readonly #early: Uint8Array[] = [];
+  readonly #pendingWrites: Uint8Array[] = [];
   #peer: SimulatedStream | undefined;
 
   constructor(network: GossipNetwork, host: Host, handlers: StreamHandlers) {
@@ -291,14 +294,15 @@ class SimulatedStream implements ByteStream {
 
   join(peer: SimulatedStream): void {
     this.#peer = peer;
-    for (const bytes of this.#early.splice(0)) this.#carry(peer, () => peer.#receive(bytes));
+    for (const bytes of this.#pendingWrites.splice(0))
+      this.#transmit(peer, () => peer.#receive(bytes));
   }
 
   write(bytes: Uint8Array): void {
     const peer = this.#peer;
     if (this.closed) return;
-    if (peer === undefined) this.#early.push(bytes);
-    else this.#carry(peer, () => peer.#receive(bytes));
+    if (peer === undefined) this.#pendingWrites.push(bytes);
+    else this.#transmit(peer, () => peer.#receive(bytes));
   }
 
   end(): void {
@@ -309,7 +313,7 @@ class SimulatedStream implements ByteStream {
     if (this.closed) return;
     this.vanish();
     const peer = this.#peer;
-    if (peer !== undefined) this.#carry(peer, () => peer.fail());
+    if (peer !== undefined) this.#transmit(peer, () => peer.fail());
     this.#network.clock.setTimeout(() => this.handlers.onClose(), 0);
   }
 
@@ -330,7 +334,7 @@ class SimulatedStream implements ByteStream {
     if (!this.closed) this.handlers.onData(bytes);
   }
 
-  #carry(peer: SimulatedStream, read: () => void): void {
+  #transmit(peer: SimulatedStream, read: () => void): void {
     const network = this.#network;
     network.clock.setTimeout(() => {
       const [from, to] = [this.#host.address.addr, peer.#host.address.addr];

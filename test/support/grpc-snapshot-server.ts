@@ -28,7 +28,7 @@ function varint(value: number): Buffer {
 }
 
 /** Starts an HTTP/2 server that handles calls with `answer`, for cases that etcd never produces. */
-export async function startGrpcServer(answer: (call: ServerHttp2Stream) => void | Promise<void>) {
+export async function startGrpcServer(handler: (call: ServerHttp2Stream) => void | Promise<void>) {
   const sessions = new Set<ServerHttp2Session>();
   const server = createServer();
   server.on('session', (session) => {
@@ -38,7 +38,7 @@ export async function startGrpcServer(answer: (call: ServerHttp2Stream) => void 
   });
   server.on('stream', (call) => {
     call.on('error', () => undefined);
-    void answer(call);
+    void handler(call);
   });
   const host = new LoopbackBlock().next();
   server.listen(0, host);
@@ -57,7 +57,7 @@ export async function startGrpcServer(answer: (call: ServerHttp2Stream) => void 
 }
 
 /** Starts a response, and returns a function that ends it with gRPC trailers. */
-export function beginAnswer(call: ServerHttp2Stream) {
+export function startResponse(call: ServerHttp2Stream) {
   const trailers = { 'grpc-status': '0', 'grpc-message': '' };
   call.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
   call.once('wantTrailers', () => call.sendTrailers(trailers));

@@ -32,12 +32,12 @@ export async function healthyView(
   if (list === undefined || status === undefined || status.leaderId === null) return null;
   const { leaderId, raftTerm } = status;
   const urls = list.members.flatMap((member) => member.peerUrls);
-  const well =
-    sameText(urls.sort(), expected.map((member) => member.peerUrl).sort()) &&
-    lists.every((other) => sameText(sorted(other), sorted(list))) &&
+  const isHealthy =
+    sameJson(urls.sort(), expected.map((member) => member.peerUrl).sort()) &&
+    lists.every((other) => sameJson(sorted(other), sorted(list))) &&
     statuses.every((other) => other.leaderId === leaderId && !other.learner) &&
     list.members.every((member) => !member.learner && member.name !== '');
-  return well
+  return isHealthy
     ? { clusterId: list.clusterId, leaderId, raftTerm, members: sorted(list).members }
     : null;
 }
@@ -46,6 +46,6 @@ function sorted(list: MemberList): MemberList {
   return { ...list, members: [...list.members].sort((a, b) => (a.id < b.id ? -1 : 1)) };
 }
 
-function sameText(left: unknown, right: unknown): boolean {
+function sameJson(left: unknown, right: unknown): boolean {
   return JSON.stringify(left) === JSON.stringify(right);
 }

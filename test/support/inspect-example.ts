@@ -8,7 +8,7 @@ import { Inspection } from '../../src/node/reports/inspect.ts';
 import type { StepBounds } from '../../src/node/reports/inspect-steps.ts';
 import { statusReport } from '../../src/node/reports/status.ts';
 import { identity, member, peer, settings, statuses } from './builders.ts';
-import { looked, observed, prepared, probed } from './chart-run.ts';
+import { hostCheckReply, observed, prepared, probed } from './chart-run.ts';
 
 const recording: RecordingReport = {
   state: 'recording',
@@ -35,7 +35,7 @@ export class InspectedRun {
     this.inspection = new Inspection(clock, bounds);
     const first = firstStep(own);
     this.#snapshot = first.snapshot;
-    this.#note(firstEvent, first);
+    this.#recordStep(firstEvent, first);
   }
 
   after(ms: number): this {
@@ -46,9 +46,9 @@ export class InspectedRun {
   send(event: AnyEventObject): this {
     this.#timers.delete(event.type);
     const step = nextStep(this.#snapshot, event);
-    this.#note(event, step);
-    const seen = looked(step);
-    return seen === null ? this : this.send(seen);
+    this.#recordStep(event, step);
+    const reply = hostCheckReply(step);
+    return reply === null ? this : this.send(reply);
   }
 
   done(id: string, output: unknown): this {
@@ -88,7 +88,7 @@ export class InspectedRun {
     });
   }
 
-  #note(event: AnyEventObject, step: Step): void {
+  #recordStep(event: AnyEventObject, step: Step): void {
     this.#snapshot = step.snapshot;
     this.#seq += 1;
     for (const effect of step.effects) {
@@ -102,14 +102,17 @@ export class InspectedRun {
 
 /** `a` is the leader of three voters, and has suspected `c` for four seconds. */
 export function suspectingRun(): InspectedRun {
-  const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+  const memberIdentity = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const members = [member('a'), member('b'), member('c')];
   const probe = probed();
   const b = peer('b', { status: 'running', data: 'readable', unreachable: ['mc'] });
   const c = peer('c', { status: 'running', data: 'readable' });
   return new InspectedRun()
     .after(120)
-    .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
+    .done(
+      'prepare',
+      prepared({ identity: memberIdentity, data: { kind: 'readable', member: null } }),
+    )
     .after(80)
     .send({ type: 'gossip.changed', atMs: 200, peers: [b, c] })
     .done('launchEtcd', { pid: 4343 })
@@ -130,10 +133,10 @@ export function suspectingRun(): InspectedRun {
 /** A single node that has lost its disk, and needs an operator. */
 export function needsOperatorRun(): InspectedRun {
   const own = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
-  const known = identity('a', own);
+  const memberIdentity = identity('a', own);
   return new InspectedRun(undefined, settings('a', { requiredSize: 1 }))
     .after(120)
-    .done('prepare', prepared({ identity: known }))
+    .done('prepare', prepared({ identity: memberIdentity }))
     .send({ type: 'cluster.surveyed', atMs: 130, answer: { kind: 'silent' } })
     .after(5_000);
 }

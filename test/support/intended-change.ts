@@ -35,7 +35,7 @@ export function replacing(text: string, older: string) {
 }
 
 /** Returns a rewrite that removes an effect and its result, and keeps what followed the result. */
-export function without(id: string) {
+export function withoutEffect(id: string) {
   const isResult = (entry?: Entry) => entry?.event['actorId'] === id;
   return (entries: readonly Entry[]): readonly Entry[] =>
     entries.flatMap((entry, at) => {

@@ -35,7 +35,7 @@ export function isolatedEnvironment(
   outer: Environment,
   { url, home }: { url: string; home: string },
 ): Environment {
-  const kept = Object.entries(outer).filter(
+  const inherited = Object.entries(outer).filter(
     ([name]) =>
       testSetting.test(name) || !(cloudVariable.test(name) || personalVariable.test(name)),
   );
@@ -47,7 +47,7 @@ export function isolatedEnvironment(
     npm_config_userconfig: join(outerHome, '.npmrc'),
     npm_config_cache: join(outerHome, '.npm'),
     GIT_CONFIG_GLOBAL: join(outerHome, '.gitconfig'),
-    ...Object.fromEntries(kept),
+    ...Object.fromEntries(inherited),
     ...mockEndpoints(url),
     HOME: home,
     XDG_CACHE_HOME: join(outer['XDG_CACHE_HOME'] ?? join(outerHome, '.cache'), 'e2d-test'),

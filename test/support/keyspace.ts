@@ -10,8 +10,8 @@ const run = promisify(execFile);
 export type Pair = readonly [key: string, value: string];
 
 function etcdToolPath(name: 'etcdctl' | 'etcdutl'): string {
-  const folder = process.env['E2D_ETCD_BIN_DIR'];
-  return folder === undefined ? name : join(folder, name);
+  const binDir = process.env['E2D_ETCD_BIN_DIR'];
+  return binDir === undefined ? name : join(binDir, name);
 }
 
 async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
@@ -27,10 +27,10 @@ async function etcdctl(endpoint: string, ...args: string[]): Promise<string> {
 
 /** Returns all keys in order, including e2d's own. */
 export async function allPairs(endpoint: string): Promise<Pair[]> {
-  const answer = JSON.parse(await etcdctl(endpoint, 'get', '', '--from-key', '-w', 'json')) as {
+  const response = JSON.parse(await etcdctl(endpoint, 'get', '', '--from-key', '-w', 'json')) as {
     readonly kvs?: readonly { readonly key: string; readonly value?: string }[];
   };
-  return (answer.kvs ?? []).map(({ key, value }) => [decoded(key), decoded(value ?? '')]);
+  return (response.kvs ?? []).map(({ key, value }) => [decoded(key), decoded(value ?? '')]);
 }
 
 /** Returns all keys except e2d's own. */
@@ -39,9 +39,9 @@ export async function clientPairs(endpoint: string): Promise<Pair[]> {
 }
 
 /** The keys that e2d itself wrote, with their values as JSON. */
-export async function ownKeys(endpoint: string): Promise<Record<string, unknown>> {
-  const own = (await allPairs(endpoint)).filter(([key]) => key.startsWith('/_e2d'));
-  return Object.fromEntries(own.map(([key, value]) => [key, JSON.parse(value)]));
+export async function e2dKeys(endpoint: string): Promise<Record<string, unknown>> {
+  const e2dPairs = (await allPairs(endpoint)).filter(([key]) => key.startsWith('/_e2d'));
+  return Object.fromEntries(e2dPairs.map(([key, value]) => [key, JSON.parse(value)]));
 }
 
 function decoded(base64: string): string {
@@ -54,9 +54,9 @@ export async function putKey(gateway: EtcdGateway, key: string, value: string): 
     try {
       // etcd reports a dropped write after 7 seconds.
       return await gateway.put(key, value, underLoad(10_000));
-    } catch (problem) {
-      const wasDropped = /etcdserver: (leader changed|request timed out)/.test(String(problem));
-      if (!wasDropped || attempt === 3) throw problem;
+    } catch (error) {
+      const wasDropped = /etcdserver: (leader changed|request timed out)/.test(String(error));
+      if (!wasDropped || attempt === 3) throw error;
     }
   }
 }
@@ -75,8 +75,8 @@ export async function fill(gateway: EtcdGateway, count = 40, label = 'value'): P
 export async function watchFrom(endpoint: string, revision: number): Promise<string> {
   try {
     return await etcdctl(endpoint, 'watch', '/app/', '--prefix', `--rev=${revision}`);
-  } catch (problem) {
-    const { stderr = '', stdout = '' } = problem as { stderr?: string; stdout?: string };
+  } catch (error) {
+    const { stderr = '', stdout = '' } = error as { stderr?: string; stdout?: string };
     return `${stdout}${stderr}`;
   }
 }

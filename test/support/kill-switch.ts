@@ -9,8 +9,8 @@ const hook = resolve(import.meta.dirname, 'kill-switch-hook.mjs');
  * a chart step to its event log, before any effect of that step starts.
  */
 export class KillSwitch {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'e2d-kill-switch-'));
-  readonly #file = join(this.#folder, 'armed');
+  readonly #directory = mkdtempSync(join(tmpdir(), 'e2d-kill-switch-'));
+  readonly #file = join(this.#directory, 'armed');
   /** The prefix for a node's command line. */
   readonly commandPrefix: readonly string[] = [
     'env',
@@ -35,6 +35,6 @@ export class KillSwitch {
   }
 
   remove(): void {
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }

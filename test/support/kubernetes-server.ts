@@ -29,46 +29,46 @@ export class KubernetesServer {
   port = 0;
 
   static async start(authority: CertificateAuthority): Promise<KubernetesServer> {
-    const served = new KubernetesServer();
+    const mock = new KubernetesServer();
     const { certificate: cert, key } = authority.issue('kube-apiserver', ['127.0.0.1']);
     const server = createServer({ cert, key }, async (request, response) => {
-      const { status, body } = await served.#answer(request);
+      const { status, body } = await mock.#respond(request);
       response.writeHead(status, { 'content-type': 'application/json' });
       response.end(JSON.stringify(body));
     });
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     onTestFinished(() => void server.close());
-    served.port = (server.address() as AddressInfo).port;
-    return served;
+    mock.port = (server.address() as AddressInfo).port;
+    return mock;
   }
 
-  async #answer(request: IncomingMessage): Promise<{ status: number; body: unknown }> {
+  async #respond(request: IncomingMessage): Promise<{ status: number; body: unknown }> {
     const { method = 'GET', headers } = request;
     const { pathname: path, searchParams } = new URL(request.url ?? '/', 'https://api');
     if (headers.authorization !== 'Bearer a-token') return { status: 403, body: failure };
-    const known = this.objects.get(path);
+    const existing = this.objects.get(path);
     if (method === 'GET') {
       const selector = searchParams.get('labelSelector');
       if (selector !== null) return { status: 200, body: this.#list(path, selector) };
-      return known ? { status: 200, body: known } : { status: 404, body: failure };
+      return existing ? { status: 200, body: existing } : { status: 404, body: failure };
     }
     const namespace = path.split('/namespaces/')[1]?.split('/')[0] ?? '';
     if (!this.namespaces.has(namespace)) return { status: 404, body: failure };
     this.changes.push(`${method} ${path}`);
     if (method === 'DELETE') return { status: this.objects.delete(path) ? 200 : 404, body: {} };
     const sent = JSON.parse(await text(request)) as StoredObject & Record<string, unknown>;
-    const place = method === 'POST' ? `${path}/${sent.metadata.name}` : path;
-    const version = this.objects.get(place)?.metadata.resourceVersion;
+    const objectPath = method === 'POST' ? `${path}/${sent.metadata.name}` : path;
+    const version = this.objects.get(objectPath)?.metadata.resourceVersion;
     if (sent.metadata.resourceVersion !== version) return { status: 409, body: failure };
-    this.put(place, sent);
-    return { status: method === 'POST' ? 201 : 200, body: this.objects.get(place) };
+    this.put(objectPath, sent);
+    return { status: method === 'POST' ? 201 : 200, body: this.objects.get(objectPath) };
   }
 
   #list(path: string, selector: string) {
     const pairs = selector.split(',').map((pair) => pair.split('='));
     const items = [...this.objects]
-      .filter(([place]) => place.startsWith(`${path}/`))
+      .filter(([objectPath]) => objectPath.startsWith(`${path}/`))
       .map(([, object]) => object)
       .filter(({ metadata: { labels = {} } }) =>
         pairs.every(([name = '', value]) => labels[name] === value),
@@ -76,10 +76,10 @@ export class KubernetesServer {
     return { kind: 'List', items };
   }
 
-  put(place: string, object: StoredObject & Record<string, unknown>): void {
+  put(objectPath: string, object: StoredObject & Record<string, unknown>): void {
     this.#version += 1;
     const metadata = { ...object.metadata, resourceVersion: String(this.#version) };
-    this.objects.set(place, { ...object, metadata });
+    this.objects.set(objectPath, { ...object, metadata });
   }
 }
 

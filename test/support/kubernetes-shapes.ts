@@ -4,14 +4,14 @@ import { z } from 'zod';
  * The Kubernetes fields that our manifests use, from the published definitions. Other fields are
  * rejected, because the API server would drop them with at most a warning.
  */
-const texts = z.record(z.string(), z.string());
+const stringMap = z.record(z.string(), z.string());
 const metadata = z.strictObject({
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/),
   namespace: z.string(),
-  labels: texts.optional(),
+  labels: stringMap.optional(),
 });
-const podMetadata = z.strictObject({ labels: texts });
-const selector = z.strictObject({ matchLabels: texts });
+const podMetadata = z.strictObject({ labels: stringMap });
+const selector = z.strictObject({ matchLabels: stringMap });
 const seccompProfile = z.strictObject({ type: z.literal('RuntimeDefault') });
 const user = z.int().min(0);
 
@@ -78,7 +78,7 @@ const volume = z.strictObject({
 const podSpec = z.strictObject({
   hostNetwork: z.literal(true),
   dnsPolicy: z.enum(['Default', 'ClusterFirst', 'ClusterFirstWithHostNet']).optional(),
-  nodeSelector: texts.optional(),
+  nodeSelector: stringMap.optional(),
   priorityClassName: z.string(),
   tolerations: z.array(z.strictObject({ operator: z.literal('Exists') })).optional(),
   terminationGracePeriodSeconds: z.int(),
@@ -98,14 +98,14 @@ const core = { apiVersion: z.literal('v1'), metadata };
 const rbac = { apiVersion: z.literal('rbac.authorization.k8s.io/v1'), metadata };
 
 /** One document of a manifest. */
-export const manifestShape = z.discriminatedUnion('kind', [
+export const manifestSchema = z.discriminatedUnion('kind', [
   z.strictObject({ ...core, kind: z.literal('ServiceAccount') }),
   z.strictObject({
     ...core,
     kind: z.literal('Service'),
     spec: z.strictObject({
       clusterIP: z.literal('None'),
-      selector: texts,
+      selector: stringMap,
       ports: z.array(z.strictObject({ name: z.string(), port: z.int() })),
     }),
   }),
@@ -166,7 +166,7 @@ const backupPod = z.strictObject({
 });
 
 /** One document of the manifest for scheduled backups. */
-export const backupShape = z.discriminatedUnion('kind', [
+export const backupManifestSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     ...core,
     kind: z.literal('PersistentVolumeClaim'),

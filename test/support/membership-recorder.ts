@@ -16,19 +16,23 @@ export class MembershipRecorder {
   readonly #loop: Promise<void>;
   #running = true;
   /** The number of polling rounds started, and the last round that got a list. */
-  #begun = 0;
-  #seen = 0;
+  #roundsStarted = 0;
+  #lastSuccessfulRound = 0;
 
-  constructor(endpoints: readonly string[], everyMs = 200) {
+  constructor(endpoints: readonly string[], intervalMs = 200) {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint, 1_000));
-    this.#loop = this.#watch(everyMs);
+    this.#loop = this.#poll(intervalMs);
   }
 
   /** Resolves when a round that started after this call has seen a member list. */
   async hasLooked(): Promise<void> {
-    const next = this.#begun + 1;
+    const next = this.#roundsStarted + 1;
     const what = 'a member list is recorded';
-    await waitUntil(() => this.#seen >= next, { what, withinMs: 10_000, everyMs: 20 });
+    await waitUntil(() => this.#lastSuccessfulRound >= next, {
+      what,
+      withinMs: 10_000,
+      everyMs: 20,
+    });
   }
 
   async stop(): Promise<void> {
@@ -37,22 +41,22 @@ export class MembershipRecorder {
     for (const gateway of this.#gateways) gateway.close();
   }
 
-  async #watch(everyMs: number): Promise<void> {
+  async #poll(intervalMs: number): Promise<void> {
     while (this.#running) {
-      this.#begun += 1;
-      const round = this.#begun;
+      this.#roundsStarted += 1;
+      const round = this.#roundsStarted;
       await Promise.all(
         this.#gateways.map((gateway) =>
           gateway.members().then(
             (list) => {
               this.#record(list);
-              this.#seen = round;
+              this.#lastSuccessfulRound = round;
             },
             () => undefined,
           ),
         ),
       );
-      await pause(everyMs);
+      await pause(intervalMs);
     }
   }
 

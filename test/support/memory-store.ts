@@ -30,7 +30,7 @@ export class MemoryStore implements ObjectStore {
   mostReads = 0;
   readonly #objects = new Map<string, Buffer>();
   readonly #faults = new Map<Operation, Fault[]>();
-  #reads = 0;
+  #activeReads = 0;
 
   constructor(objects: Readonly<Record<string, string | Uint8Array>> = {}) {
     for (const [key, body] of Object.entries(objects)) this.put(key, body);
@@ -74,17 +74,17 @@ export class MemoryStore implements ObjectStore {
   }
 
   async read(key: string, bounds: Bounds): Promise<Readable> {
-    this.#reads += 1;
-    this.mostReads = Math.max(this.mostReads, this.#reads);
+    this.#activeReads += 1;
+    this.mostReads = Math.max(this.mostReads, this.#activeReads);
     try {
       await this.#begin('read', key, bounds);
       const body = this.#objects.get(key);
       if (body === undefined) throw failure('E2D_STORE_MISSING', key);
       return Readable.from([body]).once('close', () => {
-        this.#reads -= 1;
+        this.#activeReads -= 1;
       });
     } catch (error) {
-      this.#reads -= 1;
+      this.#activeReads -= 1;
       throw error;
     }
   }

@@ -13,22 +13,22 @@ export const laterE2d: readonly string[] = [
 ];
 
 /** The first release. */
-const earlierCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
+const firstReleaseCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 
 /** Checks whether the git history includes the first release. */
 export function hasFirstReleaseCommit(): boolean {
-  return spawnSync('git', ['cat-file', '-e', earlierCommit], { cwd: project }).status === 0;
+  return spawnSync('git', ['cat-file', '-e', firstReleaseCommit], { cwd: project }).status === 0;
 }
 
 /** Builds the first release in a directory, with the current packages. */
-export function buildEarlierE2d(folder: string): readonly string[] {
-  const archive = execFileSync('git', ['archive', earlierCommit], {
+export function buildFirstRelease(directory: string): readonly string[] {
+  const archive = execFileSync('git', ['archive', firstReleaseCommit], {
     cwd: project,
     maxBuffer: 2 ** 30,
   });
-  execFileSync('tar', ['-x', '-C', folder], { input: archive });
-  symlinkSync(join(project, 'node_modules'), join(folder, 'node_modules'));
+  execFileSync('tar', ['-x', '-C', directory], { input: archive });
+  symlinkSync(join(project, 'node_modules'), join(directory, 'node_modules'));
   // Skip type checking, because that version imports packages that are no longer installed.
-  spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', folder, '--noCheck']);
-  return [process.execPath, join(folder, 'dist/src/cli/main.js')];
+  spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', directory, '--noCheck']);
+  return [process.execPath, join(directory, 'dist/src/cli/main.js')];
 }

@@ -4,8 +4,8 @@ import {
   type EtcdCluster,
   type EtcdProcess,
   emptyEtcdCluster,
-  healthy,
   initialClusterOf,
+  waitUntilEtcdHealthy,
 } from './etcd-launcher.ts';
 import { freePort } from './free-port.ts';
 
@@ -43,7 +43,7 @@ export class PartitionableEtcd {
   }
 
   async untilHealthy(): Promise<void> {
-    await Promise.all(this.cluster.members.map((member) => healthy(member, 90_000)));
+    await Promise.all(this.cluster.members.map((member) => waitUntilEtcdHealthy(member, 90_000)));
   }
 
   async stop(): Promise<void> {
@@ -55,23 +55,23 @@ export class PartitionableEtcd {
   async #startProxy(member: EtcdProcess): Promise<string> {
     const { hostname, port } = new URL(member.peerUrl);
     const innerPort = await freePort(hostname);
-    const proxy = createServer({ noDelay: true }, (near) => {
-      near.on('error', () => undefined);
-      near.once('data', (head) => {
+    const proxy = createServer({ noDelay: true }, (downstream) => {
+      downstream.on('error', () => undefined);
+      downstream.once('data', (head) => {
         // A Raft request names its sender in the header X-PeerURLs.
         const ends = this.cluster.members.filter(
           (one) => one === member || head.includes(one.peerUrl),
         );
-        if (ends.some((one) => one === this.#isolated)) return void near.destroy();
-        const far = connect({ host: hostname, port: innerPort, noDelay: true });
-        this.#links.set(near, ends);
-        far.on('error', () => near.destroy());
-        near.on('close', () => {
-          this.#links.delete(near);
-          far.destroy();
+        if (ends.some((one) => one === this.#isolated)) return void downstream.destroy();
+        const upstream = connect({ host: hostname, port: innerPort, noDelay: true });
+        this.#links.set(downstream, ends);
+        upstream.on('error', () => downstream.destroy());
+        downstream.on('close', () => {
+          this.#links.delete(downstream);
+          upstream.destroy();
         });
-        far.write(head);
-        near.pipe(far).pipe(near);
+        upstream.write(head);
+        downstream.pipe(upstream).pipe(downstream);
       });
     });
     this.#proxies.push(proxy);

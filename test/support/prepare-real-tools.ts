@@ -58,7 +58,7 @@ function exportChromiumPath(): void {
 
 /** Does not check types. The check that runs before the tests does that. */
 function build(): void {
-  const program = resolve(import.meta.dirname, '../../build.js');
-  const { status, stderr } = spawnSync(process.execPath, [program], { encoding: 'utf8' });
+  const buildScript = resolve(import.meta.dirname, '../../build.js');
+  const { status, stderr } = spawnSync(process.execPath, [buildScript], { encoding: 'utf8' });
   if (status !== 0) throw new Error(`e2d cannot be built:\n${stderr}`);
 }

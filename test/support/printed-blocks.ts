@@ -4,7 +4,7 @@ import { readFiles } from '../architecture/project-files.ts';
  * Returns the shell blocks of all pages by location, such as `docs/tutorial.md: Restore`. Further
  * blocks under one heading are numbered: `docs/tutorial.md: Restore, 2`.
  */
-export function printedBlocks(): ReadonlyMap<string, string> {
+export function docsShellBlocks(): ReadonlyMap<string, string> {
   const blocks = new Map<string, string>();
   for (const { path, text } of readFiles(/^([A-Z]+|docs\/.*)\.md$/)) {
     let heading = '';
@@ -26,9 +26,9 @@ export function printedBlocks(): ReadonlyMap<string, string> {
 let cached: ReadonlyMap<string, string> | undefined;
 
 /** Returns the block at a location. Throws if there is none. */
-export function printed(place: string): string {
-  cached ??= printedBlocks();
-  const code = cached.get(place);
-  if (code === undefined) throw new Error(`no shell lines are printed at ${place}`);
+export function printed(location: string): string {
+  cached ??= docsShellBlocks();
+  const code = cached.get(location);
+  if (code === undefined) throw new Error(`no shell lines are printed at ${location}`);
   return code;
 }

@@ -14,35 +14,35 @@ const everyKey = { key: 'AA==', range_end: 'AA==' };
 export class RandomHistory {
   readonly #url: string;
   readonly #random: SeededRandom;
-  readonly #shortestTtl: number;
+  readonly #minTtlSeconds: number;
   readonly #closing = new AbortController();
   readonly #ttls = new Map<string, number>();
-  readonly #seen = new Set<string>();
+  readonly #seenLeases = new Set<string>();
   /** All changes since the watch started, one entry per revision. */
   readonly changes: StoredRevision[] = [];
   /** The hashes that the live etcd reported. */
   readonly hashes: KeyspaceHash[] = [];
 
-  constructor(clientUrl: string, seed: number, shortestTtl = 1) {
-    this.#shortestTtl = shortestTtl;
+  constructor(clientUrl: string, seed: number, minTtlSeconds = 1) {
+    this.#minTtlSeconds = minTtlSeconds;
     this.#url = clientUrl;
     this.#random = new SeededRandom(seed);
   }
 
   /** Follows all changes from this revision on. */
   async follow(from: number): Promise<void> {
-    const answer = await fetch(`${this.#url}/v3/watch`, {
+    const response = await fetch(`${this.#url}/v3/watch`, {
       method: 'POST',
       body: JSON.stringify({ create_request: { ...everyKey, start_revision: String(from) } }),
       signal: this.#closing.signal,
     });
     const read = async () => {
       let text = '';
-      for await (const chunk of answer.body ?? []) {
+      for await (const chunk of response.body ?? []) {
         text += Buffer.from(chunk as Uint8Array).toString('latin1');
         const lines = text.split('\n');
         text = lines.pop() ?? '';
-        for (const line of lines) this.#take(JSON.parse(line).result.events ?? []);
+        for (const line of lines) this.#recordEvents(JSON.parse(line).result.events ?? []);
       }
     };
     read().catch(() => undefined);
@@ -67,8 +67,8 @@ export class RandomHistory {
   /** Waits for the last change, ends the watch, and returns the revision of that change. */
   async close(): Promise<number> {
     const last = await this.revision();
-    const isThere = () => (this.changes.at(-1)?.revision ?? 0) >= last;
-    await waitUntil(isThere, { what: `revision ${last} was seen`, withinMs: 20_000 });
+    const hasSeenLast = () => (this.changes.at(-1)?.revision ?? 0) >= last;
+    await waitUntil(hasSeenLast, { what: `revision ${last} was seen`, withinMs: 20_000 });
     this.#closing.abort();
     return last;
   }
@@ -83,7 +83,7 @@ export class RandomHistory {
     return String(id);
   }
 
-  #take(events: readonly Json[]): void {
+  #recordEvents(events: readonly Json[]): void {
     for (const { type, kv } of events as { type?: string; kv: Record<string, string> }[]) {
       const revision = Number(kv['mod_revision']);
       const key = Buffer.from(kv['key'] ?? '', 'base64');
@@ -94,8 +94,8 @@ export class RandomHistory {
         this.changes.push(change);
       }
       const { lease } = kv;
-      if (lease !== undefined && !this.#seen.has(lease)) {
-        this.#seen.add(lease);
+      if (lease !== undefined && !this.#seenLeases.has(lease)) {
+        this.#seenLeases.add(lease);
         const grantedSeconds = this.#ttls.get(lease) ?? null;
         (change.leases as object[]).push({ id: lease, grantedSeconds });
       }
@@ -127,11 +127,11 @@ export class RandomHistory {
 
   /** etcd rejects some of the random requests, such as those with an expired lease. */
   async #step(): Promise<void> {
-    const [path, body] = await this.#draw();
+    const [path, body] = await this.#randomRequest();
     await this.call(path, body).catch(() => undefined);
   }
 
-  async #draw(): Promise<readonly [string, Json]> {
+  async #randomRequest(): Promise<readonly [string, Json]> {
     const [a, b] = [this.#key(), this.#key()].sort();
     const request = (kind: string, content: Json) => ({ [`request_${kind}`]: content });
     switch (this.#random.integer(0, 11)) {
@@ -157,7 +157,7 @@ export class RandomHistory {
         return ['kv/txn', { success: [request('txn', written), request('txn', deleted)] }];
       }
       case 6:
-        await this.grant(this.#shortestTtl + this.#random.integer(0, 2));
+        await this.grant(this.#minTtlSeconds + this.#random.integer(0, 2));
         return ['kv/put', this.#put()];
       case 7: {
         const [id] = [...this.#ttls.keys()].slice(-3);
@@ -175,9 +175,9 @@ export class RandomHistory {
 }
 
 async function callEtcd(url: string, path: string, body: Json): Promise<Json> {
-  const answer = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${path}: ${text}`);
+  const response = await fetch(`${url}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${path}: ${text}`);
   return JSON.parse(text);
 }
 

@@ -6,42 +6,45 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { TestCluster } from './cluster.ts';
 import { IsolatedNetwork } from './isolated-network.ts';
-import { isWhole, type Script } from './record-stories.ts';
+import { type Script, waitUntilAllHealthy } from './record-stories.ts';
 import type { TestNode } from './test-node.ts';
 
 /** One compressed segment of a node's event log. `name` is its file name. */
-export interface KeptSegment {
+export interface RecordedSegment {
   readonly node: string;
   readonly name: string;
   readonly bytes: Buffer;
 }
 
 /** How long recording continues at the end, so that every node runs its checks once more. */
-const calmMs = 1_500;
+const settleMs = 1_500;
 
 /** Runs a story with real processes, and returns what the nodes recorded, in order. */
-export async function playStory(script: Script): Promise<readonly KeptSegment[]> {
+export async function playScenario(script: Script): Promise<readonly RecordedSegment[]> {
   const { healthCheckTimeout, isolated, withStore, play } = script;
   const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
   const network = isolated ? await IsolatedNetwork.create({ size: 3, folder }) : null;
   const store = join(folder, 'store');
   mkdirSync(store);
-  const keeping = ['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1s'];
-  const flags = [...['--health-check-timeout', healthCheckTimeout], ...(withStore ? keeping : [])];
+  const backupFlags = ['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1s'];
+  const flags = [
+    ...['--health-check-timeout', healthCheckTimeout],
+    ...(withStore ? backupFlags : []),
+  ];
   const cluster = new TestCluster({
     size: 3,
     flags,
     ...(network === null ? {} : { places: network.places }),
   });
-  const shelf = new Shelf();
+  const collector = new SegmentCollector();
   try {
     cluster.start();
-    await isWhole(cluster);
-    await play({ cluster, network, store, keep: (node) => shelf.keep(node) });
-    await pause(calmMs);
+    await waitUntilAllHealthy(cluster);
+    await play({ cluster, network, store, keep: (node) => collector.keep(node) });
+    await pause(settleMs);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    for (const node of cluster.nodes) await shelf.keep(node);
-    return shelf.segments;
+    for (const node of cluster.nodes) await collector.keep(node);
+    return collector.segments;
   } finally {
     await cluster.destroy();
     network?.destroy();
@@ -49,10 +52,10 @@ export async function playStory(script: Script): Promise<readonly KeptSegment[]>
   }
 }
 
-class Shelf {
-  readonly #segments = new Map<string, KeptSegment>();
+class SegmentCollector {
+  readonly #segments = new Map<string, RecordedSegment>();
 
-  get segments(): readonly KeptSegment[] {
+  get segments(): readonly RecordedSegment[] {
     return [...this.#segments.values()];
   }
 
@@ -62,8 +65,8 @@ class Shelf {
       const bytes = await readFile(join(node.eventsFolder, file));
       const text = file.endsWith('.gz') ? gunzipSync(bytes) : bytes;
       const name = file.replace(/\.gz$/, '');
-      const kept = { node: node.name ?? node.host, name, bytes: gzipSync(text, { level: 9 }) };
-      this.#segments.set(`${kept.node}/${name}`, kept);
+      const segment = { node: node.name ?? node.host, name, bytes: gzipSync(text, { level: 9 }) };
+      this.#segments.set(`${segment.node}/${name}`, segment);
     }
   }
 }

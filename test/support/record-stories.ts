@@ -1,13 +1,13 @@
 import { readdir } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { StoryName } from '../replay/stories.ts';
+import type { ScenarioName } from '../replay/stories.ts';
 import type { TestCluster } from './cluster.ts';
 import type { IsolatedNetwork } from './isolated-network.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** The setting of a story: a three-node cluster that is healthy at the start. */
-export interface Stage {
+export interface ScenarioContext {
   readonly cluster: TestCluster;
   /** Null unless the script sets `isolated`. */
   readonly network: IsolatedNetwork | null;
@@ -22,14 +22,14 @@ export interface Script {
   readonly isolated?: true;
   /** Gives the cluster a backup store, with a snapshot interval of one second. */
   readonly withStore?: true;
-  readonly play: (stage: Stage) => Promise<void>;
+  readonly play: (context: ScenarioContext) => Promise<void>;
 }
 
 /** Shorter than the script's timeouts, but long enough for gossip to declare a node dead. */
-const absenceMs = 6_000;
+const outageMs = 6_000;
 
 /** The script of each story. Keep them short, so that the recordings stay small. */
-export const scripts: Readonly<Record<StoryName, Script>> = {
+export const scripts: Readonly<Record<ScenarioName, Script>> = {
   bootstrap: {
     healthCheckTimeout: '1m',
     play: async ({ cluster }) => {
@@ -41,7 +41,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
     play: async ({ cluster }) => {
       await Promise.all(cluster.nodes.map((node) => node.killBoth()));
       cluster.start();
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   'lost-disk': {
@@ -50,46 +50,46 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
       const leader = await cluster.leader();
       await waitUntilKnowsItLeads(leader);
       // etcd adds no member until all members have been connected for five seconds.
-      await pause(absenceMs);
+      await pause(outageMs);
       await leader.killBoth();
       await keep(leader);
       await leader.loseDisk();
       leader.start();
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   partition: {
     healthCheckTimeout: '1m',
     isolated: true,
-    play: async (stage) => {
-      const leader = await cutOffLeader(stage);
-      await pause(absenceMs);
-      stage.network?.heal(leader.host);
-      await isWhole(stage.cluster);
+    play: async (context) => {
+      const leader = await isolateLeader(context);
+      await pause(outageMs);
+      context.network?.heal(leader.host);
+      await waitUntilAllHealthy(context.cluster);
     },
   },
   'long-partition': {
     healthCheckTimeout: '4s',
     isolated: true,
-    play: async (stage) => {
-      const { cluster, network } = stage;
-      const leader = await cutOffLeader(stage);
+    play: async (context) => {
+      const { cluster, network } = context;
+      const leader = await isolateLeader(context);
       const [other] = cluster.nodes.filter((node) => node !== leader);
       await other?.hasLogged(/member\.kept/, 45_000);
       network?.heal(leader.host);
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   replacement: {
     healthCheckTimeout: '4s',
     play: async ({ cluster, keep }) => {
-      const gone = await cluster.follower();
-      await gone.killBoth();
-      await keep(gone);
-      const rest = cluster.nodes.filter((node) => node !== gone);
+      const lostNode = await cluster.follower();
+      await lostNode.killBoth();
+      await keep(lostNode);
+      const rest = cluster.nodes.filter((node) => node !== lostNode);
       const successor = cluster.addNode();
       successor.start();
-      await isWhole(cluster, [...rest, successor]);
+      await waitUntilAllHealthy(cluster, [...rest, successor]);
     },
   },
   paused: {
@@ -98,9 +98,9 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
       const leader = await cluster.leader();
       await waitUntilKnowsItLeads(leader);
       leader.freeze();
-      await pause(absenceMs);
+      await pause(outageMs);
       leader.thaw();
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   'etcd-killed': {
@@ -114,7 +114,7 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
         withinMs: 20_000,
         explain: () => cluster.explain(),
       });
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   'e2d-killed': {
@@ -123,20 +123,22 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
       const node = await cluster.follower();
       await node.killE2d();
       node.start();
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
   'total-loss': {
     healthCheckTimeout: '1m',
     withStore: true,
     play: async ({ cluster, store, keep }) => {
-      const told = await cluster.node(0).gateway.put('/told', '"before"');
+      const writtenRevision = await cluster.node(0).gateway.put('/told', '"before"');
       // Look for the file that is written last. The directory exists as soon as an upload starts.
       const revisionOf = (name: string) =>
         Number(/Z-(\d+)-\w+\/_etcd_backup\.meta$/.exec(name)?.[1]);
-      const holdsIt = async () =>
-        (await readdir(store, { recursive: true })).some((name) => revisionOf(name) >= told);
-      await waitUntil(holdsIt, {
+      const hasSnapshotOfWrite = async () =>
+        (await readdir(store, { recursive: true })).some(
+          (name) => revisionOf(name) >= writtenRevision,
+        );
+      await waitUntil(hasSnapshotOfWrite, {
         what: 'the backup store has a snapshot with the write',
         withinMs: 20_000,
       });
@@ -144,21 +146,21 @@ export const scripts: Readonly<Record<StoryName, Script>> = {
       for (const node of cluster.nodes) await keep(node);
       await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
       cluster.start();
-      await isWhole(cluster);
+      await waitUntilAllHealthy(cluster);
     },
   },
 };
 
 /** Resolves when both etcd and every node's status report a healthy cluster. */
-export async function isWhole(
+export async function waitUntilAllHealthy(
   cluster: TestCluster,
   nodes: readonly TestNode[] = cluster.nodes,
 ): Promise<void> {
   await cluster.isHealthy(nodes);
-  await Promise.all(nodes.map((node) => node.isInState(well, 30_000)));
+  await Promise.all(nodes.map((node) => node.isInState(healthyState, 30_000)));
 }
 
-const well = /etcd\.up\.healthy quorum\.held standing\.voting membership\.watching/;
+const healthyState = /etcd\.up\.healthy quorum\.held standing\.voting membership\.watching/;
 
 /** A node logs that it is the leader only after it has probed its etcd. */
 async function waitUntilKnowsItLeads(leader: TestNode): Promise<void> {
@@ -172,7 +174,7 @@ async function waitUntilKnowsItLeads(leader: TestNode): Promise<void> {
 }
 
 /** Isolates the leader, and resolves when the other two have elected a new one. */
-async function cutOffLeader({ cluster, network }: Stage): Promise<TestNode> {
+async function isolateLeader({ cluster, network }: ScenarioContext): Promise<TestNode> {
   if (network === null) throw new Error('nobody can be cut off here');
   const leader = await cluster.leader();
   await waitUntilKnowsItLeads(leader);

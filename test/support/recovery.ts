@@ -13,14 +13,14 @@ import { expectEqualData } from './cluster-assertions.ts';
 import type { ContinuousWriter } from './continuous-writer.ts';
 import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
-import { allPairs, fill, ownKeys, type Pair, watchFrom } from './keyspace.ts';
+import { allPairs, e2dKeys, fill, type Pair, watchFrom } from './keyspace.ts';
 import { LoopbackBlock } from './loopback.ts';
-import type { Shelf } from './shelf.ts';
+import type { BackupStoreView } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** Revisions of a restored cluster are above this value, and those of the original are below it. */
-export const jump = 1_000_000_000;
+export const restoreRevisionJump = 1_000_000_000;
 
 /** Sends a restore request to a node. Rejects if the node refuses it. */
 export async function requestRestoreOn(
@@ -69,9 +69,9 @@ export async function identityOf(node: TestNode): Promise<Identity> {
 }
 
 /** Waits until all nodes are settled members of one lineage other than `of`, and returns it. */
-export async function hasLeft(
+export async function waitForNewLineage(
   cluster: TestCluster,
-  of: string,
+  oldLineage: string,
   { nodes = cluster.nodes, withinMs = 60_000 } = {},
 ): Promise<string> {
   return waitUntil(
@@ -80,14 +80,18 @@ export async function hasLeft(
       const lineages = new Set(identities.map(({ lineage }) => lineage));
       const [lineage] = lineages;
       const isSettled = identities.every(({ plan, memberId }) => plan === null && memberId);
-      return lineages.size === 1 && isSettled && lineage !== of ? lineage : null;
+      return lineages.size === 1 && isSettled && lineage !== oldLineage ? lineage : null;
     },
-    { what: `every node has left lineage ${of}`, withinMs, explain: () => cluster.explain() },
+    {
+      what: `every node has left lineage ${oldLineage}`,
+      withinMs,
+      explain: () => cluster.explain(),
+    },
   );
 }
 
 /** A cluster with a snapshot and with later writes. */
-export interface Past {
+export interface RollbackHistory {
   readonly lineage: string;
   readonly snapshot: SnapshotRecord;
   /** The client keys at the time of the snapshot. */
@@ -98,12 +102,15 @@ export interface Past {
 }
 
 /** Writes keys to a healthy cluster, waits for a snapshot of them, and then writes more. */
-export async function prepareRollbackHistory(cluster: TestCluster, shelf: Shelf): Promise<Past> {
+export async function prepareRollbackHistory(
+  cluster: TestCluster,
+  backups: BackupStoreView,
+): Promise<RollbackHistory> {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const { gateway, endpoint } = cluster.node(0);
   const { lineage } = await identityOf(cluster.node(0));
   const seenRevision = await fill(gateway, 30);
-  const snapshot = await shelf.hasSnapshot(seenRevision, { lineage: lineage ?? '', cluster });
+  const snapshot = await backups.hasSnapshot(seenRevision, { lineage: lineage ?? '', cluster });
   const pairs = await appPairs(endpoint);
   await gateway.put('/app/key-0001', 'written over', 5_000);
   const laterRevision = await gateway.put('/app/later', 'too late', 5_000);
@@ -114,51 +121,51 @@ export async function appPairs(endpoint: string): Promise<Pair[]> {
   return (await allPairs(endpoint)).filter(([key]) => key.startsWith('/app/'));
 }
 
-export function rollbackRequestFor({ snapshot, lineage }: Past): OperatorRestoreRequest {
+export function rollbackRequestFor({ snapshot, lineage }: RollbackHistory): OperatorRestoreRequest {
   return { kind: 'goBack', snapshotId: snapshot.id, lineage };
 }
 
 /** Asserts that the cluster was rolled back to its snapshot, on all nodes and for all clients. */
 export async function expectRolledBack(
   cluster: TestCluster,
-  past: Past,
+  history: RollbackHistory,
   lineage: string,
 ): Promise<void> {
   await cluster.isHealthy();
-  const { id: snapshotId, revision, content } = past.snapshot;
+  const { id: snapshotId, revision, content } = history.snapshot;
   for (const node of cluster.nodes) {
-    expect(await appPairs(node.endpoint)).toEqual(past.pairs);
+    expect(await appPairs(node.endpoint)).toEqual(history.pairs);
     const written = await node.gateway.list('/written/');
-    expect(written.filter(({ modRevision }) => modRevision < jump)).toEqual([]);
+    expect(written.filter(({ modRevision }) => modRevision < restoreRevisionJump)).toEqual([]);
     expect(node.etcdPids).toHaveLength(1);
     const moved = (await node.movedAside()).filter((name) => /restored|superseded/.test(name));
     expect(moved.length, `${node.host} moved its data aside`).toBeGreaterThan(0);
     await expectIdentity(node, lineage);
   }
   // A node whose e2d was killed may have been replaced as a member.
-  const own = Object.entries(await ownKeys(cluster.node(0).endpoint)).filter(
+  const e2dEntries = Object.entries(await e2dKeys(cluster.node(0).endpoint)).filter(
     ([key]) => !key.startsWith('/_e2d/membership/removals/'),
   );
-  expect(Object.fromEntries(own)).toEqual({
+  expect(Object.fromEntries(e2dEntries)).toEqual({
     '/_e2d/cluster': expect.objectContaining({
       lineage,
       requiredSize: cluster.nodes.length,
       parent: expect.objectContaining({
-        lineage: past.lineage,
+        lineage: history.lineage,
         snapshotId,
         revision,
-        replaces: past.lineage,
+        replaces: history.lineage,
       }),
     }),
     '/_e2d/snapshot': {
       lineage,
       snapshotId,
       revision,
-      from: past.lineage,
+      from: history.lineage,
       sha256: content.sha256,
     },
   });
-  expect(await watchFrom(cluster.node(0).endpoint, past.seenRevision)).toMatch(/compacted/);
+  expect(await watchFrom(cluster.node(0).endpoint, history.seenRevision)).toMatch(/compacted/);
   await expectEqualData(cluster.nodes);
 }
 
@@ -180,23 +187,23 @@ export async function expectIdentity(node: TestNode, lineage: string): Promise<v
  * snapshot already had it, the restore takes no extra one.
  */
 export async function expectDiscardedStateBackedUp(
-  shelf: Shelf,
-  past: Past,
+  backups: BackupStoreView,
+  history: RollbackHistory,
 ): Promise<SnapshotRecord> {
-  const snapshots = await shelf.snapshots();
-  const fresh = snapshots.find(({ lineage }) => lineage === past.lineage);
-  expect(fresh?.revision).toBeGreaterThanOrEqual(past.laterRevision);
-  return fresh as SnapshotRecord;
+  const snapshots = await backups.snapshots();
+  const backup = snapshots.find(({ lineage }) => lineage === history.lineage);
+  expect(backup?.revision).toBeGreaterThanOrEqual(history.laterRevision);
+  return backup as SnapshotRecord;
 }
 
 /** Asserts that the old cluster acknowledged no write after the new one's first. */
-export function expectOneAtATime(writers: readonly ContinuousWriter[]): {
+export function expectNoOverlappingWrites(writers: readonly ContinuousWriter[]): {
   readonly lastRevisionBefore: number;
 } {
   const all = writers.flatMap(({ acknowledged }) => acknowledged);
   const [before, after] = [
-    all.filter(({ revision }) => revision < jump),
-    all.filter(({ revision }) => revision >= jump),
+    all.filter(({ revision }) => revision < restoreRevisionJump),
+    all.filter(({ revision }) => revision >= restoreRevisionJump),
   ];
   expect(before.length).toBeGreaterThan(0);
   expect(after.length).toBeGreaterThan(0);
@@ -207,9 +214,9 @@ export function expectOneAtATime(writers: readonly ContinuousWriter[]): {
 }
 
 /** Returns the last revision in data that was moved aside, by starting an etcd on a copy of it. */
-export async function revisionOfMovedAsideData(node: TestNode, folder: string): Promise<number> {
+export async function revisionOfMovedAsideData(node: TestNode, directory: string): Promise<number> {
   const scratch = mkdtempSync(join(tmpdir(), 'e2d-aside-'));
-  cpSync(join(node.dataDir, folder), join(scratch, 'member'), { recursive: true });
+  cpSync(join(node.dataDir, directory), join(scratch, 'member'), { recursive: true });
   const host = new LoopbackBlock().next();
   const [client, peer] = [`http://${host}:2379`, `http://${host}:2380`];
   const etcd = spawn(
@@ -228,13 +235,13 @@ export async function revisionOfMovedAsideData(node: TestNode, folder: string): 
         await gateway.readLinearizably();
         return (await gateway.status()).revision;
       },
-      { what: `etcd opens ${folder}`, withinMs: 20_000 },
+      { what: `etcd opens ${directory}`, withinMs: 20_000 },
     );
   } finally {
     gateway.close();
-    const ended = new Promise((done) => etcd.once('exit', done));
+    const exited = new Promise((done) => etcd.once('exit', done));
     etcd.kill('SIGKILL');
-    await ended;
+    await exited;
     rmSync(scratch, { recursive: true, force: true });
   }
 }

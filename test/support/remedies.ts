@@ -10,19 +10,20 @@ import { waitUntil } from './wait-until.ts';
 export async function awaitRemedies(
   node: TestNode,
   state: string,
-  sentence = /./,
+  messagePattern = /./,
 ): Promise<readonly Remedy[]> {
   return waitUntil(
     async () => {
       const { node: own, waitingFor } = await node.report();
-      if (!own.state.includes(state) || !sentence.test(waitingFor?.sentence ?? '')) return null;
+      if (!own.state.includes(state) || !messagePattern.test(waitingFor?.sentence ?? ''))
+        return null;
       const { stdout } = await node.run('status');
       const printed = stdout.replaceAll(` --data-dir ${node.dataDir}`, '');
       const remedies = waitingFor?.remedies ?? [];
-      const isBare = remedies.length === 1 && remedies[0]?.kind === 'command';
+      const isSingleCommand = remedies.length === 1 && remedies[0]?.kind === 'command';
       expect(printed).toContain('What to do: ');
       for (const { text, args } of remedies) {
-        expect(printed).toContain(isBare ? `e2d ${args.join(' ')}` : text);
+        expect(printed).toContain(isSingleCommand ? `e2d ${args.join(' ')}` : text);
       }
       return remedies.length > 0 && remedies;
     },

@@ -12,30 +12,32 @@ export async function startReplyDropper(target: string, shouldDrop: DropRule) {
   const upstream = connect(target).on('error', ignore);
   const sessions = new Set<ServerHttp2Session>();
   const server = createServer().on('session', (session) => sessions.add(session));
-  server.on('stream', (near, headers) => {
+  server.on('stream', (clientStream, headers) => {
     const method = headers[':path']?.split('/').at(-1) ?? '';
-    const far = upstream.request(headers).on('error', () => near.destroy());
+    const upstreamStream = upstream.request(headers).on('error', () => clientStream.destroy());
     const request: Buffer[] = [];
     let trailers = {};
-    near.on('error', ignore).on('close', () => far.close(constants.NGHTTP2_CANCEL));
-    near.on('data', (chunk: Buffer) => request.push(chunk)).pipe(far);
-    near.on('wantTrailers', () => near.sendTrailers(trailers));
-    far.on('trailers', (received) => {
+    clientStream
+      .on('error', ignore)
+      .on('close', () => upstreamStream.close(constants.NGHTTP2_CANCEL));
+    clientStream.on('data', (chunk: Buffer) => request.push(chunk)).pipe(upstreamStream);
+    clientStream.on('wantTrailers', () => clientStream.sendTrailers(trailers));
+    upstreamStream.on('trailers', (received) => {
       trailers = received;
     });
-    far.on('response', (response) => {
-      if (near.closed || near.destroyed) return;
+    upstreamStream.on('response', (response) => {
+      if (clientStream.closed || clientStream.destroyed) return;
       // An error has no body.
-      if ('grpc-status' in response) return near.respond(response, { endStream: true });
-      far.once('data', (reply: Buffer) => {
-        if (near.closed || near.destroyed) return;
+      if ('grpc-status' in response) return clientStream.respond(response, { endStream: true });
+      upstreamStream.once('data', (reply: Buffer) => {
+        if (clientStream.closed || clientStream.destroyed) return;
         if (shouldDrop(method, Buffer.concat(request), reply)) {
-          near.destroy(new Error('the reply was dropped'));
+          clientStream.destroy(new Error('the reply was dropped'));
           return;
         }
-        near.respond(response, { waitForTrailers: true });
-        near.write(reply);
-        far.pipe(near);
+        clientStream.respond(response, { waitForTrailers: true });
+        clientStream.write(reply);
+        upstreamStream.pipe(clientStream);
       });
     });
   });

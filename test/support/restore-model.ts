@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { readKeysAt } from '../../src/etcd/data-dir/database-keys.ts';
 import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
-import { type Answer, callE2d } from './call-e2d.ts';
+import { type CommandResult, callE2d } from './call-e2d.ts';
 import type { TestCluster } from './cluster.ts';
-import { jump } from './recovery.ts';
-import type { Shelf } from './shelf.ts';
+import { restoreRevisionJump } from './recovery.ts';
+import type { BackupStoreView } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 
 /** The prefix of all keys in the model. e2d's own keys are not compared. */
@@ -68,7 +68,7 @@ export class Model {
 
   /** Records a restore of `keys`, after which the new lineage was seen at `revision`. */
   recordRestore(revision: number, keys: Keys): void {
-    const skipped = revision - jump / 2;
+    const skipped = revision - restoreRevisionJump / 2;
     expect(skipped).toBeGreaterThan(this.current.revision);
     this.#add({ kind: 'revision', text: String(skipped), state: null, isCovered: false });
     this.#states.push({ revision: skipped, keys });
@@ -94,10 +94,10 @@ export async function keysOf(node: TestNode): Promise<Keys> {
   return Object.fromEntries((await node.gateway.list(prefix)).map((one) => [one.key, one.value]));
 }
 
-interface Setting {
+interface CheckerContext {
   readonly model: Model;
   readonly node: TestNode;
-  readonly shelf: Shelf;
+  readonly shelf: BackupStoreView;
   /** A stopped cluster of one node, which `snapshot restore` restores into. */
   readonly spare: TestCluster;
   readonly random: SeededRandom;
@@ -105,14 +105,14 @@ interface Setting {
 
 /** Asks e2d's commands for points, and compares their answers with the model. */
 export class Checker {
-  readonly #setting: Setting;
+  readonly #context: CheckerContext;
 
-  constructor(setting: Setting) {
-    this.#setting = setting;
+  constructor(context: CheckerContext) {
+    this.#context = context;
   }
 
-  call(...args: readonly string[]): Promise<Answer> {
-    const { node, shelf } = this.#setting;
+  call(...args: readonly string[]): Promise<CommandResult> {
+    const { node, shelf } = this.#context;
     return callE2d(...args, '--data-dir', node.dataDir, ...shelf.access);
   }
 
@@ -121,20 +121,20 @@ export class Checker {
    * of the refusal, or null. `key` is the key for `get-key`, and random by default.
    */
   async check(command: Command, point: Point, key?: string): Promise<string | null> {
-    const what = `${command} at ${point.text}`;
-    const { exit, err } = await this.#compare(command, point, what, key);
+    const label = `${command} at ${point.text}`;
+    const { exit, err } = await this.#compare(command, point, label, key);
     if (exit === 0) return null;
-    expect({ exit, err }, what).toEqual({ exit: 1, err: expect.stringMatching(/Cannot restore/) });
-    if (point.isCovered && !(await this.#isExcused(point, err))) {
-      expect.fail(`${what} was refused, although the backup store covers it: ${err}`);
+    expect({ exit, err }, label).toEqual({ exit: 1, err: expect.stringMatching(/Cannot restore/) });
+    if (point.isCovered && !(await this.#isAllowedRefusal(point, err))) {
+      expect.fail(`${label} was refused, although the backup store covers it: ${err}`);
     }
-    await this.#checkNamedPoints(command, err);
+    await this.#checkSuggestedPoints(command, err);
     return err;
   }
 
   /** Starts the node that the last `snapshot restore` made, and returns its keys. */
   async restoredKeys(): Promise<Keys> {
-    const { spare } = this.#setting;
+    const { spare } = this.#context;
     await spare.startHealthy();
     const keys = await keysOf(spare.node(0));
     await spare.node(0).killBoth();
@@ -142,7 +142,7 @@ export class Checker {
   }
 
   /** The two documented cases in which a stored point has no exact answer. */
-  async #isExcused({ kind, text }: Point, refusal: string): Promise<boolean> {
+  async #isAllowedRefusal({ kind, text }: Point, refusal: string): Promise<boolean> {
     if (kind === 'revision') {
       return Number(/database is already at revision (\d+)/.exec(refusal)?.[1]) > Number(text);
     }
@@ -157,40 +157,45 @@ export class Checker {
   }
 
   /** Follows the advice of a refusal with the same command. */
-  async #checkNamedPoints(command: Command, refusal: string): Promise<void> {
+  async #checkSuggestedPoints(command: Command, refusal: string): Promise<void> {
     const options = /Use (.+) instead\./.exec(refusal)?.[1]?.split(' or ') ?? [];
     expect(options, `the points named by: ${refusal}`).not.toEqual([]);
     for (const option of options) {
-      const what = `${command} with ${option}, as advised by: ${refusal}`;
+      const label = `${command} with ${option}, as advised by: ${refusal}`;
       const [flag, name = ''] = option.split(' ');
       const { exit, err } =
         flag === 'snapshot'
           ? await this.#run(command, [name])
-          : await this.#compare(command, this.#setting.model.revisionPoint(+name, true), what);
-      expect(exit, `${what}\n${err}`).toBe(0);
+          : await this.#compare(command, this.#context.model.revisionPoint(+name, true), label);
+      expect(exit, `${label}\n${err}`).toBe(0);
     }
   }
 
-  async #compare(command: Command, point: Point, what: string, key?: string): Promise<Answer> {
-    if (command === 'get-key') return this.#compareKey(point, what, key);
-    if (command === 'diff') return this.#compareDiff(point, what);
-    const answer = await this.#run(command, argumentsFor(point));
-    if (answer.exit !== 0) return answer;
-    const revision = await this.#revisionIn(command, answer.out);
+  async #compare(
+    command: Command,
+    point: Point,
+    label: string,
+    key?: string,
+  ): Promise<CommandResult> {
+    if (command === 'get-key') return this.#compareKey(point, label, key);
+    if (command === 'diff') return this.#compareDiff(point, label);
+    const result = await this.#run(command, argumentsFor(point));
+    if (result.exit !== 0) return result;
+    const revision = await this.#revisionIn(command, result.out);
     // e2d's own writes add revisions, so a time or `latest` can mean several with the same keys.
-    expect(this.#setting.model.stateAt(revision), `${what} gave ${revision}`).toEqual(point.state);
-    if (point.kind === 'revision') expect(revision, what).toBe(Number(point.text));
+    expect(this.#context.model.stateAt(revision), `${label} gave ${revision}`).toEqual(point.state);
+    if (point.kind === 'revision') expect(revision, label).toBe(Number(point.text));
     if (command === 'get') {
-      const { path } = JSON.parse(answer.out) as { readonly path: string };
+      const { path } = JSON.parse(result.out) as { readonly path: string };
       const all = await readKeysAt(path, { revision: Infinity, markOf: String });
       const keys = Object.fromEntries([...all].filter(([name]) => name.startsWith(prefix)));
-      expect(keys, what).toEqual(point.state?.keys);
+      expect(keys, label).toEqual(point.state?.keys);
     }
-    return answer;
+    return result;
   }
 
-  async #run(command: Command, point: readonly string[]): Promise<Answer> {
-    const { spare, shelf } = this.#setting;
+  async #run(command: Command, point: readonly string[]): Promise<CommandResult> {
+    const { spare, shelf } = this.#context;
     if (command === 'dry-run') return this.call('restore', ...point, '--dry-run');
     if (command === 'get') {
       const output = join(await mkdtemp(join(spare.folder, 'get-')), 'etcd.db');
@@ -198,37 +203,56 @@ export class Checker {
     }
     const target = spare.node(0);
     await target.loseDisk();
-    const own = ['--host', target.host, '--name', target.name ?? '', '--data-dir', target.dataDir];
-    return callE2d('snapshot', 'restore', ...point, ...own, ...shelf.access, '--yes', '--json');
+    const nodeFlags = [
+      '--host',
+      target.host,
+      '--name',
+      target.name ?? '',
+      '--data-dir',
+      target.dataDir,
+    ];
+    return callE2d(
+      'snapshot',
+      'restore',
+      ...point,
+      ...nodeFlags,
+      ...shelf.access,
+      '--yes',
+      '--json',
+    );
   }
 
   async #revisionIn(command: Command, out: string): Promise<number> {
     if (command === 'dry-run') return Number(/^revision +\S+ +(\d+)/m.exec(out)?.[1]);
     if (command === 'restore') return JSON.parse(out).source.revision;
     const [id, revision] = (JSON.parse(out).id as string).split('@');
-    const snapshots = await this.#setting.shelf.snapshots();
+    const snapshots = await this.#context.shelf.snapshots();
     return Number(revision ?? snapshots.find((one) => one.id === id)?.revision);
   }
 
-  async #compareKey({ text, state }: Point, what: string, given?: string): Promise<Answer> {
-    const { model, random } = this.#setting;
+  async #compareKey(
+    { text, state }: Point,
+    label: string,
+    requestedKey?: string,
+  ): Promise<CommandResult> {
+    const { model, random } = this.#context;
     const keys = Object.keys({ ...state?.keys, ...model.current.keys });
-    const key = given ?? random.pick([...keys, `${prefix}0`]);
-    const answer = await this.call('snapshot', 'get-key', key, '--at', text);
-    const isAbsent = answer.err.includes(`The key ${key} was not found`);
-    if (answer.exit !== 0 && !isAbsent) return answer;
-    expect(state, `${what} was answered`).not.toBeNull();
-    expect(isAbsent ? undefined : answer.out.trimEnd(), `${what}: ${key}`).toBe(state?.keys[key]);
-    return { ...answer, exit: 0 };
+    const key = requestedKey ?? random.pick([...keys, `${prefix}0`]);
+    const result = await this.call('snapshot', 'get-key', key, '--at', text);
+    const isAbsent = result.err.includes(`The key ${key} was not found`);
+    if (result.exit !== 0 && !isAbsent) return result;
+    expect(state, `${label} was answered`).not.toBeNull();
+    expect(isAbsent ? undefined : result.out.trimEnd(), `${label}: ${key}`).toBe(state?.keys[key]);
+    return { ...result, exit: 0 };
   }
 
   /** Every put has its own value, so a key was written in between exactly if its value differs. */
-  async #compareDiff(point: Point, what: string): Promise<Answer> {
-    const { model, random } = this.#setting;
+  async #compareDiff(point: Point, label: string): Promise<CommandResult> {
+    const { model, random } = this.#context;
     const other = random.pick(model.points.filter((one) => one.isCovered && one.kind !== 'time'));
-    const answer = await this.call('snapshot', 'diff', other.text, point.text);
-    if (answer.exit !== 0) return answer;
-    expect(point.state, `${what} was answered`).not.toBeNull();
+    const result = await this.call('snapshot', 'diff', other.text, point.text);
+    if (result.exit !== 0) return result;
+    expect(point.state, `${label} was answered`).not.toBeNull();
     const [before = {}, after = {}] = ([other.state, point.state] as State[])
       .sort((a, b) => a.revision - b.revision)
       .map(({ keys }) => keys);
@@ -236,9 +260,9 @@ export class Checker {
       .filter((key) => before[key] !== after[key])
       .sort()
       .map((key) => `${key in before ? (key in after ? '~' : '-') : '+'} ${key}`);
-    const lines = answer.out.split('\n').filter((line) => line.startsWith(prefix, 2));
-    expect(lines, `${what} against ${other.text}`).toEqual(expected);
-    return answer;
+    const lines = result.out.split('\n').filter((line) => line.startsWith(prefix, 2));
+    expect(lines, `${label} against ${other.text}`).toEqual(expected);
+    return result;
   }
 }
 
@@ -246,7 +270,11 @@ export class Checker {
  * Returns a command for a node's e2d that cannot create files in `store` while the file `flag`
  * exists. Reading still works, as on a full disk. Permissions would not stop a test run as root.
  */
-export function withFullStore(program: readonly string[], store: string, flag: string): string[] {
+export function withFullStore(
+  e2dCommand: readonly string[],
+  store: string,
+  flag: string,
+): string[] {
   const hook = `
     import fs from 'node:fs';
     import { syncBuiltinESMExports } from 'node:module';
@@ -261,5 +289,5 @@ export function withFullStore(program: readonly string[], store: string, flag: s
     };
     syncBuiltinESMExports();`;
   const url = `data:text/javascript,${encodeURIComponent(hook)}`;
-  return ['env', `NODE_OPTIONS=--import=${url}`, ...program];
+  return ['env', `NODE_OPTIONS=--import=${url}`, ...e2dCommand];
 }

@@ -33,25 +33,25 @@ export function leaks(
   written: Iterable<readonly [place: string, text: string]>,
   secrets: Secrets,
 ): readonly string[] {
-  return [...written].flatMap(([place, text]) =>
-    Object.entries(secrets).flatMap(([what, forms]) =>
+  return [...written].flatMap(([location, text]) =>
+    Object.entries(secrets).flatMap(([description, forms]) =>
       [...new Set(forms)]
         .filter((form) => text.includes(form))
-        .map((form) => `${what} in ${place}: ${around(text, form)}`),
+        .map((form) => `${description} in ${location}: ${excerptAround(text, form)}`),
     ),
   );
 }
 
-function around(text: string, value: string): string {
+function excerptAround(text: string, value: string): string {
   const at = text.indexOf(value);
   return text.slice(Math.max(0, at - 80), at + value.length + 40);
 }
 
 /** Polls the command lines of all processes on this machine, as `ps` shows them. */
 export class ProcessWatch {
-  readonly #everyMs = 25;
+  readonly #intervalMs = 25;
   readonly #seen = new Set<string>();
-  readonly #timer = setInterval(() => this.#look(), this.#everyMs);
+  readonly #timer = setInterval(() => this.#poll(), this.#intervalMs);
 
   /** Stops polling, and returns every command line seen, with one argument per line. */
   end(): readonly string[] {
@@ -59,7 +59,7 @@ export class ProcessWatch {
     return [...this.#seen];
   }
 
-  #look(): void {
+  #poll(): void {
     for (const pid of readdirSync('/proc')) {
       if (!/^\d+$/.test(pid)) continue;
       try {

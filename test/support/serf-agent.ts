@@ -99,15 +99,15 @@ export class SerfAgent {
   /** Makes the agent leave gracefully. */
   async leave(): Promise<void> {
     await run(this.#serf, ['leave', `-rpc-addr=${this.#rpcAddr}`]);
-    await this.#ended();
+    await this.#waitForExit();
   }
 
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
-    await this.#ended();
+    await this.#waitForExit();
   }
 
-  async #ended(): Promise<void> {
+  async #waitForExit(): Promise<void> {
     const { exitCode, signalCode } = this.#child;
     if (exitCode === null && signalCode === null) await once(this.#child, 'exit');
   }

@@ -12,7 +12,7 @@ import { waitUntil } from './wait-until.ts';
 const main = resolve(import.meta.dirname, '../../dist/src/cli/main.js');
 
 /** An e2d in observe mode, next to an etcd that it does not manage. */
-export class Shadow {
+export class ObserverNode {
   readonly stateDir: string;
   readonly #member: EtcdProcess;
   #e2d: ChildProcess | null = null;
@@ -34,10 +34,17 @@ export class Shadow {
     const { dataDir, clientUrl, peerUrl } = this.#member;
     const { hostname, host: client } = new URL(clientUrl);
     const log = openSync(this.#logFile, 'a');
-    const own = ['--host', hostname, '--data-dir', dataDir, '--state-dir', this.stateDir];
+    const nodeFlags = ['--host', hostname, '--data-dir', dataDir, '--state-dir', this.stateDir];
     const etcd = ['--client-addr', client, '--peer-addr', new URL(peerUrl).host];
-    const usual = ['-n', '3', '--health-check-timeout', '6s', '--health-check-interval', '1s'];
-    const args = ['run', '--observe', ...own, ...etcd, ...usual, ...flags];
+    const commonFlags = [
+      '-n',
+      '3',
+      '--health-check-timeout',
+      '6s',
+      '--health-check-interval',
+      '1s',
+    ];
+    const args = ['run', '--observe', ...nodeFlags, ...etcd, ...commonFlags, ...flags];
     const stdio = ['ignore', log, log] as const;
     this.#e2d = spawn(process.execPath, [main, ...args], {
       stdio: [...stdio],

@@ -18,7 +18,7 @@ const frequentSnapshotFlags = ['--snapshot-interval', '1s', '--snapshot-verify-i
 const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: 'a/secret+of=the-tests' };
 
 /** A test's direct view of a backup store, which bypasses e2d. */
-export class Shelf {
+export class BackupStoreView {
   /** The flags that make a node back up to this store. */
   readonly flags: readonly string[];
   /** The flags that point a command at this store. */
@@ -51,8 +51,8 @@ export class Shelf {
 
   async #snapshotsWith(file: string): Promise<SnapshotRecord[]> {
     const objects = await this.#read();
-    const shown = [...objects.keys()].filter((key) => key.endsWith(`/${file}`));
-    return shown
+    const matchingKeys = [...objects.keys()].filter((key) => key.endsWith(`/${file}`));
+    return matchingKeys
       .map((key) => objects.get(key.replace(file, 'e2d.json')))
       .map((bytes) => snapshotRecordSchema.safeParse(bytes && JSON.parse(String(bytes))).data)
       .filter((record) => record !== undefined)
@@ -66,10 +66,10 @@ export class Shelf {
   ): Promise<SnapshotRecord> {
     return waitUntil(
       async () => {
-        const own = (await this.snapshots()).filter(
+        const ofLineage = (await this.snapshots()).filter(
           (one) => lineage === undefined || one.lineage === lineage,
         );
-        return own.find((one) => one.revision >= revision);
+        return ofLineage.find((one) => one.revision >= revision);
       },
       {
         what: `the backup store has a snapshot of revision ${revision} or later`,
@@ -91,7 +91,7 @@ export class Shelf {
 
 export interface FileTestStore {
   readonly folder: string;
-  readonly shelf: Shelf;
+  readonly shelf: BackupStoreView;
   remove(): void;
 }
 
@@ -100,33 +100,37 @@ export function fileTestStore(flags: readonly string[] = []): FileTestStore {
   const folder = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
   return {
     folder,
-    shelf: new Shelf({ url: `file://${folder}` }, flags, () => filesIn(folder)),
+    shelf: new BackupStoreView({ url: `file://${folder}` }, flags, () => filesIn(folder)),
     remove: () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }),
   };
 }
 
 /** A backup store at `path` inside an existing directory. All files in the directory are listed. */
-export function testStoreAt(folder: string, path: string, flags: readonly string[]): Shelf {
-  return new Shelf({ url: `file://${path}` }, flags, () => filesIn(folder));
+export function testStoreAt(
+  folder: string,
+  path: string,
+  flags: readonly string[],
+): BackupStoreView {
+  return new BackupStoreView({ url: `file://${path}` }, flags, () => filesIn(folder));
 }
 
 /** Reads one directory at a time, because a running cluster may delete one meanwhile. */
 async function filesIn(folder: string): Promise<Objects> {
   const filesBelow = async (path: string): Promise<(readonly [string, Buffer])[]> => {
-    const entries = await unlessGone(readdir(path, { withFileTypes: true }));
+    const entries = await nullIfMissing(readdir(path, { withFileTypes: true }));
     const read = (entries ?? []).map(async (entry) => {
-      const below = join(path, entry.name);
-      if (entry.isDirectory()) return filesBelow(below);
+      const entryPath = join(path, entry.name);
+      if (entry.isDirectory()) return filesBelow(entryPath);
       if (!entry.isFile() || entry.name.startsWith('.')) return [];
-      const bytes = await unlessGone(readFile(below));
-      return bytes === null ? [] : [[below.slice(folder.length + 1), bytes] as const];
+      const bytes = await nullIfMissing(readFile(entryPath));
+      return bytes === null ? [] : [[entryPath.slice(folder.length + 1), bytes] as const];
     });
     return (await Promise.all(read)).flat();
   };
   return new Map(await filesBelow(folder));
 }
 
-async function unlessGone<T>(reading: Promise<T>): Promise<T | null> {
+async function nullIfMissing<T>(reading: Promise<T>): Promise<T | null> {
   return reading.catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return null;
     throw error;
@@ -135,38 +139,42 @@ async function unlessGone<T>(reading: Promise<T>): Promise<T | null> {
 
 export interface S3TestStore {
   readonly server: S3Server;
-  readonly shelf: Shelf;
+  readonly shelf: BackupStoreView;
 }
 
 const bucket = 'backups';
 const prefix = 'prod/etcd';
 
 /** Creates a backup store on a new mock S3 server, which the caller must close. */
-export async function s3Shelf(flags: readonly string[] = []): Promise<S3TestStore> {
+export async function s3TestStore(flags: readonly string[] = []): Promise<S3TestStore> {
   const server = await startS3Server({ buckets: [bucket], credentials: [accessKey] });
   const { accessKeyId, secretAccessKey } = accessKey;
   const access = [
     ...['--s3-endpoint', server.url, '--s3-region', 'eu-central-1'],
     ...['--aws-access-key', accessKeyId, '--aws-secret-key', secretAccessKey],
   ];
-  const shelf = new Shelf({ url: `s3://${bucket}/${prefix}`, access }, flags, async () => {
-    const keys = server.objects().map(({ key }) => key);
-    const read = keys.map(
-      async (key) => [key.slice(prefix.length + 1), await server.read(bucket, key)] as const,
-    );
-    return new Map(await Promise.all(read));
-  });
+  const shelf = new BackupStoreView(
+    { url: `s3://${bucket}/${prefix}`, access },
+    flags,
+    async () => {
+      const keys = server.objects().map(({ key }) => key);
+      const read = keys.map(
+        async (key) => [key.slice(prefix.length + 1), await server.read(bucket, key)] as const,
+      );
+      return new Map(await Promise.all(read));
+    },
+  );
   return { server, shelf };
 }
 
 /** Copies another store's objects into the bucket. */
-export async function fillBucket(server: S3Server, from: Shelf): Promise<void> {
+export async function fillBucket(server: S3Server, from: BackupStoreView): Promise<void> {
   for (const [key, bytes] of await from.objects()) {
     await server.write(bucket, `${prefix}/${key}`, bytes);
   }
 }
 
 /** Writes the object at the store's own URL, where the Go e2d keeps its single snapshot. */
-export function writeSingle(server: S3Server, bytes: Uint8Array): Promise<void> {
+export function writeGoSnapshot(server: S3Server, bytes: Uint8Array): Promise<void> {
   return server.write(bucket, prefix, bytes);
 }

@@ -6,14 +6,14 @@ import { ChartRun, prepared, settledVoter } from './chart-run.ts';
 
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 
-export const recorded: CleanShutdown = { lineage: 'l1', number: 4, revision: 90 };
-export const taken: ShutdownCheck = {
+export const cleanShutdown: CleanShutdown = { lineage: 'l1', number: 4, revision: 90 };
+export const takenOverCheck: ShutdownCheck = {
   kind: 'taken',
   lineage: 'l1',
   nodes: [{ nodeId: 'x', name: 'x', peerUrl: 'http://x:2380' }],
 };
 
-export function checked(check: ShutdownCheck): NodeEvent {
+export function shutdownChecked(check: ShutdownCheck): NodeEvent {
   return { type: 'shutdown.checked', atMs: 0, check };
 }
 
@@ -55,42 +55,48 @@ export function stoppedMember(other: Partial<Peer> = { claimsShutdown: true }): 
     .done('stopEtcd', null);
 }
 
-const waiting = (presumeLostAfterMs?: number) =>
-  newMachine(presumeLostAfterMs).send(storeRead(recorded));
+const waitingMachine = (presumeLostAfterMs?: number) =>
+  newMachine(presumeLostAfterMs).send(storeRead(cleanShutdown));
 const lastMember = () => stoppedMember().done('reportStop', { isDown: true });
 
 /** The paths through the chart that S29 adds, each with its final state. */
-export const shutdownWalks: Readonly<Record<string, readonly [() => ChartRun, RegExp]>> = {
+export const shutdownScenarios: Readonly<Record<string, readonly [() => ChartRun, RegExp]>> = {
   'new machines restore after the silence': [
-    () => waiting().done('awaitSilence', null),
+    () => waitingMachine().done('awaitSilence', null),
     /restoring/,
   ],
-  'a cloud ends the wait early': [() => waiting().done('awaitMachinesGone', null), /restoring/],
+  'a cloud ends the wait early': [
+    () => waitingMachine().done('awaitMachinesGone', null),
+    /restoring/,
+  ],
   'a failing cloud does not end it': [
-    () => waiting().fails('awaitMachinesGone'),
+    () => waitingMachine().fails('awaitMachinesGone'),
     /awaitingSilence/,
   ],
-  'a shorter configured wait ends it': [() => waiting(1_000).elapse('presumeLost'), /restoring/],
-  'a record that becomes void ends it': [() => waiting().send(storeRead(null)), /presuming/],
+  'a shorter configured wait ends it': [
+    () => waitingMachine(1_000).elapse('presumeLost'),
+    /restoring/,
+  ],
+  'a record that becomes void ends it': [() => waitingMachine().send(storeRead(null)), /presuming/],
   'a newer snapshot starts it again': [
-    () => waiting().send(storeRead(recorded, 101)),
+    () => waitingMachine().send(storeRead(cleanShutdown, 101)),
     /awaitingSilence/,
   ],
   'a record that appears late starts it': [
-    () => newMachine().send(storeRead(null)).send(storeRead(recorded)),
+    () => newMachine().send(storeRead(null)).send(storeRead(cleanShutdown)),
     /awaitingSilence/,
   ],
-  'a broken wait ends e2d': [() => waiting().fails('awaitSilence'), /^failed/],
+  'a broken wait ends e2d': [() => waitingMachine().fails('awaitSilence'), /^failed/],
   'a returning member starts after its claim': [
-    () => returningMember().send(checked({ kind: 'clear' })),
+    () => returningMember().send(shutdownChecked({ kind: 'clear' })),
     /running/,
   ],
   'a member that started without the backup store stops when it finds a takeover': [
     () =>
       returningMember()
-        .send(checked({ kind: 'unreachable' }))
+        .send(shutdownChecked({ kind: 'unreachable' }))
         .done('launchEtcd', { pid: 7 })
-        .send(checked(taken)),
+        .send(shutdownChecked(takenOverCheck)),
     /yielding/,
   ],
   'a member exits while others serve': [

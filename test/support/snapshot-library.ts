@@ -6,46 +6,49 @@ import { clientPairs, fill, type Pair } from './keyspace.ts';
 import { type FileTestStore, fileTestStore } from './shelf.ts';
 
 /** A snapshot, and the keys that clients had written when it was taken. */
-export interface Volume {
+export interface SnapshotWithKeys {
   readonly snapshot: SnapshotRecord;
   readonly pairs: readonly Pair[];
 }
 
 /** The backup store of a former cluster, for tests to copy and damage. */
-export interface Library {
-  readonly older: Volume;
-  readonly newer: Volume;
+export interface SnapshotLibrary {
+  readonly older: SnapshotWithKeys;
+  readonly newer: SnapshotWithKeys;
   readonly lineage: string;
   /** Returns a private copy for one test, with only these snapshots. */
-  copy(volumes?: readonly Volume[], flags?: readonly string[]): FileTestStore;
+  copy(snapshots?: readonly SnapshotWithKeys[], flags?: readonly string[]): FileTestStore;
   remove(): void;
 }
 
 export const presumeLost = ['--restore-presume-lost-after', '1s'];
 
 /** Runs a single-node cluster until it has taken two snapshots. */
-export async function makeSnapshotLibrary(flags: readonly string[] = []): Promise<Library> {
+export async function makeSnapshotLibrary(flags: readonly string[] = []): Promise<SnapshotLibrary> {
   const { folder, shelf, remove } = fileTestStore(flags);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   try {
     await cluster.startHealthy();
     const node = cluster.node(0);
-    const volume = async (count: number): Promise<Volume> => {
+    const takeSnapshot = async (count: number): Promise<SnapshotWithKeys> => {
       const revision = await fill(node.gateway, count, `value of ${count}`);
       return {
         snapshot: await shelf.hasSnapshot(revision),
         pairs: await clientPairs(node.endpoint),
       };
     };
-    const older = await volume(20);
-    const newer = await volume(30);
-    const copy = (volumes: readonly Volume[] = [older, newer], more: readonly string[] = []) => {
+    const older = await takeSnapshot(20);
+    const newer = await takeSnapshot(30);
+    const copy = (
+      snapshots: readonly SnapshotWithKeys[] = [older, newer],
+      extraFlags: readonly string[] = [],
+    ) => {
       // A different machine restores from the copy, and the original one is permanently gone.
-      const made = fileTestStore([...flags, ...presumeLost, ...more]);
-      for (const { snapshot } of volumes) {
-        cpSync(join(folder, snapshot.id), join(made.folder, snapshot.id), { recursive: true });
+      const storeCopy = fileTestStore([...flags, ...presumeLost, ...extraFlags]);
+      for (const { snapshot } of snapshots) {
+        cpSync(join(folder, snapshot.id), join(storeCopy.folder, snapshot.id), { recursive: true });
       }
-      return made;
+      return storeCopy;
     };
     return { older, newer, lineage: older.snapshot.lineage, copy, remove };
   } finally {

@@ -4,15 +4,15 @@ import { expect } from 'vitest';
 import type { TestNode } from './test-node.ts';
 
 /** The key that a client writes and `spoil` corrupts. */
-export const precious = { key: 'precious', value: 'right '.repeat(20) };
+export const corruptibleEntry = { key: 'precious', value: 'right '.repeat(20) };
 
 /** Corrupts a value in the database of a stopped member, as a bad disk would. */
-export async function spoil(node: TestNode): Promise<void> {
+export async function corruptValue(node: TestNode): Promise<void> {
   const file = join(node.dataDir, 'member', 'snap', 'db');
   const database = await readFile(file);
-  const right = Buffer.from(precious.value);
+  const original = Buffer.from(corruptibleEntry.value);
   let count = 0;
-  for (let at = database.indexOf(right); at >= 0; at = database.indexOf(right)) {
+  for (let at = database.indexOf(original); at >= 0; at = database.indexOf(original)) {
     database.write('wrong', at);
     count += 1;
   }

@@ -10,21 +10,21 @@ import { openFileStore } from '../../src/backup/store/file-store.ts';
 
 /** Writes changes to a change log as a node would, with `perSegment` revisions per segment. */
 export async function storeChanges(
-  folder: string,
+  directory: string,
   { id: snapshotId, lineage, revision }: SnapshotRecord,
   changes: readonly StoredRevision[],
   perSegment = 20,
 ): Promise<void> {
-  const { objects } = openFileStore(folder);
+  const { objects } = openFileStore(directory);
   const start = { snapshotId, lineage, revision };
-  const wanted = changes.filter((change) => change.revision > revision);
+  const newerChanges = changes.filter((change) => change.revision > revision);
   const hash = RunningHash.from(start, null);
   const spool = await mkdtemp(join(tmpdir(), 'e2d-segments-'));
   const { signal } = new AbortController();
-  for (let at = 0; at < wanted.length; at += perSegment) {
+  for (let at = 0; at < newerChanges.length; at += perSegment) {
     const path = join(spool, String(at));
     const writer = await SegmentWriter.create(path, start, hash);
-    for (const change of wanted.slice(at, at + perSegment)) await writer.add(change);
+    for (const change of newerChanges.slice(at, at + perSegment)) await writer.add(change);
     const written = { ...(await writer.close()), start, key: null };
     await storeSegment(objects, written, { signal });
   }
@@ -34,9 +34,9 @@ export async function storeChanges(
 
 /** The paths of the stored segments, in order. */
 export async function segmentsIn(
-  folder: string,
+  directory: string,
   { id, lineage }: SnapshotRecord,
 ): Promise<string[]> {
-  const chain = join(folder, 'e2d.chain', lineage, id);
-  return (await readdir(chain)).sort().map((name) => join(chain, name));
+  const changeLogDir = join(directory, 'e2d.chain', lineage, id);
+  return (await readdir(changeLogDir)).sort().map((name) => join(changeLogDir, name));
 }

@@ -8,7 +8,7 @@ import { askNode } from '../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../src/config/paths.ts';
 import { type MachineMarker, readMachineMarker } from '../../src/disk/machine-mark.ts';
 import { isRunning, killAndWait, processesIn, signal } from '../../src/playground/processes.ts';
-import { type ClientFiles, reachOverTls } from './client-access.ts';
+import { type ClientFiles, registerTlsEndpoint } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
@@ -62,7 +62,7 @@ export class TestNode {
     this.host = options.host;
     this.name = options.name;
     this.dataDir = join(options.folder, 'data');
-    if (options.tls !== undefined) reachOverTls(this.endpoint, options.tls);
+    if (options.tls !== undefined) registerTlsEndpoint(this.endpoint, options.tls);
     this.gateway = new EtcdGateway(this.endpoint);
   }
 
@@ -124,21 +124,21 @@ export class TestNode {
   /** Runs one e2d command on this machine, as `runE2d` does. */
   run(...args: readonly string[]): Promise<Output> {
     const command = [...(this.#options.commandPrefix ?? []), ...this.program];
-    return runProgram([...command, ...args, '--data-dir', this.dataDir]);
+    return runCommand([...command, ...args, '--data-dir', this.dataDir]);
   }
 
   /** Like `run`, but with the daemon's marker directory, which `e2d reset` needs. */
   runWithMarkers(...args: readonly string[]): Promise<Output> {
     const { commandPrefix = [], folder } = this.#options;
     const command = [...commandPrefix, ...this.program, ...args, '--data-dir', this.dataDir];
-    return runProgram(command, { STATE_DIRECTORY: join(folder, 'machine') });
+    return runCommand(command, { STATE_DIRECTORY: join(folder, 'machine') });
   }
 
   /** Resolves when e2d exits or is killed. */
   async hasExited(withinMs: number): Promise<Exit> {
     const settled = new AbortController();
-    const tooLate = pause(underLoad(withinMs), null, { signal: settled.signal }).catch(() => null);
-    const exit = await Promise.race([this.#exit, tooLate]);
+    const timeout = pause(underLoad(withinMs), null, { signal: settled.signal }).catch(() => null);
+    const exit = await Promise.race([this.#exit, timeout]);
     settled.abort();
     if (exit === null) throw new Error(`e2d of ${this.host} did not end in ${withinMs} ms`);
     return exit;
@@ -209,12 +209,12 @@ export class TestNode {
   }
 
   /** Waits until the marker file, which outlives the data disk, has recorded something. */
-  async hasRecorded(what: string, isRecorded: (mark: MachineMarker) => boolean): Promise<void> {
+  async hasRecorded(what: string, isRecorded: (marker: MachineMarker) => boolean): Promise<void> {
     const env = { STATE_DIRECTORY: join(this.#options.folder, 'machine') };
     await waitUntil(
       async () => {
-        const mark = await readMachineMarker({ dataDir: this.dataDir, env });
-        return mark !== null && isRecorded(mark);
+        const marker = await readMachineMarker({ dataDir: this.dataDir, env });
+        return marker !== null && isRecorded(marker);
       },
       {
         what: `${this.host} has recorded ${what}`,
@@ -307,10 +307,10 @@ export interface Output {
 
 /** Runs one e2d command. A command that hangs is killed, and its exit code is null. */
 export function runE2d(...args: string[]): Promise<Output> {
-  return runProgram([...testedE2d, ...args]);
+  return runCommand([...testedE2d, ...args]);
 }
 
-function runProgram(
+function runCommand(
   [command = '', ...args]: readonly string[],
   variables: NodeJS.ProcessEnv = {},
 ): Promise<Output> {
@@ -328,13 +328,13 @@ function runProgram(
  * on loopback.
  */
 export function childEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(
+  const inherited = Object.entries(process.env).filter(
     ([name]) =>
       /^E2D_ETCD_(BIN_DIR|RELEASES_URL)$/.test(name) ||
       !/^(E2D|ETCD|ETCDCTL|VITEST|NODE_OPTIONS|NODE_EXTRA_CA_CERTS)/.test(name),
   );
   // Ten etcds share two cores. With one thread each, they spend less time looking for work.
-  return { ...Object.fromEntries(kept), GOMAXPROCS: '1' };
+  return { ...Object.fromEntries(inherited), GOMAXPROCS: '1' };
 }
 
 function lastLines(text: string, count: number): string {

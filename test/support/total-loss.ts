@@ -2,19 +2,19 @@ import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
 import { expectEqualData } from './cluster-assertions.ts';
-import { clientPairs, fill, ownKeys, type Pair, putKey, watchFrom } from './keyspace.ts';
-import type { Shelf } from './shelf.ts';
+import { clientPairs, e2dKeys, fill, type Pair, putKey, watchFrom } from './keyspace.ts';
+import type { BackupStoreView } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { waitUntil } from './wait-until.ts';
 
 /** The minimum revision jump of a restore. */
-const jump = 1_000_000_000;
+const minRevisionJump = 1_000_000_000;
 
 /** By default `e2d restore` waits 3 s for each answer, and a busy node can take longer. */
-export const patiently = ['--timeout', '30s'];
+export const longTimeoutFlags = ['--timeout', '30s'];
 
 /** The state of the cluster when its disks were lost. */
-export interface Lost {
+export interface LostClusterState {
   readonly pairs: readonly Pair[];
   /** The snapshot that has all of `pairs`. */
   readonly snapshot: SnapshotRecord;
@@ -27,49 +27,53 @@ export interface Lost {
 /** Writes keys to a healthy cluster, and waits until a snapshot has them all. */
 export async function fillAndSnapshot(
   cluster: TestCluster,
-  shelf: Shelf,
+  backups: BackupStoreView,
   keys = 40,
-): Promise<Lost> {
+): Promise<LostClusterState> {
   const { gateway, endpoint } = cluster.node(0);
   await putKey(gateway, '/_e2d/left-over', '"of an earlier life"');
   const seenRevision = await fill(gateway, keys);
-  const snapshot = await shelf.hasSnapshot(seenRevision, { cluster });
+  const snapshot = await backups.hasSnapshot(seenRevision, { cluster });
   const { lineage } = snapshot;
   const pairs = await clientPairs(endpoint);
-  return { pairs, snapshot, lineage, fingerprints: await shelf.fingerprints(), seenRevision };
+  return { pairs, snapshot, lineage, fingerprints: await backups.fingerprints(), seenRevision };
 }
 
 /** A snapshot is in the backup store a moment before the marker files record it. */
-export async function haveRecorded(cluster: TestCluster, { id }: SnapshotRecord): Promise<void> {
+export async function waitForMarkers(cluster: TestCluster, { id }: SnapshotRecord): Promise<void> {
   for (const node of cluster.nodes) {
     await node.hasRecorded(`snapshot ${id}`, ({ store }) => (store?.newest?.id ?? '') >= id);
   }
 }
 
 /** Kills every process and deletes every disk. Returns the backup store's state at that time. */
-export async function loseAll(cluster: TestCluster, shelf: Shelf, lost: Lost): Promise<Lost> {
+export async function loseAll(
+  cluster: TestCluster,
+  backups: BackupStoreView,
+  lost: LostClusterState,
+): Promise<LostClusterState> {
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
-  const [snapshot] = await shelf.restorable();
+  const [snapshot] = await backups.restorable();
   return {
     ...lost,
     snapshot: snapshot ?? lost.snapshot,
-    fingerprints: await shelf.fingerprints(),
+    fingerprints: await backups.fingerprints(),
   };
 }
 
 /** Asserts that the cluster is healthy, and was restored from the lost cluster's last snapshot. */
 export async function expectRestored(
   cluster: TestCluster,
-  shelf: Shelf,
-  lost: Lost,
+  backups: BackupStoreView,
+  lost: LostClusterState,
 ): Promise<string> {
   await cluster.isHealthy();
   const node = cluster.node(0);
   const lineage = await newLineage(cluster, lost.lineage);
-  const { id: snapshotId, revision } = await restoredFrom(node, shelf);
+  const { id: snapshotId, revision } = await restoredFrom(node, backups);
   expect(snapshotId).toBe(lost.snapshot.id);
-  expect(withoutCertificates(await ownKeys(node.endpoint))).toEqual({
+  expect(withoutCertificates(await e2dKeys(node.endpoint))).toEqual({
     '/_e2d/cluster': expect.objectContaining({
       lineage,
       requiredSize: cluster.nodes.length,
@@ -85,8 +89,8 @@ export async function expectRestored(
     },
   });
   await expectSameKeys(cluster, lost);
-  await expectJump(node, lost);
-  const first = await expectOwnSnapshot(shelf, lineage, lost);
+  await expectRevisionJump(node, lost);
+  const first = await expectNewLineageSnapshot(backups, lineage, lost);
   expect(first.trigger).toBe('after-restore');
   return lineage;
 }
@@ -102,7 +106,7 @@ function withoutCertificates(own: Record<string, unknown>): Record<string, unkno
 export async function newLineage(cluster: TestCluster, old: string | null): Promise<string> {
   return waitUntil(
     async () => {
-      const marker = (await ownKeys(cluster.node(0).endpoint))['/_e2d/snapshot'];
+      const marker = (await e2dKeys(cluster.node(0).endpoint))['/_e2d/snapshot'];
       const { lineage } = (marker ?? { lineage: old }) as { readonly lineage: string };
       return lineage === old ? null : lineage;
     },
@@ -115,12 +119,15 @@ export async function newLineage(cluster: TestCluster, old: string | null): Prom
 }
 
 /** Returns the source snapshot, with the revision reached by replaying its changes. */
-async function restoredFrom({ endpoint }: TestNode, shelf: Shelf): Promise<SnapshotRecord> {
-  const marker = (await ownKeys(endpoint))['/_e2d/snapshot'] as {
+async function restoredFrom(
+  { endpoint }: TestNode,
+  backups: BackupStoreView,
+): Promise<SnapshotRecord> {
+  const marker = (await e2dKeys(endpoint))['/_e2d/snapshot'] as {
     readonly snapshotId: string;
     readonly revision: number;
   };
-  const found = (await shelf.restorable()).find(({ id }) => id === marker.snapshotId);
+  const found = (await backups.restorable()).find(({ id }) => id === marker.snapshotId);
   if (found === undefined) throw new Error(`the store has no snapshot ${marker.snapshotId}`);
   expect(marker.revision).toBeGreaterThanOrEqual(found.revision);
   return { ...found, revision: marker.revision };
@@ -129,40 +136,43 @@ async function restoredFrom({ endpoint }: TestNode, shelf: Shelf): Promise<Snaps
 /** Asserts that every member has the client keys of the lost cluster. */
 export async function expectSameKeys(
   cluster: TestCluster,
-  { pairs }: Pick<Lost, 'pairs'>,
+  { pairs }: Pick<LostClusterState, 'pairs'>,
 ): Promise<void> {
   expect(pairs.length).toBeGreaterThan(0);
   for (const { endpoint } of cluster.nodes) expect(await clientPairs(endpoint)).toEqual(pairs);
   await expectEqualData(cluster.nodes);
 }
 
-async function expectJump(node: TestNode, { snapshot, seenRevision }: Lost): Promise<void> {
+async function expectRevisionJump(
+  node: TestNode,
+  { snapshot, seenRevision }: LostClusterState,
+): Promise<void> {
   const { revision } = await node.gateway.status();
-  expect(revision).toBeGreaterThanOrEqual(snapshot.revision + jump);
+  expect(revision).toBeGreaterThanOrEqual(snapshot.revision + minRevisionJump);
   expect(await watchFrom(node.endpoint, seenRevision)).toMatch(/compacted/);
 }
 
 /** S5, S6: the new lineage gets a snapshot immediately, and existing objects are unchanged. */
-export async function expectOwnSnapshot(
-  shelf: Shelf,
+export async function expectNewLineageSnapshot(
+  backups: BackupStoreView,
   lineage: string,
-  { fingerprints }: Pick<Lost, 'fingerprints'>,
+  { fingerprints }: Pick<LostClusterState, 'fingerprints'>,
 ): Promise<SnapshotRecord> {
-  await shelf.hasSnapshot(0, { lineage });
-  const own = (await shelf.snapshots()).filter((one) => one.lineage === lineage);
+  await backups.hasSnapshot(0, { lineage });
+  const own = (await backups.snapshots()).filter((one) => one.lineage === lineage);
   const first = own.at(-1);
   if (first === undefined) throw new Error(`lineage ${lineage} has no snapshot any more`);
   expect(first.parent).not.toBeNull();
-  await expectUntouched(shelf, fingerprints);
+  await expectUntouched(backups, fingerprints);
   return first;
 }
 
 /** Asserts that every earlier object still exists, byte for byte. */
 export async function expectUntouched(
-  shelf: Shelf,
+  backups: BackupStoreView,
   before: ReadonlyMap<string, string>,
 ): Promise<void> {
-  const now = await shelf.fingerprints();
+  const now = await backups.fingerprints();
   const same = [...before.keys()].map((key) => [key, now.get(key)] as const);
   expect(new Map(same), 'what the store held is as it was').toEqual(before);
 }

@@ -32,15 +32,17 @@ export async function waitUntil<T>(
     withinMs = Math.max(withinMs, underLoad(options.withinMs));
     const waitedMs = performance.now() - startedAt;
     if (waitedMs > withinMs) break;
-    await pause(options.everyMs ?? pauseAfter(waitedMs));
+    await pause(options.everyMs ?? pollIntervalMs(waitedMs));
   }
   const reason = lastError === '' ? '' : `\nlast error: ${lastError}`;
-  const world = options.explain === undefined ? '' : `\n${await options.explain()}`;
-  throw new Error(`gave up after ${withinMs} ms waiting until ${options.what}${reason}${world}`);
+  const diagnostics = options.explain === undefined ? '' : `\n${await options.explain()}`;
+  throw new Error(
+    `gave up after ${withinMs} ms waiting until ${options.what}${reason}${diagnostics}`,
+  );
 }
 
 /** Ten probes a second cost as much CPU as an idle cluster, so a long wait probes less often. */
-function pauseAfter(waitedMs: number): number {
+function pollIntervalMs(waitedMs: number): number {
   return Math.min(100 + waitedMs / 10, 400);
 }
 

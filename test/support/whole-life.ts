@@ -1,49 +1,49 @@
 import { expect } from 'vitest';
 import { TestCluster, type TestClusterOptions } from './cluster.ts';
-import { expectNothingLost, type Witnesses } from './cluster-assertions.ts';
+import { type ClusterMonitors, expectNothingLost } from './cluster-assertions.ts';
 import type { HealthyView } from './healthy-view.ts';
-import type { Shelf } from './shelf.ts';
+import type { BackupStoreView } from './shelf.ts';
 import type { TestNode } from './test-node.ts';
 import { expectRestored, fillAndSnapshot, loseAll } from './total-loss.ts';
 
 const flags = ['--health-check-timeout', '5s', '--max-removals-per-hour', '100'];
 
 /** Write slowly, because every stage reads all writes back from every member. */
-const writeEveryMs = 60;
+const writeIntervalMs = 60;
 
 /** Takes a cluster from its first start through every kind of loss, in sequence. */
-export class WholeLife {
+export class ClusterLifecycle {
   readonly cluster: TestCluster;
-  readonly #shelf: Shelf;
-  #witnesses: Witnesses | null = null;
+  readonly #backups: BackupStoreView;
+  #monitors: ClusterMonitors | null = null;
 
-  constructor(shelf: Shelf, options: TestClusterOptions) {
-    this.#shelf = shelf;
-    const all = [...flags, ...shelf.flags, ...(options.flags ?? [])];
+  constructor(backups: BackupStoreView, options: TestClusterOptions) {
+    this.#backups = backups;
+    const all = [...flags, ...backups.flags, ...(options.flags ?? [])];
     this.cluster = new TestCluster({ ...options, flags: all });
   }
 
   async bootstraps(): Promise<void> {
     await this.cluster.startHealthy();
-    const writer = this.cluster.writer(this.cluster.nodes, writeEveryMs);
-    this.#witnesses = { writer, recorder: this.cluster.recorder() };
-    await this.#seen.writer.hasWritten(5);
+    const writer = this.cluster.writer(this.cluster.nodes, writeIntervalMs);
+    this.#monitors = { writer, recorder: this.cluster.recorder() };
+    await this.#activeMonitors.writer.hasWritten(5);
   }
 
   /** Kills and restarts every e2d. The same etcd processes must keep running. */
   async adopts(): Promise<void> {
-    const before = await this.#settled();
+    const before = await this.#waitUntilSettled();
     const { nodes } = this.cluster;
     const pids = nodes.map((node) => node.etcdPid);
     await Promise.all(nodes.map((node) => node.killE2d()));
-    await this.#seen.writer.hasWritten(5);
+    await this.#activeMonitors.writer.hasWritten(5);
     for (const node of nodes) node.start();
     await this.#expectSameMembers(before);
     expect(nodes.map((node) => node.etcdPid)).toEqual(pids);
   }
 
   async survivesKillOfEtcd(): Promise<void> {
-    const before = await this.#settled();
+    const before = await this.#waitUntilSettled();
     const leader = await this.cluster.leader();
     const pid = leader.etcdPid;
     await leader.killEtcd();
@@ -52,7 +52,7 @@ export class WholeLife {
   }
 
   async survivesLossOfPower(): Promise<void> {
-    const before = await this.#settled();
+    const before = await this.#waitUntilSettled();
     await Promise.all(this.cluster.nodes.map((node) => node.killBoth()));
     this.cluster.start();
     await this.#expectSameMembers(before);
@@ -60,7 +60,7 @@ export class WholeLife {
 
   /** Stops all nodes gracefully, and starts them again. */
   async restarts(): Promise<void> {
-    const before = await this.#settled();
+    const before = await this.#waitUntilSettled();
     const exits = await Promise.all(this.cluster.nodes.map((node) => node.stop()));
     expect(new Set(exits.map(({ code }) => code))).toEqual(new Set([0]));
     this.cluster.start();
@@ -68,53 +68,53 @@ export class WholeLife {
   }
 
   async replacesLostDisk(role: 'leader' | 'follower'): Promise<void> {
-    const before = await this.#settled();
+    const before = await this.#waitUntilSettled();
     const lost = await this.cluster[role]();
     await lost.killBoth();
     await lost.loseDisk();
     lost.start();
-    const after = await expectNothingLost(this.cluster, this.#seen);
+    const after = await expectNothingLost(this.cluster, this.#activeMonitors);
     expect(memberAt(after, lost)).not.toBe(memberAt(before, lost));
   }
 
   /** One node is lost permanently and removed. A node at a new address replaces it. */
   async replacesLostNode(): Promise<void> {
-    await this.#settled();
-    const gone = await this.cluster.follower();
-    await gone.killBoth();
-    await gone.loseDisk();
+    await this.#waitUntilSettled();
+    const lostNode = await this.cluster.follower();
+    await lostNode.killBoth();
+    await lostNode.loseDisk();
     const { nodes } = this.cluster;
     const successor = this.cluster.addNode();
-    nodes.splice(nodes.indexOf(gone), 1);
+    nodes.splice(nodes.indexOf(lostNode), 1);
     successor.start();
-    const view = await expectNothingLost(this.cluster, this.#seen);
-    expect(memberAt(view, gone)).toBeUndefined();
+    const view = await expectNothingLost(this.cluster, this.#activeMonitors);
+    expect(memberAt(view, lostNode)).toBeUndefined();
     expect(memberAt(view, successor)).toBeDefined();
   }
 
   /** The last stage: only the backup store survives. */
   async returnsFromTotalLoss(): Promise<void> {
-    await this.#settled();
-    await this.#seen.writer.stop();
-    const filled = await fillAndSnapshot(this.cluster, this.#shelf);
-    const lost = await loseAll(this.cluster, this.#shelf, filled);
+    await this.#waitUntilSettled();
+    await this.#activeMonitors.writer.stop();
+    const filled = await fillAndSnapshot(this.cluster, this.#backups);
+    const lost = await loseAll(this.cluster, this.#backups, filled);
     this.cluster.start();
-    await expectRestored(this.cluster, this.#shelf, lost);
+    await expectRestored(this.cluster, this.#backups, lost);
   }
 
-  get #seen(): Witnesses {
-    if (this.#witnesses === null) throw new Error('the cluster was not started yet');
-    return this.#witnesses;
+  get #activeMonitors(): ClusterMonitors {
+    if (this.#monitors === null) throw new Error('the cluster was not started yet');
+    return this.#monitors;
   }
 
-  async #settled(): Promise<HealthyView> {
+  async #waitUntilSettled(): Promise<HealthyView> {
     const view = await this.cluster.isHealthy();
     await Promise.all(this.cluster.nodes.map((node) => node.isSettled()));
     return view;
   }
 
   async #expectSameMembers(before: HealthyView): Promise<void> {
-    const after = await expectNothingLost(this.cluster, this.#seen);
+    const after = await expectNothingLost(this.cluster, this.#activeMonitors);
     expect(after.members).toEqual(before.members);
     await Promise.all(this.cluster.nodes.map((node) => node.isSettled()));
   }

@@ -32,7 +32,7 @@ export const record = {
   retention: { allMs: 1, hourlyMs: 2, dailyMs: 3, count: null },
   trigger: 'interval',
 };
-const proof = {
+const restoreTest = {
   version: 1,
   provenAt: '2026-11-21T11:00:00Z',
   outcome: 'proven',
@@ -47,18 +47,18 @@ const meta = renderBackupMeta({
   takenAtSeconds: 1_795_000_000,
   clusterSpec: { memberCount: 3, etcdVersion: '3.6.14' },
 });
-const begun = { lineage: 'l1', begunAt: '2026-11-21T10:00:00Z' };
-const proofName = 'e2d.proof-20261121T110000Z.json';
+const startMarker = { lineage: 'l1', begunAt: '2026-11-21T10:00:00Z' };
+const restoreTestFileName = 'e2d.proof-20261121T110000Z.json';
 
 /** Code that lists, sorts, renders or selects snapshots must handle every accepted record. */
-function useAll(listing: Listing): void {
+function exerciseListing(listing: Listing): void {
   const nowMs = Date.parse('2026-11-22T00:00:00Z');
   const { entries } = listing;
   for (const entry of entries) defectOf(entry);
   const text = renderSnapshots(listing, { place: 'memory', nowMs });
-  const told = [text, ...listing.problems].join('\n');
-  if (/(?!\n)\p{Cc}/u.test(told)) throw new Error('control characters reach the terminal');
-  if (told.length > 20_000) throw new Error(`a list of ${told.length} characters`);
+  const output = [text, ...listing.problems].join('\n');
+  if (/(?!\n)\p{Cc}/u.test(output)) throw new Error('control characters reach the terminal');
+  if (output.length > 20_000) throw new Error(`a list of ${output.length} characters`);
   const policy = { allMs: 1, hourlyMs: 2, dailyMs: 3, count: 2 };
   planRetention({ entries, lineage: 'l1', policy, nowMs, force: false });
   if (entries.length > 0) findEntry(entries, 'latest');
@@ -77,7 +77,7 @@ function readWith(key: string, other: string): Target['feed'] {
     store.put(key, input);
     const bounds = { signal: new AbortController().signal };
     const listing = await new Catalogue(store.open()).list(bounds);
-    useAll(listing);
+    exerciseListing(listing);
     // A bad file must affect only its own snapshot.
     if (!listing.entries.some((entry) => entry.id === other)) throw new Error('others are missing');
   };
@@ -94,8 +94,8 @@ const files: readonly Target[] = [
   {
     ...base,
     name: 'catalogue proofs',
-    corpus: [JSON.stringify(proof)],
-    feed: readWith(`${id}/${proofName}`, id),
+    corpus: [JSON.stringify(restoreTest)],
+    feed: readWith(`${id}/${restoreTestFileName}`, id),
   },
   {
     ...base,
@@ -106,7 +106,7 @@ const files: readonly Target[] = [
   {
     ...base,
     name: 'begun files',
-    corpus: [JSON.stringify(begun)],
+    corpus: [JSON.stringify(startMarker)],
     feed: readWith('unfinished/e2d.begun.json', 'other'),
   },
 ];
@@ -120,12 +120,12 @@ const names: Target = {
     const store = new MemoryStore({ [name]: 'x' });
     for (const file of ['etcd.backup.gz', '_etcd_backup.meta', 'e2d.json', 'e2d.begun.json']) {
       if (random.chance(0.6))
-        store.put(`${name}/${file}`, file === 'e2d.json' ? ownOf(name) : meta);
+        store.put(`${name}/${file}`, file === 'e2d.json' ? recordJsonFor(name) : meta);
     }
     const listing = await new Catalogue(store.open()).list({
       signal: new AbortController().signal,
     });
-    useAll(listing);
+    exerciseListing(listing);
     for (const entry of [...listing.entries, ...listing.unfinished]) {
       if (['', '.', '..'].includes(entry.id) || /[/\0]/.test(entry.id)) {
         throw new Error(`${JSON.stringify(entry.id)} was taken for a snapshot`);
@@ -134,7 +134,7 @@ const names: Target = {
   },
 };
 
-function ownOf(name: string): string {
+function recordJsonFor(name: string): string {
   return JSON.stringify({ ...record, id: name });
 }
 

@@ -22,7 +22,7 @@ const file = [
   'verbose: yes',
   ...secretOptions.map((name) => `${name}: ${secret}`),
 ].join('\n');
-const whole =
+const jsonFile =
   '{"host": "db1", "required-cluster-size": "3", "data-dir": "/x", "bootstrap-addrs": ["a", "b"]}';
 const words = [
   '&a [',
@@ -37,7 +37,7 @@ const words = [
   '  '.repeat(50),
   ...optionNames.map((name) => `\n${name}: `),
 ];
-const bomb = [
+const aliasBomb = [
   'a: &a ["x","x","x","x","x","x","x","x","x"]',
   ...'bcdefghi'.split('').map((name, at) => {
     const before = `*${'abcdefghi'[at]}`;
@@ -65,13 +65,13 @@ async function load(
 ): Promise<void> {
   const line = readArguments(args, { ...options, ...commonFlags });
   const config = await loadConfig(line, environment(text, env));
-  const shown = JSON.stringify(redactedConfig(config));
-  if (shown.includes(secret)) throw new Error('a secret is shown');
+  const redacted = JSON.stringify(redactedConfig(config));
+  if (redacted.includes(secret)) throw new Error('a secret is shown');
 }
 
 const files: Target = {
   name: 'configuration files',
-  corpus: [file, bomb, whole],
+  corpus: [file, aliasBomb, jsonFile],
   words,
   secrets: [secret],
   maxMs: 1000,
@@ -104,8 +104,8 @@ const variables: Target = {
   feed(input, random: SeededRandom) {
     const text = textOf(input);
     const name = random.chance(0.1) ? text : variableOf(random.pick(optionNames));
-    const hidden = variableOf(random.pick(secretOptions));
-    return load([], { [name]: text, [hidden]: secret + text }, '');
+    const secretVariable = variableOf(random.pick(secretOptions));
+    return load([], { [name]: text, [secretVariable]: secret + text }, '');
   },
 };
 

@@ -15,7 +15,7 @@ import type { Target } from '../fuzz.ts';
 const screen = { columns: 100, colour: false };
 
 /** Terminal output must not contain control characters. */
-function harmless(text: string): void {
+function assertNoControlCharacters(text: string): void {
   if (/(?!\n)\p{Cc}/u.test(text)) throw new Error('control characters reach the terminal');
 }
 
@@ -34,7 +34,7 @@ function exchange(path: string, input: Uint8Array): Promise<string> {
 }
 
 function requests(): Target {
-  let folder = '';
+  let directory = '';
   let server: ControlServer | null = null;
   return {
     name: 'control requests',
@@ -46,38 +46,39 @@ function requests(): Target {
     syntax: 'json',
     async feed(input, random) {
       if (server === null) {
-        folder = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
-        server = await serveControl(join(folder, 's'), {
+        directory = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
+        server = await serveControl(join(directory, 's'), {
           status: () => 'known',
           inspect: ({ since }) => since ?? null,
           restore: ({ order }) => order ?? null,
         });
       }
-      const token = (await readFile(tokenPathOf(join(folder, 's')), 'utf8')).trim();
+      const token = (await readFile(tokenPathOf(join(directory, 's')), 'utf8')).trim();
       // With the token, the input reaches the handlers. Without it, it tests the token check.
       const asked = Buffer.from(input).toString('utf8').replace('{', `{"token":"${token}",`);
       const request = random.chance(0.8) ? Buffer.from(asked) : input;
-      const text = await exchange(join(folder, 's'), request);
+      const text = await exchange(join(directory, 's'), request);
       if (text.includes(token)) throw new Error('the token is told');
       if (text === '') throw new Error('no answer');
-      const answer: unknown = JSON.parse(text);
+      const response: unknown = JSON.parse(text);
       if (text.length > 200_000) throw new Error(`an answer of ${text.length} characters`);
-      if (!text.endsWith('}\n') || typeof answer !== 'object') throw new Error('a strange answer');
+      if (!text.endsWith('}\n') || typeof response !== 'object')
+        throw new Error('a strange answer');
     },
     expected: (error) => error instanceof Error && error.message === 'no answer',
     async close() {
       await server?.close();
       server = null;
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     },
   };
 }
 
 /** Tests how the CLI handles arbitrary answers on the control socket. */
-function answers(): Target {
-  let folder = '';
+function responses(): Target {
+  let directory = '';
   let server: Server | null = null;
-  let answer: Uint8Array = new Uint8Array();
+  let response: Uint8Array = new Uint8Array();
   const run = suspectingRun();
   const certificates = [
     { role: 'peer', path: '/p', subject: 'CN=a', notAfter: '2027-01-01T00:00:00Z', leftMs: 7 },
@@ -89,19 +90,21 @@ function answers(): Target {
     syntax: 'json',
     async feed(input) {
       if (server === null) {
-        folder = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
+        directory = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
         server = createServer((socket) => {
           socket.on('error', () => undefined).resume();
-          socket.end(Buffer.concat([answer, Buffer.from('\n')]));
+          socket.end(Buffer.concat([response, Buffer.from('\n')]));
         });
-        server.listen(join(folder, 'e2d.sock'));
+        server.listen(join(directory, 'e2d.sock'));
         await once(server, 'listening');
       }
-      answer = input;
+      response = input;
       const asked = await Promise.allSettled([
-        askStatus(folder, { timeoutMs: 5000 }).then((report) => harmless(renderStatus(report))),
-        askInspection(folder, { timeoutMs: 5000 }).then((report) =>
-          harmless(renderInspect(withCurrentIds(report), screen).join('\n')),
+        askStatus(directory, { timeoutMs: 5000 }).then((report) =>
+          assertNoControlCharacters(renderStatus(report)),
+        ),
+        askInspection(directory, { timeoutMs: 5000 }).then((report) =>
+          assertNoControlCharacters(renderInspect(withCurrentIds(report), screen).join('\n')),
         ),
       ]);
       for (const one of asked) if (one.status === 'rejected') throw one.reason;
@@ -109,9 +112,9 @@ function answers(): Target {
     async close() {
       server?.close();
       server = null;
-      await rm(folder, { recursive: true, force: true });
+      await rm(directory, { recursive: true, force: true });
     },
   };
 }
 
-export const controlTargets: readonly Target[] = [requests(), answers()];
+export const controlTargets: readonly Target[] = [requests(), responses()];

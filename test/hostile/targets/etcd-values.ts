@@ -30,7 +30,7 @@ const record = { lineage: 'l', requiredSize: 3 };
 const parent = { lineage: 'k', snapshotId: 's', revision: 9 };
 
 /** Returns a fake etcd that answers every read with this value. */
-function holding(key: string, value: string): EtcdEndpoint {
+function etcdWithValue(key: string, value: string): EtcdEndpoint {
   const pair = { key, value, createRevision: '1', modRevision: '2' };
   return scriptedEndpoint('http://a:2379', {
     get: async () => pair,
@@ -44,9 +44,10 @@ function holding(key: string, value: string): EtcdEndpoint {
 /** Checks that a value is safe to show to operators and send to other nodes. */
 function assertDisplayable(told: unknown): void {
   for (const text of JSON.stringify(told).match(/"(?:[^"\\]|\\.)*"/g) ?? []) {
-    const said = String(JSON.parse(text));
-    if (said.length > 256) throw new Error(`a text of ${said.length} characters was believed`);
-    if (/\p{Cc}/u.test(said)) throw new Error('control characters were taken for a name');
+    const decoded = String(JSON.parse(text));
+    if (decoded.length > 256)
+      throw new Error(`a text of ${decoded.length} characters was believed`);
+    if (/\p{Cc}/u.test(decoded)) throw new Error('control characters were taken for a name');
   }
 }
 
@@ -66,34 +67,38 @@ function target(
 }
 
 const records = target('cluster records', [record, { ...record, parent }], (value, random) => {
-  const etcd = holding('/_e2d/cluster', value);
+  const etcd = etcdWithValue('/_e2d/cluster', value);
   return random.chance(0.5) ? readClusterRecord(etcd, bounds) : writeClusterRecord(etcd, record);
 });
 
 const restoredRecords = target('restored records', [{ ...record, lineage: 'n' }], async (value) => {
   const restored = { ...snapshot, parent };
-  const etcd = holding('/_e2d/cluster', value);
+  const etcd = etcdWithValue('/_e2d/cluster', value);
   return writeRestoredRecord(etcd, { record: { ...record, lineage: 'n' }, restored }, bounds);
 });
 
-const order = { planId: 'p', lineage: 'l', snapshotId: 's' };
-const orders = target('orders to go back', [order, record], async (value, random) => {
-  const etcd = holding('/_e2d/restore', value);
+const request = { planId: 'p', lineage: 'l', snapshotId: 's' };
+const restoreRequests = target('orders to go back', [request, record], async (value, random) => {
+  const etcd = etcdWithValue('/_e2d/restore', value);
   if (random.chance(0.5)) return writeRestoreRequest(etcd, plan, bounds).then(() => null);
   await checkRestoreRequest(etcd, plan, bounds);
-  const { planId, lineage, snapshotId } = JSON.parse(value) as typeof order;
-  const isSo = planId === 'p' && lineage === 'l' && snapshotId === 's';
-  if (!isSo) throw new Error('another order was followed');
+  const { planId, lineage, snapshotId } = JSON.parse(value) as typeof request;
+  const matchesPlan = planId === 'p' && lineage === 'l' && snapshotId === 's';
+  if (!matchesPlan) throw new Error('another order was followed');
   return null;
 });
 
 const users = target('user register', [{ user: 'e2d', node: 'a' }], async (value, random) => {
   const key = random.chance(0.8) ? '/_e2d/users/8e9e05c52164694d' : `/_e2d/users/${value}`;
-  return [...(await readE2dUsers(holding(key, value), bounds))];
+  return [...(await readE2dUsers(etcdWithValue(key, value), bounds))];
 });
 
 const locks = target('membership locks', [{ node: 'a', change: 'add a learner' }], (value) =>
-  acquireLock(holding('/_e2d/membership/lock', value), { node: 'b', change: 'remove' }, bounds),
+  acquireLock(
+    etcdWithValue('/_e2d/membership/lock', value),
+    { node: 'b', change: 'remove' },
+    bounds,
+  ),
 );
 
 const pause = { by: 'ann@db1', why: 'moving racks' };
@@ -117,12 +122,12 @@ function certificates() {
 
 function rotationCorpus(): readonly string[] {
   const { old, oldKey, next, leaf } = certificates();
-  const written = (certificate: string) => ({
+  const withFingerprint = (certificate: string) => ({
     certificate,
     fingerprint: new X509Certificate(certificate).fingerprint256,
   });
   const at = '2026-11-21T10:00:00.000Z';
-  const change = { id: 'r', old: written(old), new: written(next) };
+  const change = { id: 'r', old: withFingerprint(old), new: withFingerprint(next) };
   const warrant = signRotation(change, oldKey);
   const known = { ...change, warrant, beganAt: at, phaseBeganAt: at };
   const report = {
@@ -130,8 +135,8 @@ function rotationCorpus(): readonly string[] {
     rotation: { id: 'r', phase: 'reissue' },
     problems: [],
     reportedAt: at,
-    trusted: [{ path: '/ca', authorities: [written(old).fingerprint] }],
-    etcd: { clients: [written(old).fingerprint], peers: [] },
+    trusted: [{ path: '/ca', authorities: [withFingerprint(old).fingerprint] }],
+    etcd: { clients: [withFingerprint(old).fingerprint], peers: [] },
     certificates: [{ role: 'peer', path: '/p', certificate: leaf }],
   };
   return [JSON.stringify({ ...known, phase: 'reissue' }), JSON.stringify(report)];
@@ -149,15 +154,18 @@ const rotations: Target = {
   expected: (error) => error instanceof EtcdFault || isDocumented(error),
   async feed(input, random) {
     const value = Buffer.from(input).toString('utf8');
-    const [order = '', report = ''] = known();
-    const of = (key: string, text: string) => [
+    const [request = '', report = ''] = known();
+    const pairsOf = (key: string, text: string) => [
       { key, value: text, createRevision: '1', modRevision: '2' },
     ];
-    const isOrder = random.chance(0.5);
+    const isRequest = random.chance(0.5);
     const found = [
-      of('/_e2d/pki/rotation', isOrder ? value : order),
-      of('/_e2d/pki/rotation/certificates/AB', random.chance(0.1) ? value : certificates().leaf),
-      of('/_e2d/pki/nodes/8e9e05c52164694d', isOrder ? report : value),
+      pairsOf('/_e2d/pki/rotation', isRequest ? value : request),
+      pairsOf(
+        '/_e2d/pki/rotation/certificates/AB',
+        random.chance(0.1) ? value : certificates().leaf,
+      ),
+      pairsOf('/_e2d/pki/nodes/8e9e05c52164694d', isRequest ? report : value),
     ];
     const etcd = scriptedEndpoint('http://a:2379', {
       transact: async () => ({ succeeded: true, found, revision: '5' }),
@@ -187,5 +195,5 @@ function known(): readonly string[] {
 }
 
 export const etcdValueTargets: readonly Target[] = [
-  ...[records, restoredRecords, orders, users, locks, pauses, rotations],
+  ...[records, restoredRecords, restoreRequests, users, locks, pauses, rotations],
 ];

@@ -11,7 +11,7 @@ import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
 import { stoppedBySignal } from '../../../src/etcd/process/log-words.ts';
 import type { Target } from '../fuzz.ts';
 
-const isFault = (error: unknown) => error instanceof EtcdFault;
+const isEtcdError = (error: unknown) => error instanceof EtcdFault;
 const header = { cluster_id: '16', member_id: '17', revision: '3', raft_term: '2' };
 const wireMembers = {
   header,
@@ -33,7 +33,7 @@ const wireStatus = {
 /**
  * gRPC has checked the field types. Numbers arrive as decimal strings, and strings are arbitrary.
  */
-const answers: Target = {
+const responses: Target = {
   name: 'etcd answers',
   corpus: [JSON.stringify(wireMembers), JSON.stringify(wireStatus)],
   syntax: 'json',
@@ -49,12 +49,12 @@ const answers: Target = {
         read(answer as never);
       } catch (error) {
         // Convert the error as the connection does for every call.
-        const fault = toEtcdFault(error);
-        if (fault.message.length > 4_000) throw new Error('a long fault');
+        const converted = toEtcdFault(error);
+        if (converted.message.length > 4_000) throw new Error('a long fault');
       }
     }
   },
-  expected: isFault,
+  expected: isEtcdError,
 };
 
 const variables = JSON.stringify({
@@ -87,7 +87,7 @@ function raftProgress(): Target {
       const { match } = await readRaftProgress(url, undefined, { timeoutMs: 5000 });
       if (Object.getPrototypeOf(match) !== Object.prototype) throw new Error('another prototype');
     },
-    expected: isFault,
+    expected: isEtcdError,
     close() {
       server?.closeAllConnections();
       server?.close();
@@ -102,22 +102,22 @@ const snapshotStream: Target = {
   name: 'snapshot streams',
   corpus: [message, Buffer.concat([message, message])],
   feed(input, random) {
-    let taken = 0;
+    let decodedBytes = 0;
     const decoder = new SnapshotDecoder((_, start, end) => {
-      taken += end - start;
+      decodedBytes += end - start;
     });
-    const cut = random.integer(0, input.length);
-    decoder.push(input.subarray(0, cut));
-    decoder.push(input.subarray(cut));
-    if (taken > input.length) throw new Error('more than came');
+    const splitAt = random.integer(0, input.length);
+    decoder.push(input.subarray(0, splitAt));
+    decoder.push(input.subarray(splitAt));
+    if (decodedBytes > input.length) throw new Error('more than came');
     if (decoder.databaseBytes !== null && !(decoder.databaseBytes >= 0)) throw new Error('a size');
   },
-  expected: isFault,
+  expected: isEtcdError,
 };
 
-const folder = join(import.meta.dirname, '../../fixtures/etcd-logs');
-const logs = readdirSync(folder).flatMap((kind) =>
-  readdirSync(join(folder, kind)).map((file) => readFileSync(join(folder, kind, file))),
+const directory = join(import.meta.dirname, '../../fixtures/etcd-logs');
+const logs = readdirSync(directory).flatMap((kind) =>
+  readdirSync(join(directory, kind)).map((file) => readFileSync(join(directory, kind, file))),
 );
 const logTails: Target = {
   name: 'etcd logs',
@@ -163,5 +163,5 @@ const trailers: Target = {
 };
 
 export const etcdTargets: readonly Target[] = [
-  ...[answers, raftProgress(), snapshotStream, logTails, logLines, trailers],
+  ...[responses, raftProgress(), snapshotStream, logTails, logLines, trailers],
 ];

@@ -46,9 +46,16 @@ function wrapped(bytes: Uint8Array, random: SeededRandom): Uint8Array {
   return encrypt(body, { keyring, aad: new Uint8Array(), version: random.chance(0.5) ? 0 : 1 });
 }
 
-const manners = [{}, { keyring }, { keyring, acceptPlaintext: true }, { label: 'lbl' }] as const;
+const decodeOptions = [
+  {},
+  { keyring },
+  { keyring, acceptPlaintext: true },
+  { label: 'lbl' },
+] as const;
 
-function internal(problems: readonly { readonly code: string; readonly detail: string }[]): void {
+function assertNoInternalError(
+  problems: readonly { readonly code: string; readonly detail: string }[],
+): void {
   const found = problems.find(({ code }) => code === 'internal');
   if (found !== undefined) throw new Error(`a decoder failed: ${found.detail}`);
   if (problems.some(({ detail }) => detail.length > 2_000)) throw new Error('a problem is long');
@@ -61,8 +68,8 @@ const packets: Target = {
   feed(input, random) {
     const packet = wrapped(input, random);
     const before = Buffer.from(packet);
-    const { problems, messages } = decodePacket(packet, random.pick(manners));
-    internal(problems);
+    const { problems, messages } = decodePacket(packet, random.pick(decodeOptions));
+    assertNoInternalError(problems);
     if (messages.length > 1024) throw new Error(`${messages.length} messages of one packet`);
     if (!before.equals(packet)) throw new Error('the packet was written to');
   },
@@ -75,18 +82,18 @@ const streams: Target = {
   feed(input, random) {
     const bytes = wrapped(input, random);
     const role = random.chance(0.5) ? 'dialler' : 'acceptor';
-    const decoder = new StreamDecoder({ role, ...random.pick(manners) });
-    const cut = random.integer(0, bytes.length);
-    decoder.push(bytes.subarray(0, cut));
-    decoder.push(bytes.subarray(cut));
+    const decoder = new StreamDecoder({ role, ...random.pick(decodeOptions) });
+    const splitAt = random.integer(0, bytes.length);
+    decoder.push(bytes.subarray(0, splitAt));
+    decoder.push(bytes.subarray(splitAt));
     const result = decoder.end();
-    if (result.kind === 'problem') internal([result.problem]);
-    if (result.kind === 'message') internal(result.problems);
+    if (result.kind === 'problem') assertNoInternalError([result.problem]);
+    if (result.kind === 'message') assertNoInternalError(result.problems);
   },
 };
 
 /** A running two-node pool that receives each input as a packet, and keeps its state. */
-class Pair {
+class TwoNodePool {
   readonly #pool = new GossipPool(1);
   #node: PoolNode | null = null;
 
@@ -108,8 +115,8 @@ class Pair {
   }
 }
 
-function livingNode(): Target {
-  let pair = new Pair();
+function runningNode(): Target {
+  let pair = new TwoNodePool();
   return {
     name: 'gossip node',
     corpus: captures,
@@ -117,7 +124,7 @@ function livingNode(): Target {
     feed: (input, random) => pair.hear(input, random),
     async close() {
       await pair.stop();
-      pair = new Pair();
+      pair = new TwoNodePool();
     },
   };
 }
@@ -155,7 +162,7 @@ const refused = new Error('refused');
 const secrets = [Buffer.alloc(32, 0x5a), Buffer.alloc(16, 0xa5)];
 
 function keyFiles(): Target {
-  let folder: string | null = null;
+  let directory: string | null = null;
   const [long = '', short = ''] = secrets.map((key) => key.toString('base64'));
   const hex = secrets.map((key) => key.toString('hex'));
   return {
@@ -165,24 +172,24 @@ function keyFiles(): Target {
     // Fragments of the keys, which may remain in an invalid line.
     secrets: [long.slice(0, 20), short.slice(0, 20), ...hex.map((one) => one.slice(0, 20))],
     async feed(input, random) {
-      folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
-      const path = join(folder, 'key');
+      directory ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
+      const path = join(directory, 'key');
       await writeFile(path, input, { mode: 0o600 });
       const { keys } = random.chance(0.5)
         ? await readGossipKeyFile(path)
         : { keys: parseGossipKeys(Buffer.from(input).toString('latin1'), path) };
       if (keys.length < 1 || keys.length > 8) throw new Error(`${keys.length} keys`);
-      const odd = keys.find(({ bytes }) => ![16, 24, 32].includes(bytes.length));
-      if (odd !== undefined) throw new Error(`a key of ${odd.bytes.length} bytes`);
+      const invalidKey = keys.find(({ bytes }) => ![16, 24, 32].includes(bytes.length));
+      if (invalidKey !== undefined) throw new Error(`a key of ${invalidKey.bytes.length} bytes`);
       new Keyring(keys.map(({ bytes }) => bytes));
     },
     async close() {
-      if (folder !== null) await rm(folder, { recursive: true, force: true });
-      folder = null;
+      if (directory !== null) await rm(directory, { recursive: true, force: true });
+      directory = null;
     },
   };
 }
 
 export const gossipTargets: readonly Target[] = [
-  ...[packets, streams, livingNode(), announcement, keyFiles()],
+  ...[packets, streams, runningNode(), announcement, keyFiles()],
 ];

@@ -13,20 +13,23 @@ const noRequest = new Error('no request');
 const head = 'Host: NAME\r\nCookie: a=b; COOKIE\r\n';
 
 /** The server, and the browser's session with it. */
-interface Visited {
+interface Session {
   readonly server: PageServer;
   readonly port: number;
   readonly cookie: string;
 }
 
-async function visit(): Promise<Visited> {
+async function openSession(): Promise<Session> {
   const ask = () => Promise.reject(new Error('nobody answers'));
   const server = await startPageServer({ files, ask, port: 0 });
   const port = Number(new URL(server.url).port);
   const name = `127.0.0.1:${port}`;
   const path = new URL(server.entrance).pathname;
-  const answer = await exchange(port, Buffer.from(`GET ${path} HTTP/1.1\r\nHost: ${name}\r\n\r\n`));
-  return { server, port, cookie: /Set-Cookie: ([^;]+)/.exec(answer)?.[1] ?? '' };
+  const response = await exchange(
+    port,
+    Buffer.from(`GET ${path} HTTP/1.1\r\nHost: ${name}\r\n\r\n`),
+  );
+  return { server, port, cookie: /Set-Cookie: ([^;]+)/.exec(response)?.[1] ?? '' };
 }
 
 /** Reads until the server closes the connection, which it does after the client's end of input. */
@@ -42,24 +45,28 @@ function exchange(port: number, input: Uint8Array): Promise<string> {
 }
 
 /** The answer may contain several pipelined responses. */
-function check(answer: string, input: string, { server, cookie }: Visited): void {
-  const statuses = [...answer.matchAll(/^HTTP\/1\.1 (\d{3}) /gm)].map(([, status]) => status);
-  const odd = statuses.find((status) => !/^(100|200|303|40[0-9]|41[347]|431)$/.test(status ?? ''));
-  if (odd !== undefined) throw new Error(`it answers ${odd}`);
+function checkResponse(response: string, input: string, { server, cookie }: Session): void {
+  const statuses = [...response.matchAll(/^HTTP\/1\.1 (\d{3}) /gm)].map(([, status]) => status);
+  const unexpectedStatus = statuses.find(
+    (status) => !/^(100|200|303|40[0-9]|41[347]|431)$/.test(status ?? ''),
+  );
+  if (unexpectedStatus !== undefined) throw new Error(`it answers ${unexpectedStatus}`);
   const secrets = [cookie.split('=')[1] ?? '', new URL(server.entrance).pathname];
-  const shown = secrets.filter((secret) => input.includes(secret));
-  if (shown.length === 0 && /^HTTP\/1\.1 (200|303) /m.test(answer)) {
+  const sentSecrets = secrets.filter((secret) => input.includes(secret));
+  if (sentSecrets.length === 0 && /^HTTP\/1\.1 (200|303) /m.test(response)) {
     throw new Error('somebody was let in');
   }
-  if (shown.length === 0 && answer.includes(body)) throw new Error('the page was shown');
-  const own = answer.split(/^(?=HTTP\/1\.1 )/m).filter((one) => /\n[^\r]*'none'/.test(one));
-  const unguarded = statuses.filter((status) => status === '200').length > own.length;
-  if (unguarded) throw new Error('an answer without a policy');
-  if (answer.length > 1_000_000) throw new Error(`an answer of ${answer.length} characters`);
+  if (sentSecrets.length === 0 && response.includes(body)) throw new Error('the page was shown');
+  const withPolicy = response
+    .split(/^(?=HTTP\/1\.1 )/m)
+    .filter((one) => /\n[^\r]*'none'/.test(one));
+  const lacksPolicy = statuses.filter((status) => status === '200').length > withPolicy.length;
+  if (lacksPolicy) throw new Error('an answer without a policy');
+  if (response.length > 1_000_000) throw new Error(`an answer of ${response.length} characters`);
 }
 
 function requests(): Target {
-  let visited: Promise<Visited> | null = null;
+  let session: Promise<Session> | null = null;
   return {
     name: 'inspect page requests',
     corpus: [
@@ -77,22 +84,22 @@ function requests(): Target {
     maxMs: 1000,
     expected: (error) => error === noRequest,
     async feed(input, random: SeededRandom) {
-      visited ??= visit();
-      const now = await visited;
-      const { server, port, cookie } = now;
-      const known = random.chance(0.7);
+      session ??= openSession();
+      const current = await session;
+      const { server, port, cookie } = current;
+      const useValidCookie = random.chance(0.7);
       const text = Buffer.from(input)
         .toString('latin1')
         .replaceAll('NAME', `127.0.0.1:${port}`)
-        .replaceAll('COOKIE', known ? cookie : `${cookie.slice(0, -1)}_`)
+        .replaceAll('COOKIE', useValidCookie ? cookie : `${cookie.slice(0, -1)}_`)
         .replaceAll('ENTRANCE', new URL(server.entrance).pathname);
-      const answer = await exchange(port, Buffer.from(text, 'latin1'));
-      check(answer, text, now);
-      if (answer === '') throw noRequest;
+      const response = await exchange(port, Buffer.from(text, 'latin1'));
+      checkResponse(response, text, current);
+      if (response === '') throw noRequest;
     },
     async close() {
-      await (await visited)?.server.close();
-      visited = null;
+      await (await session)?.server.close();
+      session = null;
     },
   };
 }

@@ -9,11 +9,11 @@ import { parseSegmentName } from '../../../src/journal/segment-name.ts';
 import { replayRun } from '../../support/replay-run.ts';
 import type { Target } from '../fuzz.ts';
 
-const folder = new URL('../../replay/recordings/', import.meta.url);
-const logs = readdirSync(folder)
+const directory = new URL('../../replay/recordings/', import.meta.url);
+const logs = readdirSync(directory)
   .filter((name) => !name.includes('.'))
-  .flatMap((name) => readdirSync(new URL(`${name}/`, folder)).map((file) => `${name}/${file}`))
-  .map((path) => readFileSync(new URL(path, folder)));
+  .flatMap((name) => readdirSync(new URL(`${name}/`, directory)).map((file) => `${name}/${file}`))
+  .map((path) => readFileSync(new URL(path, directory)));
 const texts = logs.map((log) => gunzipSync(log).toString('utf8'));
 const lines = texts.flatMap((text) => {
   const all = text.trimEnd().split('\n');
@@ -36,7 +36,7 @@ const decoding: Target = {
   },
 };
 
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* inChunks(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
 }
 
@@ -44,7 +44,7 @@ async function replay(bytes: Uint8Array): Promise<void> {
   let header: Header | null = null;
   let entries: Entry[] = [];
   const run = () => (header === null ? null : replayRun(header, entries));
-  const log = () => readLog({ name: 'x.jsonl', bytes: once(bytes) });
+  const log = () => readLog({ name: 'x.jsonl', bytes: inChunks(bytes) });
   for await (const line of log()) {
     if ('format' in line) {
       run();
@@ -75,9 +75,9 @@ const replays: Target = {
   feed(input, random) {
     const head = random.pick(heads).split('\n');
     const at = random.integer(1, Math.min(head.length, 12));
-    const own = random.chance(0.5) ? withSeq(input, at) : input;
+    const insertedLine = random.chance(0.5) ? withSeq(input, at) : input;
     return replay(
-      Buffer.from([...head.slice(0, at), Buffer.from(own), ...head.slice(at)].join('\n')),
+      Buffer.from([...head.slice(0, at), Buffer.from(insertedLine), ...head.slice(at)].join('\n')),
     );
   },
 };

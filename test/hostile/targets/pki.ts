@@ -9,7 +9,7 @@ import type { Target } from '../fuzz.ts';
 const now = new Date('2026-11-21T10:00:00Z');
 
 /** Created lazily, because key generation is slow. */
-function material() {
+function createCertificates() {
   const authority = new CertificateAuthority('authority', { from: new Date(0) });
   const leaf = authority.issue('leaf', ['10.0.0.1'], {
     dnsNames: ['a.example', 'b.example'],
@@ -18,17 +18,17 @@ function material() {
   return { authority, leaf };
 }
 
-let made: ReturnType<typeof material> | null = null;
-function known(): ReturnType<typeof material> {
-  made ??= material();
-  return made;
+let cached: ReturnType<typeof createCertificates> | null = null;
+function testCertificates(): ReturnType<typeof createCertificates> {
+  cached ??= createCertificates();
+  return cached;
 }
 
-function look(pem: string): void {
-  const { authority, leaf } = known();
+function checkPem(pem: string): void {
+  const { authority, leaf } = testCertificates();
   const file = { path: '/p', pem };
   const key = { path: '/k', pem: leaf.key };
-  const flaws = [
+  const problems = [
     ...checkCertificate({
       certificate: file,
       key,
@@ -47,7 +47,7 @@ function look(pem: string): void {
     }),
     ...checkCaBundle(file),
   ];
-  for (const { sentence } of flaws) {
+  for (const { sentence } of problems) {
     if (sentence.length > 4000) throw new Error(`a sentence of ${sentence.length} characters`);
     if (/\p{Cc}/u.test(sentence)) throw new Error('control characters in a sentence');
   }
@@ -58,22 +58,22 @@ function look(pem: string): void {
 const pems: Target = {
   name: 'PEM files',
   get corpus() {
-    const { authority, leaf } = known();
+    const { authority, leaf } = testCertificates();
     return [leaf.certificate, leaf.certificate + authority.certificate, leaf.key, authority.key];
   },
   words: ['-----BEGIN CERTIFICATE-----\n', '-----END CERTIFICATE-----\n', '-----BEGIN ', '='],
-  feed: (input) => look(Buffer.from(input).toString('latin1')),
+  feed: (input) => checkPem(Buffer.from(input).toString('latin1')),
 };
 
 /** The DER inside the PEM. */
 const ders: Target = {
   name: 'certificates',
   get corpus() {
-    const { authority, leaf } = known();
+    const { authority, leaf } = testCertificates();
     return [leaf.certificate, authority.certificate].map((pem) => new X509Certificate(pem).raw);
   },
   words: [Buffer.from('30820400', 'hex'), Buffer.from('3084ffffffff', 'hex'), Buffer.from([0])],
-  feed: (input) => look(toPem('CERTIFICATE', input)),
+  feed: (input) => checkPem(toPem('CERTIFICATE', input)),
 };
 
 export const pkiTargets: readonly Target[] = [pems, ders];

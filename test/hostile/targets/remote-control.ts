@@ -13,7 +13,7 @@ import type { Target } from '../fuzz.ts';
 
 const host = '127.0.0.1';
 const limits = { handshakeMs: 400, idleMs: 400, wholeMs: 600 };
-const noAnswer = new Error('no answer');
+const noResponse = new Error('no answer');
 
 /** Returns a TLS ClientHello. */
 function tlsClientHello(): Promise<Buffer> {
@@ -30,7 +30,7 @@ function tlsClientHello(): Promise<Buffer> {
 }
 
 /** Created lazily, because key generation is slow. */
-function people() {
+function createCredentials() {
   const authority = new CertificateAuthority();
   const issue = (name: string, organizations: readonly string[]) => {
     const { certificate, key } = authority.issue(name, [], { usages: ['client'], organizations });
@@ -45,32 +45,34 @@ function people() {
   };
 }
 
-let made: ReturnType<typeof people> | null = null;
+let credentials: ReturnType<typeof createCredentials> | null = null;
 
 /** A remote control server, with everything that it logs about its clients. */
-class Served {
+class TestServer {
   readonly told: string[] = [];
   readonly orders: RequestRecord[] = [];
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #server: RemoteControl;
 
   private constructor(
-    folder: string,
+    directory: string,
     server: RemoteControl,
     told: string[],
     orders: RequestRecord[],
   ) {
-    [this.#folder, this.#server, this.told, this.orders] = [folder, server, told, orders];
+    [this.#directory, this.#server, this.told, this.orders] = [directory, server, told, orders];
   }
 
-  static async open(): Promise<Served> {
-    made ??= people();
-    const folder = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
-    const [caCertFile, certFile, keyFile] = ['ca', 'cert', 'key'].map((name) => join(folder, name));
+  static async open(): Promise<TestServer> {
+    credentials ??= createCredentials();
+    const directory = await mkdtemp(join(tmpdir(), 'e2d-fuzz-'));
+    const [caCertFile, certFile, keyFile] = ['ca', 'cert', 'key'].map((name) =>
+      join(directory, name),
+    );
     const files = { caCertFile: `${caCertFile}`, certFile: `${certFile}`, keyFile: `${keyFile}` };
-    await writeFile(files.caCertFile, made.authority.certificate);
-    await writeFile(files.certFile, made.server.certificate);
-    await writeFile(files.keyFile, made.server.key);
+    await writeFile(files.caCertFile, credentials.authority.certificate);
+    await writeFile(files.certFile, credentials.server.certificate);
+    await writeFile(files.keyFile, credentials.server.key);
     const told: string[] = [];
     const orders: RequestRecord[] = [];
     const server = await serveRemoteControl({
@@ -80,12 +82,12 @@ class Served {
       limits,
       service: {
         methods: { status: () => 'known', inspect: ({ since }) => since ?? null, restore: () => 1 },
-        onAsked: (asked) => orders.push(asked),
+        onAsked: (record) => orders.push(record),
       },
       onRejected: (sentence) => told.push(sentence),
       onTrouble: (sentence) => told.push(sentence),
     });
-    return new Served(folder, server, told, orders);
+    return new TestServer(directory, server, told, orders);
   }
 
   get port(): number {
@@ -94,7 +96,7 @@ class Served {
 
   async close(): Promise<void> {
     await this.#server.close();
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.#directory, { recursive: true, force: true });
   }
 }
 
@@ -119,18 +121,21 @@ async function sendTo(socket: Socket, input: Uint8Array, random: SeededRandom): 
   }
 }
 
-function remote(target: Pick<Target, 'name' | 'corpus' | 'words' | 'syntax'>, speak: Speak) {
-  let served: Promise<Served> | null = null;
+function remoteTarget(
+  target: Pick<Target, 'name' | 'corpus' | 'words' | 'syntax'>,
+  sendInput: SendInput,
+) {
+  let testServer: Promise<TestServer> | null = null;
   return {
     ...target,
     maxMs: 2000,
-    expected: (error) => error === noAnswer,
+    expected: (error) => error === noResponse,
     async feed(input, random) {
-      served ??= Served.open();
-      const { port, told, orders } = await served;
-      const answer = await speak(port, input, random);
-      const sentences = [...told, ...orders.map(({ refusal }) => refusal ?? '')];
-      for (const sentence of sentences) {
+      testServer ??= TestServer.open();
+      const { port, told, orders } = await testServer;
+      const response = await sendInput(port, input, random);
+      const messages = [...told, ...orders.map(({ refusal }) => refusal ?? '')];
+      for (const sentence of messages) {
         if (sentence.length > 1000) throw new Error(`it tells ${sentence.length} characters`);
         if (/[\p{Cc}\p{Cf}]/u.test(sentence)) throw new Error('control characters reach the log');
       }
@@ -141,18 +146,18 @@ function remote(target: Pick<Target, 'name' | 'corpus' | 'words' | 'syntax'>, sp
       if (forbidden !== undefined) throw new Error('an order of nobody was followed');
       told.length = 0;
       orders.length = 0;
-      if (answer === '') throw noAnswer;
+      if (response === '') throw noResponse;
     },
     async close() {
-      await (await served)?.close();
-      served = null;
+      await (await testServer)?.close();
+      testServer = null;
     },
   } satisfies Target;
 }
 
-type Speak = (port: number, input: Uint8Array, random: SeededRandom) => Promise<string>;
+type SendInput = (port: number, input: Uint8Array, random: SeededRandom) => Promise<string>;
 
-const strangers = remote(
+const handshakes = remoteTarget(
   {
     name: 'remote control handshakes',
     corpus: [await tlsClientHello(), '{"method":"status"}\n', 'GET / HTTP/1.1\r\n\r\n'],
@@ -168,7 +173,7 @@ const strangers = remote(
   },
 );
 
-const requests = remote(
+const requests = remoteTarget(
   {
     name: 'remote control requests',
     corpus: [
@@ -179,20 +184,28 @@ const requests = remote(
     syntax: 'json',
   },
   async (port, input, random) => {
-    made ??= people();
-    const who = random.pick([made.viewer, made.viewer, made.operator, made.operator, made.nobody]);
-    const socket = connect({ host, port, ca: made.authority.certificate, ...who });
+    credentials ??= createCredentials();
+    const client = random.pick([
+      credentials.viewer,
+      credentials.viewer,
+      credentials.operator,
+      credentials.operator,
+      credentials.nobody,
+    ]);
+    const socket = connect({ host, port, ca: credentials.authority.certificate, ...client });
     const line = Buffer.concat([input, Buffer.from('\n')]);
-    const answer = await exchange(socket, async () => {
+    const response = await exchange(socket, async () => {
       socket.on('secureConnect', () => void sendTo(socket, line, random));
     });
-    if (answer === '') return '';
-    if (answer.length > 2_000) throw new Error(`an answer of ${answer.length} characters`);
-    const said: unknown = JSON.parse(answer);
-    if (!answer.endsWith('}\n') || typeof said !== 'object') throw new Error('a strange answer');
-    if (who === made.nobody && answer.includes('result')) throw new Error('nobody was served');
-    return answer;
+    if (response === '') return '';
+    if (response.length > 2_000) throw new Error(`an answer of ${response.length} characters`);
+    const parsed: unknown = JSON.parse(response);
+    if (!response.endsWith('}\n') || typeof parsed !== 'object')
+      throw new Error('a strange answer');
+    if (client === credentials.nobody && response.includes('result'))
+      throw new Error('nobody was served');
+    return response;
   },
 );
 
-export const remoteControlTargets: readonly Target[] = [strangers, requests];
+export const remoteControlTargets: readonly Target[] = [handshakes, requests];

@@ -22,32 +22,34 @@ const fixture = (name: string) =>
 const caKey = fixture('ca-key.der');
 const key = keyFromCaKey(caKey);
 const database = databaseOf(4);
-const trailed = Buffer.concat([database, createHash('sha256').update(database).digest()]);
+const withChecksum = Buffer.concat([database, createHash('sha256').update(database).digest()]);
 const maxContentBytes = 2 ** 20;
 
-async function* pieces(bytes: Uint8Array, random: SeededRandom): AsyncGenerator<Uint8Array> {
+async function* randomChunks(bytes: Uint8Array, random: SeededRandom): AsyncGenerator<Uint8Array> {
   const size = random.pick([1, 13, 4096, 2 ** 20]);
   for (let at = 0; at < bytes.length; at += Math.max(size, bytes.length >> 8)) {
     yield bytes.subarray(at, at + Math.max(size, bytes.length >> 8));
   }
 }
 
-async function joined(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
+async function concatChunks(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const parts: Uint8Array[] = [];
   for await (const chunk of chunks) parts.push(chunk);
   return Buffer.concat(parts);
 }
 
-async function* whole(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+async function* singleChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   yield bytes;
 }
 
-const encrypted = await joined(encrypt(whole(trailed), { key, plainBytes: trailed.length }));
+const encrypted = await concatChunks(
+  encrypt(singleChunk(withChecksum), { key, plainBytes: withChecksum.length }),
+);
 /** A gzip bomb: a kilobyte expands to a megabyte. */
 const bomb = gzipSync(Buffer.concat([database, Buffer.alloc(64 * 2 ** 20)]), { level: 9 });
 const stored = [
-  ...[gzipSync(trailed), gzipSync(database, { level: 0 }), encrypted, gzipSync(encrypted)],
-  ...[database, trailed, bomb, fixture('gzip'), fixture('encrypted'), fixture('plain')],
+  ...[gzipSync(withChecksum), gzipSync(database, { level: 0 }), encrypted, gzipSync(encrypted)],
+  ...[database, withChecksum, bomb, fixture('gzip'), fixture('encrypted'), fixture('plain')],
 ];
 
 /** Wraps the input in a random choice of valid outer layers. */
@@ -56,16 +58,18 @@ async function layered(input: Uint8Array, random: SeededRandom): Promise<Uint8Ar
     case 0:
       return gzipSync(input);
     case 1:
-      return gzipSync(await joined(encrypt(whole(input), { key, plainBytes: input.length })));
+      return gzipSync(
+        await concatChunks(encrypt(singleChunk(input), { key, plainBytes: input.length })),
+      );
     case 2:
-      return joined(encrypt(whole(input), { key, plainBytes: input.length }));
+      return concatChunks(encrypt(singleChunk(input), { key, plainBytes: input.length }));
     default:
       return input;
   }
 }
 
 function snapshots(): Target {
-  let folder: string | null = null;
+  let directory: string | null = null;
   return {
     name: 'snapshots',
     corpus: stored,
@@ -73,23 +77,23 @@ function snapshots(): Target {
     secrets: [key.bytes.toString('hex'), key.bytes.toString('base64')],
     maxMs: 1000,
     async feed(input, random) {
-      folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
-      const to = join(folder, 'db');
+      directory ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
+      const to = join(directory, 'db');
       const keys = random.pick([[key], [new SnapshotKey(Buffer.alloc(32, 1)), key], []]);
       const trailing = random.chance(0.5) ? 'refuse' : 'ignore';
       const signal = new AbortController().signal;
-      const source = pieces(await layered(input, random), random);
+      const source = randomChunks(await layered(input, random), random);
       const unpacking = unpackSnapshot(source, { to, keys, trailing, signal, maxContentBytes });
       const [unpacked] = await Promise.allSettled([unpacking]);
-      const left = (await readdir(folder)).join();
+      const remainingFiles = (await readdir(directory)).join();
       const expected = unpacked.status === 'fulfilled' ? 'db' : '';
-      if (left !== expected) throw new Error(`it left ${left}`);
+      if (remainingFiles !== expected) throw new Error(`it left ${remainingFiles}`);
       await rm(to, { force: true });
       if (unpacked.status === 'rejected') throw unpacked.reason;
     },
     async close() {
-      if (folder !== null) await rm(folder, { recursive: true, force: true });
-      folder = null;
+      if (directory !== null) await rm(directory, { recursive: true, force: true });
+      directory = null;
     },
   };
 }
@@ -100,7 +104,7 @@ const gzip: Target = {
   async feed(input, random) {
     const trailing = random.chance(0.5) ? 'refuse' : 'ignore';
     let bytes = 0;
-    for await (const chunk of gunzip(pieces(input, random), { trailing })) {
+    for await (const chunk of gunzip(randomChunks(input, random), { trailing })) {
       bytes += chunk.length;
       if (chunk.length > 2 ** 20) throw new Error(`a chunk of ${chunk.length} bytes`);
       if (bytes > 4 * 2 ** 20) return;
@@ -109,7 +113,7 @@ const gzip: Target = {
 };
 
 function boltFiles(): Target {
-  let folder: string | null = null;
+  let directory: string | null = null;
   const fnv = (bytes: Buffer) =>
     bytes.reduce(
       (hash, byte) => BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n),
@@ -119,7 +123,7 @@ function boltFiles(): Target {
     name: 'databases',
     corpus: [database, databaseOf(2)],
     async feed(input, random) {
-      folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
+      directory ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
       const bytes = Buffer.from(input);
       if (bytes.length > 4180 && random.chance(0.8)) {
         // Anyone who changes a page can also fix its checksum.
@@ -140,36 +144,37 @@ function boltFiles(): Target {
           bytes.writeBigUInt64LE(fnv(bytes.subarray(at, at + 56)), at + 56);
         }
       }
-      await writeFile(join(folder, 'db'), bytes);
+      await writeFile(join(directory, 'db'), bytes);
       const before = process.memoryUsage().arrayBuffers;
-      await readBoltFile(join(folder, 'db'));
-      const grown = process.memoryUsage().arrayBuffers - before;
-      if (grown > 16 * 2 ** 20) throw new Error(`it took ${grown} bytes of memory`);
+      await readBoltFile(join(directory, 'db'));
+      const allocatedBytes = process.memoryUsage().arrayBuffers - before;
+      if (allocatedBytes > 16 * 2 ** 20)
+        throw new Error(`it took ${allocatedBytes} bytes of memory`);
     },
     async close() {
-      if (folder !== null) await rm(folder, { recursive: true, force: true });
-      folder = null;
+      if (directory !== null) await rm(directory, { recursive: true, force: true });
+      directory = null;
     },
   };
 }
 
 function keyFiles(): Target {
-  let folder: string | null = null;
+  let directory: string | null = null;
   const text = key.bytes.toString('hex');
   return {
     name: 'snapshot keys',
     corpus: [caKey, key.bytes, text, `${key.bytes.toString('base64')}\n`, pem],
     secrets: [text, key.bytes.toString('base64')],
     async feed(input, random) {
-      folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
-      await writeFile(join(folder, 'key'), input);
+      directory ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
+      await writeFile(join(directory, 'key'), input);
       // Each file is valid for at most one of the two readers.
-      if (random.chance(0.5)) await keyFromFile(join(folder, 'key'));
+      if (random.chance(0.5)) await keyFromFile(join(directory, 'key'));
       else keyFromCaKey(input);
     },
     async close() {
-      if (folder !== null) await rm(folder, { recursive: true, force: true });
-      folder = null;
+      if (directory !== null) await rm(directory, { recursive: true, force: true });
+      directory = null;
     },
   };
 }

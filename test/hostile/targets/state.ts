@@ -16,20 +16,20 @@ import { identity } from '../../support/builders.ts';
 import { databaseOf } from '../../unit/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
 
-type Reader = (folder: string, input: Uint8Array) => Promise<unknown>;
+type Reader = (directory: string, input: Uint8Array) => Promise<unknown>;
 
 /** A parser of a file in a directory. It must not change anything but its own files. */
-function inFolder(target: Omit<Target, 'feed' | 'close'>, read: Reader): Target {
-  let folder: string | null = null;
+function inDirectory(target: Omit<Target, 'feed' | 'close'>, read: Reader): Target {
+  let directory: string | null = null;
   return {
     ...target,
     feed(input) {
-      folder ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
-      return read(folder, input);
+      directory ??= mkdtempSync(join(tmpdir(), 'e2d-fuzz-'));
+      return read(directory, input);
     },
     async close() {
-      if (folder !== null) await rm(folder, { recursive: true, force: true });
-      folder = null;
+      if (directory !== null) await rm(directory, { recursive: true, force: true });
+      directory = null;
     },
   };
 }
@@ -40,32 +40,32 @@ const plan = {
   members: [{ nodeId: 'a', name: 'a', peerUrl: 'http://a:2380' }],
   snapshot: { id: 's', sha256: '0123456789abcdef'.repeat(4), revision: 3, replaces: 'l0' },
 };
-const own = identity('a', { memberId: 'ab', clusterId: 'c1', lineage: 'l1' });
+const validIdentity = identity('a', { memberId: 'ab', clusterId: 'c1', lineage: 'l1' });
 
-const identities = inFolder(
+const identities = inDirectory(
   {
     name: 'identity files',
     corpus: [
-      JSON.stringify(own),
-      JSON.stringify({ ...own, plan: { stage: 'committed', plan }, parentLineage: 'x' }),
+      JSON.stringify(validIdentity),
+      JSON.stringify({ ...validIdentity, plan: { stage: 'committed', plan }, parentLineage: 'x' }),
     ],
     syntax: 'json',
   },
-  async (folder, input) => {
-    await writeFile(join(folder, 'identity.json'), input);
-    if ((await readIdentity(folder)) === null) throw new Error('it was taken for a new node');
+  async (directory, input) => {
+    await writeFile(join(directory, 'identity.json'), input);
+    if ((await readIdentity(directory)) === null) throw new Error('it was taken for a new node');
   },
 );
 
-const dead = { pid: 4_194_303, startTime: '1', bootId: 'b', nonce: 'n' };
-const locks = inFolder(
-  { name: 'lock files', corpus: [JSON.stringify(dead)], syntax: 'json' },
-  async (folder, input) => {
-    await writeFile(join(folder, 'e2d.lock'), input);
-    const lock = await acquireStateLock(folder);
+const staleLock = { pid: 4_194_303, startTime: '1', bootId: 'b', nonce: 'n' };
+const locks = inDirectory(
+  { name: 'lock files', corpus: [JSON.stringify(staleLock)], syntax: 'json' },
+  async (directory, input) => {
+    await writeFile(join(directory, 'e2d.lock'), input);
+    const lock = await acquireStateLock(directory);
     await lock.release();
-    const left = (await readdir(folder)).filter((name) => name !== 'e2d.lock.free');
-    if (left.length > 0) throw new Error(`it left ${left.join()}`);
+    const remainingFiles = (await readdir(directory)).filter((name) => name !== 'e2d.lock.free');
+    if (remainingFiles.length > 0) throw new Error(`it left ${remainingFiles.join()}`);
   },
 );
 
@@ -80,40 +80,40 @@ const pidFile = {
   version: '3.6.14',
   logOffset: 3,
 };
-const pidFiles = inFolder(
+const pidFiles = inDirectory(
   { name: 'pid files', corpus: [JSON.stringify(pidFile)], syntax: 'json' },
-  async (folder, input) => {
-    await writeFile(join(folder, 'etcd.pid'), input);
-    await readPidFile(folder);
+  async (directory, input) => {
+    await writeFile(join(directory, 'etcd.pid'), input);
+    await readPidFile(directory);
   },
 );
 
-const manifests = inFolder(
+const manifests = inDirectory(
   {
     name: 'manifests',
     corpus: [JSON.stringify({ version: '3.6.14', source: 'x' })],
     syntax: 'json',
   },
-  async (folder, input) => {
-    await mkdir(join(folder, '3.6.14'), { recursive: true });
-    await writeFile(join(folder, '3.6.14', 'manifest.json'), input);
-    if ((await readCached(folder, '3.6.14')) !== null) throw new Error('there is no etcd');
+  async (directory, input) => {
+    await mkdir(join(directory, '3.6.14'), { recursive: true });
+    await writeFile(join(directory, '3.6.14', 'manifest.json'), input);
+    if ((await readCached(directory, '3.6.14')) !== null) throw new Error('there is no etcd');
   },
 );
 
 const scratchName = 'scratch-4194303-1-01234567-89ab-cdef-0123-456789abcdef-abcdef';
-const scratch = inFolder(
+const scratch = inDirectory(
   {
     name: 'scratch folders',
     corpus: [JSON.stringify({ pid: 4_194_302, startTime: '1', bootId: 'b' })],
     syntax: 'json',
   },
-  async (folder, input) => {
-    await mkdir(join(folder, scratchName), { recursive: true });
-    await writeFile(join(folder, scratchName, 'etcd.json'), input);
-    await removeStaleScratch(folder);
-    const left = (await readdir(folder)).filter((name) => name !== 'e2d.lock.free');
-    if (left.length > 0) throw new Error(`it left ${left.join()}`);
+  async (directory, input) => {
+    await mkdir(join(directory, scratchName), { recursive: true });
+    await writeFile(join(directory, scratchName, 'etcd.json'), input);
+    await removeStaleScratch(directory);
+    const remainingFiles = (await readdir(directory)).filter((name) => name !== 'e2d.lock.free');
+    if (remainingFiles.length > 0) throw new Error(`it left ${remainingFiles.join()}`);
   },
 );
 
@@ -122,23 +122,23 @@ const wal = Buffer.from(
   '0400000000000084080410000000000002000000000000860802100000000000'.padEnd(512, '0'),
   'hex',
 );
-const logs = inFolder(
+const logs = inDirectory(
   { name: 'write-ahead logs', corpus: [wal, Buffer.concat([wal, wal])] },
-  async (folder, input) => {
-    await writeFile(join(folder, `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`), input);
-    await readWalFiles(folder);
+  async (directory, input) => {
+    await writeFile(join(directory, `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`), input);
+    await readWalFiles(directory);
   },
 );
 
-const dataDirs = inFolder(
+const dataDirs = inDirectory(
   { name: 'data dirs', corpus: [wal, databaseOf(3)] },
-  async (folder, input) => {
-    const member = join(folder, 'member');
+  async (directory, input) => {
+    const member = join(directory, 'member');
     await mkdir(join(member, 'wal'), { recursive: true });
     await mkdir(join(member, 'snap'), { recursive: true });
     await writeFile(join(member, 'wal', `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`), input);
     await writeFile(join(member, 'snap', 'db'), input);
-    await inspectDataDir(folder);
+    await inspectDataDir(directory);
   },
 );
 

@@ -33,7 +33,7 @@ const signal = new AbortController().signal;
 const secret = 'a/secret+of=the-tests';
 
 /** A mock S3 service that answers every request with 200 and `body`. */
-export class Service {
+export class MockS3Service {
   readonly #server: Server;
   store: S3Store | null = null;
   body: Uint8Array = new Uint8Array();
@@ -80,12 +80,12 @@ export class Service {
   }
 }
 
-function answers(
+function responseTarget(
   name: string,
   corpus: readonly string[],
-  ask: (store: S3Store) => Promise<unknown>,
+  call: (store: S3Store) => Promise<unknown>,
 ): Target {
-  let service = new Service();
+  let service = new MockS3Service();
   return {
     name,
     corpus,
@@ -102,17 +102,17 @@ function answers(
     maxMs: 1000,
     async feed(input) {
       service.body = input;
-      await ask(await service.open());
+      await call(await service.open());
     },
     expected: isDocumented,
     async close() {
       await service.close();
-      service = new Service();
+      service = new MockS3Service();
     },
   };
 }
 
-const listings = answers('S3 listings', [listing, entities], async ({ objects }) => {
+const listings = responseTarget('S3 listings', [listing, entities], async ({ objects }) => {
   // A truncated listing gets the same answer again. The paging must still end.
   for (const { key, sizeBytes } of await objects.list('', { signal })) {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0) throw new Error(`${sizeBytes} bytes`);
@@ -120,7 +120,9 @@ const listings = answers('S3 listings', [listing, entities], async ({ objects })
   }
 });
 
-const leftUploads = answers('S3 uploads', [uploads], ({ cleanUp }) => cleanUp(0, { signal }));
+const unfinishedUploads = responseTarget('S3 uploads', [uploads], ({ cleanUp }) =>
+  cleanUp(0, { signal }),
+);
 
 const urls: Target = {
   name: 'store URLs',
@@ -134,4 +136,4 @@ const urls: Target = {
   feed: (input) => parseStoreUrl(Buffer.from(input).toString('utf8')),
 };
 
-export const storeTargets: readonly Target[] = [listings, leftUploads, urls];
+export const storeTargets: readonly Target[] = [listings, unfinishedUploads, urls];

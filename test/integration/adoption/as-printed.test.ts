@@ -4,7 +4,7 @@ import { bootBlocker } from '../../support/booted-machine.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
-import { issue, startKubelet, staticPod } from './kubelet.ts';
+import { issueCertificates, startKubelet, staticPod } from './kubelet.ts';
 
 /** The unit that distributions ship. It has no flags, so the member advertises localhost. */
 const unit = `[Service]
@@ -18,7 +18,7 @@ WantedBy=multi-user.target
 `;
 
 /** The first e2d embedded etcd with these settings, under a random name. */
-const firstE2d = `[Service]
+const goE2dUnit = `[Service]
 ExecStart=/opt/first/etcd --name 5f3a91c2 --data-dir /var/lib/e2d --listen-client-urls http://127.0.0.5:2379 \\
   --advertise-client-urls http://127.0.0.5:2379 --listen-peer-urls http://127.0.0.5:2380 \\
   --initial-advertise-peer-urls http://127.0.0.5:2380 --initial-cluster 5f3a91c2=http://127.0.0.5:2380 \\
@@ -36,7 +36,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
 
   afterAll(() => machine.end());
 
-  const endEtcd = () =>
+  const stopEtcd = () =>
     machine.run(`systemctl disable --now etcd; kill $(pgrep --exact etcd)
       while pgrep --exact etcd; do sleep 0.1; done`);
 
@@ -47,47 +47,49 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     );
     await machine.run('systemctl enable --now etcd; etcdctl put a 1');
     const block = printed('docs/migration/plain-etcd.md: Migrate from plain etcd');
-    const said = await machine.run(block.replace('--yes', '--yes --host 127.0.0.5'));
-    expect(said).toContain('e2d looks after machine now.');
-    const asked = 'etcdctl --endpoints 127.0.0.5:2379';
+    const output = await machine.run(block.replace('--yes', '--yes --host 127.0.0.5'));
+    expect(output).toContain('e2d looks after machine now.');
+    const etcdctl = 'etcdctl --endpoints 127.0.0.5:2379';
     await machine.run(
-      `until ${asked} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
+      `until ${etcdctl} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
     );
-    expect(await machine.run(`${asked} get --print-value-only a`)).toBe('1');
-    const back = await machine.run(printed('docs/migration/plain-etcd.md: Undo'));
-    expect(back).toContain('ActiveState=activating');
-    expect(await machine.run(`${asked} get --keys-only --prefix /`)).toBe('');
-    await endEtcd();
+    expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('1');
+    const undoOutput = await machine.run(printed('docs/migration/plain-etcd.md: Undo'));
+    expect(undoOutput).toContain('ActiveState=activating');
+    expect(await machine.run(`${etcdctl} get --keys-only --prefix /`)).toBe('');
+    await stopEtcd();
   });
 
   test('adopt the data of the first e2d, and roll back to plain etcd', async () => {
-    const programs = join(cacheDir, '3.4.23');
+    const binDir = join(cacheDir, '3.4.23');
     await machine.run('mkdir /opt/first');
-    for (const program of ['etcd', 'etcdctl']) {
-      await machine.copy(join(programs, program), `/opt/first/${program}`);
+    for (const binary of ['etcd', 'etcdctl']) {
+      await machine.copy(join(binDir, binary), `/opt/first/${binary}`);
     }
     const service = '/etc/systemd/system/e2d.service';
     await machine.run(`chmod a+rx /opt/first/*; cp ${service} /opt/e2d.service
       rm -rf /var/lib/e2d /etc/e2d.yaml ${service}.d`);
-    await machine.run(`cat > ${service}`, firstE2d);
-    const asked = '/opt/first/etcdctl --endpoints 127.0.0.5:2379';
+    await machine.run(`cat > ${service}`, goE2dUnit);
+    const etcdctl = '/opt/first/etcdctl --endpoints 127.0.0.5:2379';
     await machine.run(`systemctl daemon-reload; systemctl enable --now e2d
-      until ${asked} put a 2; do sleep 0.2; done; ${asked} put /_e2d/Cluster/1 gob`);
+      until ${etcdctl} put a 2; do sleep 0.2; done; ${etcdctl} put /_e2d/Cluster/1 gob`);
     await machine.run(printed('docs/migration/go-e2d.md: Adopt the members'));
     await machine.run(`cp /opt/e2d.service ${service}; systemctl daemon-reload`);
     const block = printed('docs/migration/go-e2d.md: Adopt the members, 2');
     await machine.run(block.replace('--yes', '--yes --etcd-bin-dir /opt/first'));
-    expect(await machine.run(`${asked} get --print-value-only a`)).toBe('2');
+    expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
     expect(await machine.run('e2d status')).toMatch(/Node 5f3a91c2 .*\n.*\n.*etcd 3\.4\.23/);
     await machine.run(printed('docs/migration/go-e2d.md: Undo'));
-    expect(await machine.run(`${asked} get --print-value-only a`)).toBe('2');
-    await endEtcd();
+    expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
+    await stopEtcd();
   });
 
   test('adopt the etcd of kubeadm, and roll back', async () => {
     await startKubelet(machine);
     const pki = '/etc/kubernetes/pki/etcd';
-    await machine.run(`rm -f /etc/e2d.yaml; ${issue(pki, 'etcd-ca', { server: '127.0.0.6' })}`);
+    await machine.run(
+      `rm -f /etc/e2d.yaml; ${issueCertificates(pki, 'etcd-ca', { server: '127.0.0.6' })}`,
+    );
     const pod = staticPod('etcd', [
       ...['etcd', '--name=cp1', '--data-dir=/var/lib/etcd/cp1', '--client-cert-auth=true'],
       ...['--listen-client-urls=https://127.0.0.6:2379', '--peer-client-cert-auth=true'],
@@ -106,15 +108,15 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
         cp etcd/server.$end apiserver-etcd-client.$end
       done`);
     await machine.run('cat > /etc/kubernetes/manifests/etcd.yaml', pod);
-    const asked = `etcdctl --endpoints https://127.0.0.6:2379 --cacert ${pki}/ca.crt --cert ${pki}/server.crt --key ${pki}/server.key`;
-    await machine.run(`until ${asked} put a 3; do sleep 0.2; done`);
+    const etcdctl = `etcdctl --endpoints https://127.0.0.6:2379 --cacert ${pki}/ca.crt --cert ${pki}/server.crt --key ${pki}/server.key`;
+    await machine.run(`until ${etcdctl} put a 3; do sleep 0.2; done`);
     await machine.run(printed('docs/migration/kubeadm.md: Migrate from kubeadm'));
-    expect(await machine.run(`${asked} get --print-value-only a`)).toBe('3');
+    expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('3');
     await machine.run(printed('docs/migration/kubeadm.md: Before the next Kubernetes upgrade'));
     await machine.run(`cd /etc/kubernetes/pki; systemctl start apiserver-etcd-client
       ! cmp apiserver-etcd-client.crt etcd/server.crt
       openssl verify -CAfile etcd/ca.crt apiserver-etcd-client.crt`);
     await machine.run(printed('docs/migration/kubeadm.md: Undo'));
-    await machine.run(`until ${asked} get --print-value-only a | grep 3; do sleep 0.2; done`);
+    await machine.run(`until ${etcdctl} get --print-value-only a | grep 3; do sleep 0.2; done`);
   });
 });

@@ -2,9 +2,9 @@ import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
@@ -13,25 +13,25 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const versions = ['3.4.23', '3.5.30', '3.6.14'].map((version) => join(cacheDir, version));
-const folders = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
+const binDirs = [`${process.env['E2D_ETCD_BIN_DIR']}`, ...versions];
 
 /** The tests run in order on one cluster of three unmanaged etcd members. */
-describe.each(folders)('the etcd of %s', (programs) => {
-  const cluster = new TestCluster({ size: 3, flags: ['--etcd-bin-dir', programs] });
+describe.each(binDirs)('the etcd of %s', (binDir) => {
+  const cluster = new TestCluster({ size: 3, flags: ['--etcd-bin-dir', binDir] });
   let before: HealthyView;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
 
   const adopt = async (node: TestNode) => {
     const file = `${node.dataDir}.yaml`;
-    const said = await runE2d('adopt', '--yes', '--data-dir', node.dataDir, '--config', file);
-    expect(said.code, said.stderr).toBe(0);
+    const result = await runE2d('adopt', '--yes', '--data-dir', node.dataDir, '--config', file);
+    expect(result.code, result.stderr).toBe(0);
     node.start();
     await node.isSettled();
-    return said.stdout;
+    return result.stdout;
   };
 
   beforeAll(async () => {
-    for (const node of cluster.nodes) await startPlainEtcd(cluster, node, programs);
+    for (const node of cluster.nodes) await startPlainEtcd(cluster, node, binDir);
     before = await cluster.isHealthy();
     witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(20);
@@ -42,9 +42,9 @@ describe.each(folders)('the etcd of %s', (programs) => {
   test('S16: keeps running without a restart when e2d adopts it', async () => {
     const [first, second] = cluster.nodes as [TestNode, TestNode, TestNode];
     const pids = [first.etcdPid, second.etcdPid];
-    const places = ['--data-dir', first.dataDir, '--config', `${first.dataDir}.yaml`];
-    const shown = await runE2d('adopt', '--dry-run', ...places, '--etcd-cache-dir', 'cache');
-    expect(shown.stdout).toContain(`etcd-cache-dir: ${resolve('cache')}\n`);
+    const pathFlags = ['--data-dir', first.dataDir, '--config', `${first.dataDir}.yaml`];
+    const dryRun = await runE2d('adopt', '--dry-run', ...pathFlags, '--etcd-cache-dir', 'cache');
+    expect(dryRun.stdout).toContain(`etcd-cache-dir: ${resolve('cache')}\n`);
     const from = performance.now();
     expect(await adopt(first)).toContain('etcd keeps running without a restart');
     expect(await adopt(second)).toContain('etcd keeps running without a restart');

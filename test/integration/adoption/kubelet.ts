@@ -49,7 +49,11 @@ ${command.map((word) => `    - ${word}\n`).join('')}    image: registry.k8s.io/e
  * Creates a CA and certificates. As with kubeadm and etcd-manager, each certificate is valid for
  * both server and client use.
  */
-export function issue(folder: string, authority: string, hosts: Readonly<Record<string, string>>) {
+export function issueCertificates(
+  directory: string,
+  caName: string,
+  hosts: Readonly<Record<string, string>>,
+) {
   const files = Object.entries(hosts).map(
     ([name, host]) => `
     openssl req -new -newkey rsa:2048 -nodes -subj /CN=${name} -keyout ${name}.key -out ${name}.csr
@@ -58,8 +62,8 @@ export function issue(folder: string, authority: string, hosts: Readonly<Record<
       echo keyUsage=critical,digitalSignature,keyEncipherment
       echo subjectAltName=DNS:${name},DNS:localhost,IP:${host},IP:127.0.0.1) -out ${name}.crt`,
   );
-  return `install -d ${folder}; cd ${folder}
-    openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=${authority} -keyout ca.key \\
+  return `install -d ${directory}; cd ${directory}
+    openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=${caName} -keyout ca.key \\
       -addext keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign -out ca.crt
     ${files.join('\n')}\n`;
 }

@@ -3,10 +3,10 @@ import { bootBlocker } from '../../support/booted-machine.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { AdoptingMachine } from './adopting-machine.ts';
 
-const obstacle = bootBlocker();
+const blocker = bootBlocker();
 const hosts = { n1: '127.0.0.11', n2: '127.0.0.12', n3: '127.0.0.13' };
 const names = Object.keys(hosts) as (keyof typeof hosts)[];
-const everyone = `ETCDCTL_ENDPOINTS=${Object.values(hosts)
+const endpointsEnv = `ETCDCTL_ENDPOINTS=${Object.values(hosts)
   .map((host) => `${host}:2379`)
   .join()}`;
 const cluster = names.map((name) => `${name}=http://${hosts[name]}:2380`).join();
@@ -27,21 +27,21 @@ WantedBy=multi-user.target
 `;
 
 /** A systemctl wrapper that signals its caller after the step in $KILLED_AFTER has completed. */
-const killing = `#!/bin/sh
+const killingSystemctl = `#!/bin/sh
 /usr/bin/systemctl "$@" || exit
 [ "$1" != "$KILLED_AFTER" ] || for signal in \${SIGNALS:-KILL}; do kill -$signal "$PPID"; done
 `;
 
-const client = `[Unit]
+const clientUnit = `[Unit]
 Requires=etcd-n1.service
 [Service]
 ExecStart=sleep infinity
 `;
 
 /** The tests run in order on one cluster of three members. */
-describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`, () => {
+describe.skipIf(blocker !== null)(`etcd below systemd (${blocker ?? 'real'})`, () => {
   let machine: AdoptingMachine;
-  const listed = () => machine.run(`${everyone} etcdctl member list | sort`);
+  const listMembers = () => machine.run(`${endpointsEnv} etcdctl member list | sort`);
   const pidOf = (name: string) => machine.run(`pgrep -f "^[^ ]*etcd .*name=${name}( |$)"`);
 
   beforeAll(async () => {
@@ -51,25 +51,25 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       await machine.run(`cat > /etc/systemd/system/etcd-${name}.service`, unitOf(name));
     }
     await machine.run('systemctl enable --now etcd-n1 etcd-n2 etcd-n3');
-    await machine.startWriter(everyone);
+    await machine.startWriter(endpointsEnv);
   });
 
   afterAll(() => machine.end());
 
   test('S14: is not adopted while another member is down', async () => {
     await machine.run('systemctl stop etcd-n3');
-    const said = await machine.fails(
+    const output = await machine.fails(
       'e2d adopt --yes --cluster-name n1 --data-dir /var/lib/etcd/n1',
     );
-    expect(said).toContain(
+    expect(output).toContain(
       'member n3 is unhealthy, and only one member may be down at a time (S14)',
     );
     await machine.run('test ! -e /etc/e2d/n1.yaml; systemctl start etcd-n3');
   });
 
   test('finds the unit of a stopped etcd, and refuses a locked database or a directory hidden from the service', async () => {
-    const adopt = (name: string, folder = `/var/lib/etcd/${name}`) =>
-      `e2d adopt --dry-run --cluster-name ${name} --data-dir ${folder}`;
+    const adopt = (name: string, directory = `/var/lib/etcd/${name}`) =>
+      `e2d adopt --dry-run --cluster-name ${name} --data-dir ${directory}`;
     await machine.run(`systemctl stop etcd-n3; cd /etc/systemd/system
       sed -n 's/^Environment=//p' etcd-n3.service | tr ' ' '\\n' > /etc/default/etcd-n3
       sed -i 's|^Environment=.*|EnvironmentFile=-/etc/default/%p|' etcd-n3.service
@@ -87,13 +87,13 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
   });
 
   test('is adopted one member at a time, and a killed adoption can be repeated', async () => {
-    const before = await listed();
+    const before = await listMembers();
     const adopt = (name: string) =>
       `e2d adopt --yes --cluster-name ${name} --data-dir /var/lib/etcd/${name} 2>&1`;
-    await machine.run('mkdir /opt/killing; cat > /opt/killing/systemctl', killing);
+    await machine.run('mkdir /opt/killing; cat > /opt/killing/systemctl', killingSystemctl);
     await machine.run('chmod +x /opt/killing/systemctl');
     // This service depends on etcd and would stop with it.
-    await machine.run('cat > /etc/systemd/system/client.service', client);
+    await machine.run('cat > /etc/systemd/system/client.service', clientUnit);
     await machine.run('systemctl start client');
     expect(await machine.fails(adopt('n1'))).toContain(
       'client.service would stop together with etcd-n1.service',
@@ -121,13 +121,13 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     await machine.run('e2d status --cluster-name n3 --wait');
     expect(await machine.run(adopt('n3'))).toContain('n3 is already managed by e2d');
     await machine.run('! systemctl is-enabled etcd-n1 etcd-n2 etcd-n3');
-    expect(await listed()).toBe(before);
-    expect(await machine.lostWrites(everyone)).toBe('');
-    const seen = await machine.run(
+    expect(await listMembers()).toBe(before);
+    expect(await machine.lostWrites(endpointsEnv)).toBe('');
+    const statusOutput = await machine.run(
       'e2d status --cluster-name n2 --wait; e2d status --cluster-name n2',
     );
-    expect(seen).toContain('healthy (3 of 3 voters healthy)');
-    expect(seen).not.toContain('its e2d is down');
+    expect(statusOutput).toContain('healthy (3 of 3 voters healthy)');
+    expect(statusOutput).not.toContain('its e2d is down');
   });
 
   test('is released without a restart, and the remaining unit restarts it after a crash', async () => {
@@ -146,7 +146,7 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
       await machine.run(`e2d release --cluster-name ${name} --unit etcd-${name} --yes ${last}`);
     }
     expect(await pidOf('n1')).toBe(before);
-    expect(await machine.run(`${everyone} etcdctl get --prefix /_e2d`)).toBe('');
+    expect(await machine.run(`${endpointsEnv} etcdctl get --prefix /_e2d`)).toBe('');
     await machine.fails('systemctl is-active e2d@n1 e2d@n2 e2d@n3');
     await machine.run(`kill -KILL ${before}`);
     await waitUntil(async () => (await pidOf('n1').catch(() => before)) !== before, {
@@ -155,13 +155,13 @@ describe.skipIf(obstacle !== null)(`etcd below systemd (${obstacle ?? 'real'})`,
     });
     await machine.hasWritten(5);
     // The other two members can take those writes while n1 is still starting.
-    await machine.run(`until ${everyone} etcdctl endpoint health; do sleep 1; done`);
+    await machine.run(`until ${endpointsEnv} etcdctl endpoint health; do sleep 1; done`);
     // Adopt again, now from the units that wait alongside the running etcd of n2 and n3.
     const other = await pidOf('n2');
     const again = await machine.run('e2d adopt --yes --cluster-name n2');
     expect(again).toContain('Disable etcd-n2.service, which would otherwise start this etcd');
     expect(again).toContain('etcd keeps running without a restart');
     expect(await pidOf('n2')).toBe(other);
-    expect(await machine.lostWrites(everyone)).toBe('');
+    expect(await machine.lostWrites(endpointsEnv)).toBe('');
   });
 });

@@ -2,10 +2,10 @@ import { readdir } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StoreReport } from '../../../src/backup/store/check-store.ts';
 import { callE2d } from '../../support/call-e2d.ts';
-import { fileTestStore, s3Shelf } from '../../support/shelf.ts';
+import { fileTestStore, s3TestStore } from '../../support/shelf.ts';
 
 async function startBucket() {
-  const { server, shelf } = await s3Shelf();
+  const { server, shelf } = await s3TestStore();
   onTestFinished(() => server.close());
   const call = (...args: string[]) => callE2d('snapshot', ...args, ...shelf.access);
   const check = async () => {
@@ -38,9 +38,9 @@ test('a bucket passes, and no existing object is touched', async () => {
 test.each([
   ['conditional-write', { ignoresConditions: true }, /clean shutdown/],
   ['listing', { staleListing: true }, /can miss the newest backups/],
-])('a bucket fails the check %s, with the consequence', async (id, traits, consequence) => {
+])('a bucket fails the check %s, with the consequence', async (id, faults, consequence) => {
   const { server, check } = await startBucket();
-  Object.assign(server.faults, traits);
+  Object.assign(server.faults, faults);
   expect(await check()).toMatchObject({
     exit: 1,
     result: 'failed',

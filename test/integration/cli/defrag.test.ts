@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -17,9 +17,9 @@ beforeAll(async () => {
   const endpoints = createEndpointPool();
   await fragment(endpoints.at(`http://${(await cluster.leader()).endpoint}`), 30);
   endpoints.close();
-  const knowsDisks = async () =>
+  const knowsPeerDiskSpace = async () =>
     (await cluster.node(0).report()).peers.filter((peer) => peer.diskFreeBytes).length === 2;
-  await waitUntil(knowsDisks, {
+  await waitUntil(knowsPeerDiskSpace, {
     what: 'n1 knows the free disk space of its peers',
     withinMs: 60_000,
   });
@@ -27,13 +27,13 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 test('shows the reclaimable space, asks for confirmation, and defragments one member at a time', async () => {
-  const shown = await callE2d('defrag', '--dry-run', ...flags);
-  expect(shown).toMatchObject({ exit: 0, err: '' });
-  expect(shown.out).toMatch(/^MEMBER +DATABASE +IN USE +RECLAIMABLE +EST\. STALL\n(n\d .*\n){3}$/);
+  const dryRun = await callE2d('defrag', '--dry-run', ...flags);
+  expect(dryRun).toMatchObject({ exit: 0, err: '' });
+  expect(dryRun.out).toMatch(/^MEMBER +DATABASE +IN USE +RECLAIMABLE +EST\. STALL\n(n\d .*\n){3}$/);
 
-  const unasked = await callE2d('defrag', ...flags);
-  expect(unasked).toMatchObject({ exit: 2 });
-  expect(unasked.err).toContain('e2d defrag');
+  const unconfirmed = await callE2d('defrag', ...flags);
+  expect(unconfirmed).toMatchObject({ exit: 2 });
+  expect(unconfirmed.err).toContain('e2d defrag');
 
   await callE2d('cluster', 'pause', '--for', '1m', '--why', 'a test', ...flags);
   const paused = await callE2d('defrag', '--yes', ...flags);
@@ -60,8 +60,8 @@ test('shows the reclaimable space, asks for confirmation, and defragments one me
 });
 
 test('skips members with little reclaimable space unless one is named', async () => {
-  expect(await askE2d('defrag', '--yes', ...flags)).toMatchObject({ done: [] });
-  const { done } = await askE2d('defrag', 'n2', '--yes', ...flags);
+  expect(await callE2dJson('defrag', '--yes', ...flags)).toMatchObject({ done: [] });
+  const { done } = await callE2dJson('defrag', 'n2', '--yes', ...flags);
   expect(done).toMatchObject([{ name: 'n2' }]);
   const unknown = await callE2d('defrag', 'n9', ...flags);
   expect(unknown).toMatchObject({ exit: 2 });

@@ -13,37 +13,37 @@ import type { ControlMethod } from '../../../src/control/requests.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-let folder = '';
+let directory = '';
 let control: ControlServer | null = null;
 const run = suspectingRun();
 const inspect: ControlMethod = ({ since }) => run.report(since);
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-inspect-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-inspect-'));
 });
 afterEach(async () => {
   await control?.close();
   control = null;
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 async function serve(methods: Readonly<Record<string, ControlMethod>>): Promise<void> {
-  control = await serveControl(join(folder, 'e2d.sock'), methods);
+  control = await serveControl(join(directory, 'e2d.sock'), methods);
 }
 
 /** Starts a server that is not e2d on the socket. It sends only `answer`, if there is one. */
-async function impostor(answer?: string): Promise<() => Promise<void>> {
+async function startForeignServer(response?: string): Promise<() => Promise<void>> {
   const server = createServer((socket) => {
     socket.on('error', () => undefined).resume();
-    if (answer !== undefined) socket.end(answer);
+    if (response !== undefined) socket.end(response);
   });
-  await new Promise<void>((resolve) => server.listen(join(folder, 'e2d.sock'), resolve));
+  await new Promise<void>((resolve) => server.listen(join(directory, 'e2d.sock'), resolve));
   return () => new Promise((resolve) => server.close(() => resolve()));
 }
 
 async function e2d(...args: readonly string[]) {
   const [out, err]: [string[], string[]] = [[], []];
-  const exit = await runCli(['inspect', '--state-dir', folder, ...args], {
+  const exit = await runCli(['inspect', '--state-dir', directory, ...args], {
     out: (text) => out.push(text),
     err: (text) => err.push(text),
     errIsTerminal: false,
@@ -106,24 +106,28 @@ describe('e2d inspect', () => {
 
   test('a request with "since" returns only later steps', async () => {
     await serve({ inspect });
-    const path = join(folder, 'e2d.sock');
-    const ask = (since: number) =>
+    const path = join(directory, 'e2d.sock');
+    const inspectSince = (since: number) =>
       askNode(path, { method: 'inspect', since }, { timeoutMs: 60_000 });
     const last = run.report().recent.at(-1);
-    expect(await ask((last?.lastSeq ?? 0) - 1)).toMatchObject({ recent: [last] });
-    expect(await ask(last?.lastSeq ?? 0)).toMatchObject({ recent: [] });
-    await expect(ask(-1)).rejects.toMatchObject({ code: 'E2D_CONTROL_REFUSED' });
+    expect(await inspectSince((last?.lastSeq ?? 0) - 1)).toMatchObject({ recent: [last] });
+    expect(await inspectSince(last?.lastSeq ?? 0)).toMatchObject({ recent: [] });
+    await expect(inspectSince(-1)).rejects.toMatchObject({ code: 'E2D_CONTROL_REFUSED' });
   });
 
   test('an aborted request rejects immediately', async () => {
-    const close = await impostor();
-    const path = join(folder, 'e2d.sock');
-    const ended = new AbortController();
-    const asked = askNode(path, { method: 'inspect' }, { timeoutMs: 60_000, signal: ended.signal });
-    setImmediate(() => ended.abort(new Error('enough')));
-    await expect(asked).rejects.toThrow('enough');
+    const close = await startForeignServer();
+    const path = join(directory, 'e2d.sock');
+    const controller = new AbortController();
+    const pending = askNode(
+      path,
+      { method: 'inspect' },
+      { timeoutMs: 60_000, signal: controller.signal },
+    );
+    setImmediate(() => controller.abort(new Error('enough')));
+    await expect(pending).rejects.toThrow('enough');
     await expect(
-      askNode(path, { method: 'inspect' }, { timeoutMs: 60_000, signal: ended.signal }),
+      askNode(path, { method: 'inspect' }, { timeoutMs: 60_000, signal: controller.signal }),
     ).rejects.toThrow('enough');
     await close();
   });
@@ -139,14 +143,14 @@ describe('e2d inspect reports a clear error for', () => {
   });
 
   test('a stale socket', async () => {
-    await writeFile(join(folder, 'e2d.sock'), '');
+    await writeFile(join(directory, 'e2d.sock'), '');
     const { exit, err } = await e2d();
     expect(exit).toBe(1);
     expect(err).toMatch(/^e2d: The e2d that created .* is no longer running\.\n/);
   });
 
   test('a timeout', async () => {
-    const close = await impostor();
+    const close = await startForeignServer();
     const { exit, err } = await e2d('--timeout', '200ms');
     expect(exit).toBe(1);
     expect(err).toMatch(/^e2d: e2d at .* did not respond within 0\.2 s\.\n/);
@@ -160,11 +164,11 @@ describe('e2d inspect reports a clear error for', () => {
       '{"result":{"node":1}}\n',
       'Cannot parse the response from e2d at',
     ],
-  ])('an unexpected response (%s)', async (_, answer, sentence) => {
-    const close = await impostor(answer);
+  ])('an unexpected response (%s)', async (_, response, message) => {
+    const close = await startForeignServer(response);
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
-    expect(err).toContain(sentence);
+    expect(err).toContain(message);
     await close();
   });
 
@@ -180,11 +184,11 @@ describe('e2d inspect reports a clear error for', () => {
     [['--watch', '--format', 'svg'], '--watch cannot be used with --format svg.'],
     [['--format', 'png'], '--format "png" must be tree, json, mermaid, dot or svg.'],
     [['S1'], '"e2d inspect" takes no arguments, but got "S1".'],
-  ])('the arguments %j', async (args, sentence) => {
+  ])('the arguments %j', async (args, message) => {
     await serve({ inspect });
     const { exit, out, err } = await e2d(...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
-    expect(err).toContain(sentence);
+    expect(err).toContain(message);
   });
 });
 
@@ -193,35 +197,35 @@ const hasScript = spawnSync('script', ['--version']).status === 0;
 
 describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
   /** Runs the command in a 40-column terminal. `script` creates the terminal and forwards keys. */
-  function watching() {
-    const called =
+  function startWatch() {
+    const commandLine =
       `stty cols 40 rows 24; trap : HUP; node ${main} inspect --watch ` +
-      `--state-dir ${folder}; code=$?; echo $code > ${folder}/code; exit $code`;
-    const child = spawn('script', ['-qefc', called, join(folder, 'typescript')], {
+      `--state-dir ${directory}; code=$?; echo $code > ${directory}/code; exit $code`;
+    const child = spawn('script', ['-qefc', commandLine, join(directory, 'typescript')], {
       stdio: 'pipe',
       env: { ...process.env, TERM: 'xterm', NO_COLOR: '1' },
     });
-    let shown = '';
+    let output = '';
     child.stdout.on('data', (chunk: Buffer) => {
-      shown += chunk.toString();
+      output += chunk.toString();
     });
     const exit = new Promise<number | null>((resolve) => child.on('exit', resolve));
     const shows = (what: string) =>
-      waitUntil(() => stripVTControlCharacters(shown).includes(what), {
+      waitUntil(() => stripVTControlCharacters(output).includes(what), {
         what: `the terminal shows "${what}"`,
         withinMs: 60_000,
-        explain: () => shown,
+        explain: () => output,
       });
-    return { child, exit, shows, raw: () => shown };
+    return { child, exit, shows, raw: () => output };
   }
 
   test.each([
     ['Ctrl-C', '\u0003'],
     ['q', 'q'],
   ])('survives a restart of the daemon, and exits on %s', async (_, key) => {
-    await mkdir(folder, { recursive: true });
+    await mkdir(directory, { recursive: true });
     await serve({ inspect });
-    const view = watching();
+    const view = startWatch();
     await view.shows('● active.running');
     await control?.close();
     control = null;
@@ -235,11 +239,11 @@ describe.skipIf(!hasScript)('e2d inspect --watch in a terminal', () => {
 
   test('exits with SIGHUP when the terminal is closed', async () => {
     await serve({ inspect });
-    const view = watching();
+    const view = startWatch();
     await view.shows('● active.running');
     view.child.kill('SIGKILL');
     const code = await waitUntil(
-      async () => (await readFile(join(folder, 'code'), 'utf8')) || null,
+      async () => (await readFile(join(directory, 'code'), 'utf8')) || null,
       {
         what: 'e2d inspect has exited',
         withinMs: 30_000,

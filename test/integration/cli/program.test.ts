@@ -14,15 +14,15 @@ import { record } from '../../unit/cli/restore-example.ts';
 import { degraded } from '../../unit/cli/status-example.ts';
 
 const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url));
-let folder = '';
+let directory = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-cli-'));
-  await chmod(folder, 0o755);
+  directory = await mkdtemp(join(tmpdir(), 'e2d-cli-'));
+  await chmod(directory, 0o755);
 });
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-interface Called {
+interface Invocation {
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   readonly uid?: number;
@@ -31,34 +31,34 @@ interface Called {
 }
 
 /** Runs the program as a shell would. */
-async function e2d({ args, env = {}, uid, deaf }: Called) {
+async function e2d({ args, env = {}, uid, deaf }: Invocation) {
   const child = spawn(process.execPath, [main, ...args], {
-    cwd: folder,
-    env: { ...minimalEnvironment(folder), ...env },
+    cwd: directory,
+    env: { ...minimalEnvironment(directory), ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
     ...(uid === undefined ? {} : { uid }),
   });
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   child.stdout.on('data', (chunk) => {
-    said.out += String(chunk);
+    output.out += String(chunk);
   });
   child.stderr.on('data', (chunk) => {
-    said.err += String(chunk);
+    output.err += String(chunk);
   });
   if (deaf) child.stdout.destroy();
   const [exit, signal] = await once(child, 'close');
-  return { exit, signal, ...said };
+  return { exit, signal, ...output };
 }
 
 test('acts as etcd-manager-ctl when called by that name', async () => {
-  const link = join(folder, 'etcd-manager-ctl');
+  const link = join(directory, 'etcd-manager-ctl');
   await symlink(main, link);
-  const child = spawn(process.execPath, [link, '-backup-store', folder, 'list-backups'], {
-    cwd: folder,
-    env: minimalEnvironment(folder),
+  const child = spawn(process.execPath, [link, '-backup-store', directory, 'list-backups'], {
+    cwd: directory,
+    env: minimalEnvironment(directory),
   });
-  const [said, [exit]] = await Promise.all([text(child.stdout), once(child, 'close')]);
-  expect([exit, said]).toEqual([0, `Backup Store: ${folder}\n`]);
+  const [output, [exit]] = await Promise.all([text(child.stdout), once(child, 'close')]);
+  expect([exit, output]).toEqual([0, `Backup Store: ${directory}\n`]);
 });
 
 describe('exit codes and streams', () => {
@@ -84,7 +84,7 @@ describe('exit codes and streams', () => {
     expect(found).toMatchObject({ exit: 1, out: '' });
     expect(found.err).toBe(
       'e2d: e2d is not running with this state directory: the control socket ' +
-        `${folder}/data/e2d/e2d.sock does not exist.\nStart it with "systemctl start e2d" ` +
+        `${directory}/data/e2d/e2d.sock does not exist.\nStart it with "systemctl start e2d" ` +
         '(or its previous command line, if it is not a service). If e2d is running, pass its ' +
         '--config or --data-dir to this command. If it is still starting, check its log.\n',
     );
@@ -117,34 +117,34 @@ test('the build contains the precomputed chart hash, so startup does not compute
 });
 
 test('Ctrl-C at a prompt exits with 130 and says that nothing was done', async () => {
-  const store = join(folder, 'store');
+  const store = join(directory, 'store');
   await mkdir(join(store, record.id), { recursive: true });
   await writeFile(join(store, record.id, 'e2d.json'), JSON.stringify(record));
   await writeFile(join(store, record.id, 'etcd.backup.gz'), 'content');
   const call = `${process.execPath} ${main} snapshot delete ${record.id} --force`;
   const line = `${call} --snapshot-backup-url file://${store}`;
   const script = spawn('script', ['-qec', line, '/dev/null'], {
-    cwd: folder,
-    env: { ...minimalEnvironment(folder), SHELL: '/bin/sh' },
+    cwd: directory,
+    env: { ...minimalEnvironment(directory), SHELL: '/bin/sh' },
   });
-  let said = '';
+  let output = '';
   script.stdout.on('data', (chunk) => {
-    const wasAsked = said.includes('to confirm');
-    said += String(chunk);
-    if (!wasAsked && said.includes('to confirm')) script.stdin.write('\u0003');
+    const wasPrompted = output.includes('to confirm');
+    output += String(chunk);
+    if (!wasPrompted && output.includes('to confirm')) script.stdin.write('\u0003');
   });
   const [exit] = await once(script, 'close');
-  expect(exit, said).toBe(130);
-  expect(said).toMatch(/to confirm: [^\n]*\ne2d: Cancelled\. Nothing was changed\.\r\n/);
+  expect(exit, output).toBe(130);
+  expect(output).toMatch(/to confirm: [^\n]*\ne2d: Cancelled\. Nothing was changed\.\r\n/);
   expect(await readdir(store)).toEqual([record.id]);
 });
 
 describe('e2d run on a machine that is still booting', () => {
-  const begin = (...args: readonly string[]) => {
+  const startRun = (...args: readonly string[]) => {
     const program = [main, 'run', ...args];
     const child = spawn(process.execPath, program, {
-      cwd: folder,
-      env: minimalEnvironment(folder),
+      cwd: directory,
+      env: minimalEnvironment(directory),
     });
     const ended = once(child, 'close').then(([exit]) => exit as unknown);
     const lines = createInterface({ input: child.stderr })[Symbol.asyncIterator]();
@@ -152,8 +152,8 @@ describe('e2d run on a machine that is still booting', () => {
   };
 
   test('waits for a missing config file and reads it once it exists', async () => {
-    const late = join(folder, 'late.yaml');
-    const { ended, line } = begin('--config', late);
+    const late = join(directory, 'late.yaml');
+    const { ended, line } = startRun('--config', late);
     expect(await line()).toMatch(/Waiting to start: .*--config .*ENOENT/);
     await writeFile(late, 'log-level: loud\n');
     expect(await line()).toMatch(/log-level in .*late.yaml "loud" must be/);
@@ -161,7 +161,7 @@ describe('e2d run on a machine that is still booting', () => {
   });
 
   test('waits for an address that the machine does not have yet', async () => {
-    const { child, ended, line } = begin('--host', '192.0.2.1');
+    const { child, ended, line } = startRun('--host', '192.0.2.1');
     expect(await line()).toMatch(
       /Cannot listen on 192\.0\.2\.1, because this machine does not have that address/,
     );
@@ -170,7 +170,7 @@ describe('e2d run on a machine that is still booting', () => {
   });
 
   test('stops on SIGTERM while it waits for a host name to resolve', async () => {
-    const { child, ended, line } = begin('--host', 'db1.invalid');
+    const { child, ended, line } = startRun('--host', 'db1.invalid');
     expect(await line()).toMatch(/Cannot resolve the host .*db1.invalid.* of --host/);
     child.kill('SIGTERM');
     expect(await ended).toBe(0);
@@ -196,16 +196,16 @@ describe('e2d status', () => {
   }
 
   test('finds the node by flag, variable and file', async () => {
-    const stateDir = join(folder, 'a');
-    const config = join(folder, 'e2d.yaml');
+    const stateDir = join(directory, 'a');
+    const config = join(directory, 'e2d.yaml');
     await writeFile(config, `state-dir: ${stateDir}\n`);
     await withNode(stateDir, async () => {
-      const asked = await Promise.all([
+      const results = await Promise.all([
         e2d({ args: ['status', '--state-dir', stateDir] }),
         e2d({ args: ['status'], env: { E2D_STATE_DIR: stateDir } }),
         e2d({ args: ['status', '--config', config] }),
       ]);
-      for (const { exit, out, err } of asked) {
+      for (const { exit, out, err } of results) {
         expect({ exit, err }).toEqual({ exit: 0, err: '' });
         expect(out).toMatch(/^Cluster cdf818194e3a8c32 — degraded \(2 of 3 required voters/);
       }
@@ -213,7 +213,7 @@ describe('e2d status', () => {
   });
 
   test('prints the report as JSON', async () => {
-    const dataDir = join(folder, 'b');
+    const dataDir = join(directory, 'b');
     await withNode(join(dataDir, 'e2d'), async () => {
       const { exit, out } = await e2d({ args: ['status', '--data-dir', dataDir, '--json'] });
       expect(exit).toBe(0);
@@ -222,7 +222,7 @@ describe('e2d status', () => {
   });
 
   test('compares members, and exits with 3 when none knows a leader', async () => {
-    const stateDir = join(folder, 'e');
+    const stateDir = join(directory, 'e');
     const view = { name: 'm1', clientUrl: null, clusterId: 'c', leader: 'm1', members: 'm1, m2' };
     const one = { ...view, version: '3.6.14', revision: 9, hash: 5 };
     const exitFor = (members: readonly unknown[], differences: readonly string[]) => {
@@ -236,7 +236,7 @@ describe('e2d status', () => {
   });
 
   test.skipIf(process.getuid?.() !== 0)('denies access to another user', async () => {
-    const stateDir = join(folder, 'c');
+    const stateDir = join(directory, 'c');
     await withNode(stateDir, async () => {
       await chmod(join(stateDir, 'e2d.sock'), 0o600);
       const found = await e2d({ args: ['status', '--state-dir', stateDir], uid: 65_534 });
@@ -248,14 +248,14 @@ describe('e2d status', () => {
       expect(await e2d({ args: probe, uid: 65_534 })).toMatchObject({ exit: 3, err: found.err });
       // These commands must not fall back to the etcd or backup store that default flags point to.
       for (const command of ['save', 'list']) {
-        const args = ['snapshot', command, '--data-dir', folder, '--state-dir', stateDir];
+        const args = ['snapshot', command, '--data-dir', directory, '--state-dir', stateDir];
         expect((await e2d({ args, uid: 65_534 })).err).toMatch(denied);
       }
     });
   });
 
   test('reports that a killed node is no longer running', async () => {
-    const stateDir = join(folder, 'd');
+    const stateDir = join(directory, 'd');
     await mkdir(stateDir);
     const socket = join(stateDir, 'e2d.sock');
     const listen = `require('net').createServer().listen(${JSON.stringify(socket)},()=>console.log('up'))`;

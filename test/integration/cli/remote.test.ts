@@ -10,13 +10,13 @@ import { CertificateAuthority, type LeafOptions } from '../../support/certificat
 import { degraded } from '../../unit/cli/status-example.ts';
 
 const host = '127.0.0.1';
-const folder = mkdtempSync(join(tmpdir(), 'e2d-remote-cli-'));
-const authority = new CertificateAuthority();
-const ca = file('ca.crt', authority.certificate);
-const other = file('other.crt', new CertificateAuthority('other').certificate);
-const server = pair('server', { usages: ['server'] }, [host]);
-const viewer = pair('vera', { usages: ['client'], organizations: ['e2d:viewers'] });
-const nobody = pair('nobody', { usages: ['client'] });
+const directory = mkdtempSync(join(tmpdir(), 'e2d-remote-cli-'));
+const testCa = new CertificateAuthority();
+const ca = writeTestFile('ca.crt', testCa.certificate);
+const otherCaFile = writeTestFile('other.crt', new CertificateAuthority('other').certificate);
+const server = issueKeyPair('server', { usages: ['server'] }, [host]);
+const viewer = issueKeyPair('vera', { usages: ['client'], organizations: ['e2d:viewers'] });
+const roleless = issueKeyPair('nobody', { usages: ['client'] });
 let remote: RemoteControl;
 
 beforeAll(async () => {
@@ -29,23 +29,26 @@ beforeAll(async () => {
     onTrouble: () => undefined,
   });
 });
-const ending: (() => void)[] = [];
+const cleanups: (() => void)[] = [];
 afterEach(() => {
-  for (const end of ending.splice(0)) end();
+  for (const cleanup of cleanups.splice(0)) cleanup();
 });
 afterAll(async () => {
   await remote.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
-function file(name: string, text: string): string {
-  writeFileSync(join(folder, name), text, { mode: 0o600 });
-  return join(folder, name);
+function writeTestFile(name: string, text: string): string {
+  writeFileSync(join(directory, name), text, { mode: 0o600 });
+  return join(directory, name);
 }
 
-function pair(name: string, options: LeafOptions, hosts: readonly string[] = []) {
-  const { certificate, key } = authority.issue(name, hosts, options);
-  return { cert: file(`${name}.crt`, certificate), key: file(`${name}.key`, key) };
+function issueKeyPair(name: string, options: LeafOptions, hosts: readonly string[] = []) {
+  const { certificate, key } = testCa.issue(name, hosts, options);
+  return {
+    cert: writeTestFile(`${name}.crt`, certificate),
+    key: writeTestFile(`${name}.key`, key),
+  };
 }
 
 async function e2d(...args: string[]) {
@@ -53,13 +56,17 @@ async function e2d(...args: string[]) {
   return { code, ...told };
 }
 
-interface Asking {
+interface ConnectionOverrides {
   readonly endpoint?: string;
   readonly authority?: string;
   readonly shown?: { readonly cert: string; readonly key: string };
 }
 
-function flags({ endpoint = `${host}:${remote.port}`, shown = viewer, ...more }: Asking = {}) {
+function flags({
+  endpoint = `${host}:${remote.port}`,
+  shown = viewer,
+  ...more
+}: ConnectionOverrides = {}) {
   return [
     ...['--endpoint', endpoint, '--ca-cert', more.authority ?? ca],
     ...['--client-cert', shown.cert, '--client-key', shown.key],
@@ -75,8 +82,8 @@ test('status and metrics work through the remote admin API', async () => {
 });
 
 test.each([
-  ['a certificate without a role', () => ({ shown: nobody }), /grants no role/],
-  ['a wrong CA', () => ({ authority: other }), /is not trusted: .*certificate/],
+  ['a certificate without a role', () => ({ shown: roleless }), /grants no role/],
+  ['a wrong CA', () => ({ authority: otherCaFile }), /is not trusted: .*certificate/],
   [
     'a name that is not in the certificate',
     () => ({ endpoint: `localhost:${remote.port}` }),
@@ -84,17 +91,17 @@ test.each([
   ],
   [
     'a key that does not match the certificate',
-    () => ({ shown: { ...viewer, key: nobody.key } }),
+    () => ({ shown: { ...viewer, key: roleless.key } }),
     /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
     'an empty CA file',
-    () => ({ authority: file('empty.crt', '') }),
+    () => ({ authority: writeTestFile('empty.crt', '') }),
     /Cannot load --ca-cert, --client-cert and --client-key: /,
   ],
   [
     'a missing file',
-    () => ({ shown: { ...viewer, cert: join(folder, 'no.crt') } }),
+    () => ({ shown: { ...viewer, cert: join(directory, 'no.crt') } }),
     /no\.crt cannot be used/,
   ],
   ['a closed port', () => ({ endpoint: `${host}:1` }), /Connection refused at 127\.0\.0\.1:1\./],
@@ -103,9 +110,9 @@ test.each([
     () => ({ endpoint: 'nobody.invalid' }),
     /Cannot query the node at nobody\.invalid:7981: /,
   ],
-])('reports a clear error for %s', async (_, asking: () => Asking, sentence) => {
-  const { code, out, err } = await e2d('status', ...flags(asking()));
-  expect(err).toMatch(sentence);
+])('reports a clear error for %s', async (_, overrides: () => ConnectionOverrides, message) => {
+  const { code, out, err } = await e2d('status', ...flags(overrides()));
+  expect(err).toMatch(message);
   expect(out).toBe('');
   expect(code).not.toBe(0);
 });
@@ -119,12 +126,12 @@ test('--endpoint requires a host and all mutual TLS flags', async () => {
 
 test('recognizes a server that is not e2d', async () => {
   const shown = { cert: readFileSync(server.cert), key: readFileSync(server.key) };
-  const answer = (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n');
-  const others = [createServer(answer), createTlsServer(shown, answer)];
+  const respond = (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n');
+  const others = [createServer(respond), createTlsServer(shown, respond)];
   const told: string[] = [];
   for (const one of others) {
     await new Promise<void>((resolve) => one.listen(0, host, resolve));
-    ending.push(() => one.close());
+    cleanups.push(() => one.close());
     const { port } = one.address() as AddressInfo;
     told.push((await e2d('status', ...flags({ endpoint: `${host}:${port}` }))).err);
   }

@@ -18,27 +18,27 @@ import { degraded, surveying } from '../../unit/cli/status-example.ts';
 
 const main = fileURLToPath(new URL('../../../dist/src/cli/main.js', import.meta.url));
 const running = 'active.running.(etcd.up.healthy quorum.held standing.voting)';
-let folder = '';
+let directory = '';
 let node: ScriptedNode;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-restore-'));
-  node = await ScriptedNode.start(join(folder, 'data', 'e2d'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-restore-'));
+  node = await ScriptedNode.start(join(directory, 'data', 'e2d'));
 });
 afterEach(async () => {
   await node.close();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 /** All nodes are running, which a restore of a live cluster requires. */
-const whole: StatusReport = {
+const allNodesUp: StatusReport = {
   ...degraded,
   peers: [...degraded.peers, ...degraded.peers.map((peer) => ({ ...peer, name: 'm3' }))],
 };
 
 /** A fake node whose responses the test sets. It accepts every request unless `refusal` is set. */
 class ScriptedNode {
-  status: StatusReport = whole;
+  status: StatusReport = allNodesUp;
   /** The position that etcd currently reports. */
   position: object | null = { revision: 4_752, raftTerm: 3, raftIndex: 6_000 };
   refusal: string | null = null;
@@ -50,7 +50,7 @@ class ScriptedNode {
   readonly orders: ControlParameters['order'][] = [];
   leftBehind: ControlParameters['leftBehind'] = null;
   #server: ControlServer | null = null;
-  #shown = 0;
+  #inspectCount = 0;
 
   static async start(stateDir: string): Promise<ScriptedNode> {
     const node = new ScriptedNode();
@@ -68,14 +68,14 @@ class ScriptedNode {
       }),
       restore: ({ order, leftBehind }) => {
         node.leftBehind = leftBehind;
-        return node.#take(order);
+        return node.#acceptRequest(order);
       },
       receipt: () => ({ receipt, path: '/state/receipts/l-2.json' }),
     });
     return node;
   }
 
-  #take(order: ControlParameters['order']) {
+  #acceptRequest(order: ControlParameters['order']) {
     this.orders.push(order);
     if (this.refusal !== null) throw new Error(this.refusal);
     return { accepted: true };
@@ -85,8 +85,8 @@ class ScriptedNode {
     const { node: own, cluster, quorum } = this.status;
     const report = { ...suspectingRun().report(), node: own, path: own.path, cluster, quorum };
     if (this.orders.length === 0) return report;
-    const change = this.after[Math.min(this.#shown, this.after.length - 1)];
-    this.#shown += 1;
+    const change = this.after[Math.min(this.#inspectCount, this.after.length - 1)];
+    this.#inspectCount += 1;
     return { ...report, recent: [], ...change };
   }
 
@@ -118,30 +118,30 @@ const restored: Partial<InspectReport> = {
 
 async function e2d(...args: readonly string[]) {
   const child = spawn(process.execPath, [main, ...args], {
-    cwd: folder,
-    env: minimalEnvironment(folder),
+    cwd: directory,
+    env: minimalEnvironment(directory),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   child.stdout.on('data', (chunk) => {
-    said.out += String(chunk);
+    output.out += String(chunk);
   });
   child.stderr.on('data', (chunk) => {
-    said.err += String(chunk);
+    output.err += String(chunk);
   });
   const [exit] = await once(child, 'close');
-  return { exit, ...said };
+  return { exit, ...output };
 }
 
 /** Creates a backup store that contains the example snapshot, and returns the flag for it. */
-async function store(): Promise<string> {
-  const at = join(folder, 'store', record.id);
+async function createStore(): Promise<string> {
+  const at = join(directory, 'store', record.id);
   await mkdir(at, { recursive: true });
   await writeFile(join(at, 'etcd.backup.gz'), 'content');
   await writeFile(join(at, 'e2d.json'), JSON.stringify(record));
   const meta = { etcdVersion: '3.6.6', takenAtSeconds: 0, clusterSpec: null };
   await writeFile(join(at, '_etcd_backup.meta'), renderBackupMeta(meta));
-  return `--snapshot-backup-url=file://${join(folder, 'store')}`;
+  return `--snapshot-backup-url=file://${join(directory, 'store')}`;
 }
 
 describe('e2d restore', () => {
@@ -157,8 +157,8 @@ describe('e2d restore', () => {
 
   test('cancels a plan for a cluster that has no lineage yet', async () => {
     node.status = { ...degraded, cluster: { ...degraded.cluster, lineage: null } };
-    const unsure = await e2d('restore', '--call-off');
-    expect(unsure.err).toContain('run: e2d restore --call-off --yes');
+    const unconfirmed = await e2d('restore', '--call-off');
+    expect(unconfirmed.err).toContain('run: e2d restore --call-off --yes');
     expect(node.orders).toEqual([]);
     const { exit, out } = await e2d('restore', '--call-off', '--yes');
     expect({ exit, out }).toMatchObject({
@@ -170,26 +170,26 @@ describe('e2d restore', () => {
 
   test('does not ask for confirmation if the node would refuse the request', async () => {
     node.obstacle = 'there is nothing to cancel';
-    const found = await e2d('restore', '--call-off');
-    expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('would refuse this request: there is nothing to cancel.');
+    const result = await e2d('restore', '--call-off');
+    expect(result).toMatchObject({ exit: 1, out: '' });
+    expect(result.err).toContain('would refuse this request: there is nothing to cancel.');
     expect(node.orders).toEqual([]);
   });
 
   test('rolls back a running cluster and shows the node’s receipt', async () => {
-    const url = await store();
+    const url = await createStore();
     node.after = [
       { node: { ...degraded.node, state: 'active.restoringFromSnapshot.staging' } },
       restored,
     ];
-    const found = await e2d('restore', '2026-11-21T07', '--yes', '--lineage=l-1', url);
-    expect(found).toMatchObject({ exit: 0 });
+    const result = await e2d('restore', '2026-11-21T07', '--yes', '--lineage=l-1', url);
+    expect(result).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'goBack', snapshotId: record.id, lineage: 'l-1' }]);
     expect(node.leftBehind).toEqual({ from: 4651, to: 4752 });
-    expect(found.out).toContain('CLUSTER NOW');
-    expect(found.out).toContain(`kept         ${record.id} (revision 4650)`);
-    expect(found.out).toContain('receipt      /state/receipts/l-2.json on m1');
-    expect(found.err).toContain('The node accepted the request');
+    expect(result.out).toContain('CLUSTER NOW');
+    expect(result.out).toContain(`kept         ${record.id} (revision 4650)`);
+    expect(result.out).toContain('receipt      /state/receipts/l-2.json on m1');
+    expect(result.err).toContain('The node accepted the request');
   });
 
   test.each([
@@ -201,26 +201,28 @@ describe('e2d restore', () => {
       /--lineage l-9 does not match the cluster's lineage l-1/,
       1,
     ],
-  ] as const)('sends no request with %s', async (_, flags, why, exit) => {
-    const found = await e2d('restore', 'latest', ...flags, await store());
-    expect(found.exit).toBe(exit);
-    expect(found.err).toMatch(why);
+  ] as const)('sends no request with %s', async (_, flags, message, exit) => {
+    const result = await e2d('restore', 'latest', ...flags, await createStore());
+    expect(result.exit).toBe(exit);
+    expect(result.err).toMatch(message);
     expect(node.orders).toEqual([]);
   });
 
   test('--dry-run shows the plan and sends no request', async () => {
-    const found = await e2d('restore', 'latest', '--dry-run', await store());
-    expect(found).toMatchObject({ exit: 0, err: '' });
-    expect(found.out).toContain('Safety snapshot: e2d first takes a new snapshot');
-    expect(found.out).toContain('revisions 4651 to 4752 (102 in total)');
+    const result = await e2d('restore', 'latest', '--dry-run', await createStore());
+    expect(result).toMatchObject({ exit: 0, err: '' });
+    expect(result.out).toContain('Safety snapshot: e2d first takes a new snapshot');
+    expect(result.out).toContain('revisions 4651 to 4752 (102 in total)');
     expect(node.orders).toEqual([]);
     node.position = null;
-    const unsaid = await e2d('restore', 'latest', '--dry-run', await store());
-    expect(unsaid.out).toContain('ALL writes after this snapshot. Their number is unknown');
+    const unknownPosition = await e2d('restore', 'latest', '--dry-run', await createStore());
+    expect(unknownPosition.out).toContain(
+      'ALL writes after this snapshot. Their number is unknown',
+    );
   });
 
   /** The status of an empty node that cannot tell which lineage to restore. */
-  const ambiguous = (peers: StatusReport['peers']): StatusReport => ({
+  const ambiguousStatus = (peers: StatusReport['peers']): StatusReport => ({
     ...surveying,
     node: { ...surveying.node, state: 'active.deciding.awaitingOperator' },
     waitingFor: { rule: 'S6', sentence: 'several lineages', command: null },
@@ -228,26 +230,28 @@ describe('e2d restore', () => {
   });
 
   test('S2: requires confirmation when the backup store is ambiguous, and refuses while a peer has data', async () => {
-    node.status = ambiguous([]);
-    const found = await e2d('restore', 'latest', await store());
-    expect(found.err).toContain('confirmation without a terminal');
-    expect(found.err, 'later another one may be the latest').toContain(`e2d restore ${record.id} `);
-    expect(found.out).toContain('m2 at http://m2:2380');
-    node.status = ambiguous(degraded.peers);
-    const held = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
-    expect(held.err).toContain('Cannot restore a snapshot now: m2 may still have data');
+    node.status = ambiguousStatus([]);
+    const result = await e2d('restore', 'latest', await createStore());
+    expect(result.err).toContain('confirmation without a terminal');
+    expect(result.err, 'later another one may be the latest').toContain(
+      `e2d restore ${record.id} `,
+    );
+    expect(result.out).toContain('m2 at http://m2:2380');
+    node.status = ambiguousStatus(degraded.peers);
+    const blocked = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await createStore());
+    expect(blocked.err).toContain('Cannot restore a snapshot now: m2 may still have data');
     expect(node.orders).toEqual([]);
   });
 
   test('approves the restore of a lost cluster without a prompt', async () => {
-    node.status = ambiguous(
+    node.status = ambiguousStatus(
       degraded.peers.map((peer) => ({ ...peer, data: 'none', status: 'surveying' })),
     );
     node.after = [restored];
-    const found = await e2d('restore', 'latest', await store());
-    expect(found).toMatchObject({ exit: 0 });
+    const result = await e2d('restore', 'latest', await createStore());
+    expect(result).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'approve', snapshotId: record.id, lineage: 'l-1' }]);
-    expect(found.out).toContain('no snapshot was taken before the restore');
+    expect(result.out).toContain('no snapshot was taken before the restore');
   });
 
   test('requires --lineage if an unreachable machine may still have data', async () => {
@@ -257,7 +261,7 @@ describe('e2d restore', () => {
       waitingFor: { rule: 'S2', sentence: 'm3 may still have its data', command: null },
     };
     node.after = [restored];
-    const url = await store();
+    const url = await createStore();
     expect((await e2d('restore', 'latest', url)).err).toContain('confirmation without a terminal');
     expect(node.orders).toEqual([]);
     expect(await e2d('restore', 'latest', '--yes', '--lineage=l-1', url)).toMatchObject({
@@ -268,9 +272,9 @@ describe('e2d restore', () => {
 
   test('reports why the node refused', async () => {
     node.refusal = '2 of 3 nodes are running, and a rollback needs all of them';
-    const found = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
-    expect(found.exit).toBe(1);
-    expect(found.err).toContain('2 of 3 nodes are running, and a rollback needs all of them');
+    const result = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await createStore());
+    expect(result.exit).toBe(1);
+    expect(result.err).toContain('2 of 3 nodes are running, and a rollback needs all of them');
   });
 
   test('reports a failed restore', async () => {
@@ -283,13 +287,13 @@ describe('e2d restore', () => {
       { recent: [{ ...failing, to }] },
       { node: { ...degraded.node, state: running, path: 'restart-existing' } },
     ];
-    const found = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await store());
-    expect(found.exit).toBe(1);
-    expect(found.err).toContain('The restore failed: the store is');
+    const result = await e2d('restore', 'latest', '--yes', '--lineage=l-1', await createStore());
+    expect(result.exit).toBe(1);
+    expect(result.err).toContain('The restore failed: the store is');
   });
 
   test('reports an unknown snapshot or a missing backup store', async () => {
-    const unknown = await e2d('restore', '1999', '--yes', '--lineage=l-1', await store());
+    const unknown = await e2d('restore', '1999', '--yes', '--lineage=l-1', await createStore());
     expect(unknown).toMatchObject({ exit: 2 });
     expect(unknown.err).toContain('Snapshot "1999" was not found');
     node.status = { ...node.status, snapshots: null };
@@ -299,7 +303,7 @@ describe('e2d restore', () => {
 
 describe('e2d recover', () => {
   type Data = StatusReport['peers'][number]['data'];
-  const lost = (storeUrl: string | null = null, data: Data = 'none'): StatusReport => ({
+  const quorumLostStatus = (storeUrl: string | null = null, data: Data = 'none'): StatusReport => ({
     ...degraded,
     snapshots: degraded.snapshots && { ...degraded.snapshots, storeUrl },
     quorum: { state: 'lost', sinceMs: 1, witnesses: [] },
@@ -309,69 +313,71 @@ describe('e2d recover', () => {
   });
 
   test('is refused while quorum is held', async () => {
-    const found = await e2d('recover');
-    expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('run "e2d restore ID"');
+    const result = await e2d('recover');
+    expect(result).toMatchObject({ exit: 1, out: '' });
+    expect(result.err).toContain('run "e2d restore ID"');
   });
 
   test('--dry-run shows the remaining sources and sends no request', async () => {
-    node.status = lost();
-    const found = await e2d('recover', '--dry-run', await store());
-    expect(found).toMatchObject({ exit: 0 });
-    expect(found.out).toMatch(/^data of m1 \(this node\) .*\(it has no data\)$/m);
-    expect(found.out).toContain(`Recommended: ${record.id}`);
+    node.status = quorumLostStatus();
+    const result = await e2d('recover', '--dry-run', await createStore());
+    expect(result).toMatchObject({ exit: 0 });
+    expect(result.out).toMatch(/^data of m1 \(this node\) .*\(it has no data\)$/m);
+    expect(result.out).toContain(`Recommended: ${record.id}`);
     expect(node.orders).toEqual([]);
   });
 
   test('S15: uses the backup store of the running node, and refuses to continue without it', async () => {
-    const [, url = ''] = (await store()).split('=');
-    node.status = lost(url);
-    const seen = await e2d('recover', '--dry-run');
-    expect(seen.out).toContain(`Recommended: ${record.id}`);
-    node.status = lost();
-    const blind = await e2d('recover', '--yes', '--lineage=l-1');
-    expect(blind.exit).toBe(1);
+    const [, url = ''] = (await createStore()).split('=');
+    node.status = quorumLostStatus(url);
+    const withStore = await e2d('recover', '--dry-run');
+    expect(withStore.out).toContain(`Recommended: ${record.id}`);
+    node.status = quorumLostStatus();
+    const withoutStore = await e2d('recover', '--yes', '--lineage=l-1');
+    expect(withoutStore.exit).toBe(1);
     expect(node.orders).toEqual([]);
   });
 
   test('S1: refuses --yes without a source while a survivor with data is unreachable', async () => {
-    node.status = lost(null, 'readable');
-    const found = await e2d('recover', '--yes', '--lineage=l-1', await store());
-    expect(found.exit).toBe(1);
-    expect(found.out).toContain('Recommended: none. The latest revision on m1 and m2 is unknown.');
-    expect(found.err).toContain('may be newer than every known source');
+    node.status = quorumLostStatus(null, 'readable');
+    const result = await e2d('recover', '--yes', '--lineage=l-1', await createStore());
+    expect(result.exit).toBe(1);
+    expect(result.out).toContain('Recommended: none. The latest revision on m1 and m2 is unknown.');
+    expect(result.err).toContain('may be newer than every known source');
     expect(node.orders).toEqual([]);
   });
 
   test('rebuilds from the backup store if no survivor has data', async () => {
-    node.status = lost();
+    node.status = quorumLostStatus();
     node.after = [restored];
-    const found = await e2d('recover', '--yes', '--lineage=l-1', await store());
-    expect(found).toMatchObject({ exit: 0 });
+    const result = await e2d('recover', '--yes', '--lineage=l-1', await createStore());
+    expect(result).toMatchObject({ exit: 0 });
     const order = { kind: 'rebuild', snapshotId: record.id, lineage: 'l-1', ownRevision: 0 };
     expect(node.orders).toEqual([order]);
-    expect(found.out).toContain(`The cluster will be rebuilt from ${record.id}, with m1`);
+    expect(result.out).toContain(`The cluster will be rebuilt from ${record.id}, with m1`);
   });
 
   test('lists sources without a backup store, and refuses local data that it cannot check', async () => {
-    node.status = lost(null, 'readable');
-    const found = await e2d('recover', '--source=this-node', '--yes', '--lineage=l-1');
-    expect(found.exit).toBe(1);
-    expect(found.out).toContain('The backup store is not listed: --snapshot-backup-url is not set');
-    expect(found.err).toContain("Cannot use this node's data: no response");
+    node.status = quorumLostStatus(null, 'readable');
+    const result = await e2d('recover', '--source=this-node', '--yes', '--lineage=l-1');
+    expect(result.exit).toBe(1);
+    expect(result.out).toContain(
+      'The backup store is not listed: --snapshot-backup-url is not set',
+    );
+    expect(result.err).toContain("Cannot use this node's data: no response");
     expect(node.orders).toEqual([]);
   });
 });
 
 describe.each(['restore', 'recover'])('S27: the preflight of e2d %s', (command) => {
   const call = async (...flags: readonly string[]) =>
-    e2d(command, ...(command === 'restore' ? ['latest'] : []), ...flags, await store());
+    e2d(command, ...(command === 'restore' ? ['latest'] : []), ...flags, await createStore());
 
   beforeEach(() => {
     if (command === 'restore') return;
-    const etcd = { ...whole.etcd, clientUrl: 'http://127.0.0.1:1', data: 'none' } as const;
+    const etcd = { ...allNodesUp.etcd, clientUrl: 'http://127.0.0.1:1', data: 'none' } as const;
     const quorum = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
-    node.status = { ...whole, etcd, quorum, peers: [], members: [] };
+    node.status = { ...allNodesUp, etcd, quorum, peers: [], members: [] };
   });
 
   async function expectBlocked(cause: string): Promise<void> {
@@ -414,9 +420,9 @@ describe('e2d endpoints', () => {
 
   test('fails if no member is serving', async () => {
     node.status = { ...degraded, members: [] };
-    const found = await e2d('endpoints');
-    expect(found).toMatchObject({ exit: 1, out: '' });
-    expect(found.err).toContain('No member is known to be serving clients');
+    const result = await e2d('endpoints');
+    expect(result).toMatchObject({ exit: 1, out: '' });
+    expect(result.err).toContain('No member is known to be serving clients');
   });
 });
 
@@ -426,22 +432,22 @@ describe('e2d metrics', () => {
     expect(printed).toMatchObject({ exit: 0, err: '' });
     expect(printed.out).toContain('\ne2d_up 1\n');
     expect(await e2d('metrics', '--output=e2d.prom')).toMatchObject({ exit: 0, out: '' });
-    const path = join(folder, 'e2d.prom');
+    const path = join(directory, 'e2d.prom');
     expect(await readFile(path, 'utf8')).toMatch(/^e2d_snapshot_last_revision{.*} 4700$/m);
     expect((await stat(path)).mode & 0o777).toBe(0o644);
-    expect((await readdir(folder)).sort()).toEqual(['data', 'e2d.prom']);
+    expect((await readdir(directory)).sort()).toEqual(['data', 'e2d.prom']);
   });
 
   test('reports e2d_up 0 when e2d is down', async () => {
-    const found = await e2d('metrics', '--state-dir=nowhere');
-    expect(found).toMatchObject({ exit: 0 });
-    expect(found.out).toContain('\ne2d_up 0\n');
-    expect(found.err).toContain('e2d is not running with this state directory');
+    const result = await e2d('metrics', '--state-dir=nowhere');
+    expect(result).toMatchObject({ exit: 0 });
+    expect(result.out).toContain('\ne2d_up 0\n');
+    expect(result.err).toContain('e2d is not running with this state directory');
   });
 
   test('fails if the output file cannot be written', async () => {
-    const found = await e2d('metrics', '--output=nowhere/e2d.prom');
-    expect(found.exit).toBe(1);
-    expect(found.err).toContain('Cannot write the metrics to');
+    const result = await e2d('metrics', '--output=nowhere/e2d.prom');
+    expect(result.exit).toBe(1);
+    expect(result.err).toContain('Cannot write the metrics to');
   });
 });

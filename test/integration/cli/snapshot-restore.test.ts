@@ -3,19 +3,19 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
 /** The flags that select the backup store. */
-let store: readonly string[];
+let storeFlags: readonly string[];
 
 async function prepare(size: number): Promise<void> {
   cluster = new TestCluster({ size });
-  const folder = join(cluster.folder, 'store');
-  await mkdir(folder);
-  store = ['--snapshot-backup-url', `file://${folder}`];
+  const directory = join(cluster.folder, 'store');
+  await mkdir(directory);
+  storeFlags = ['--snapshot-backup-url', `file://${directory}`];
 }
 
 async function start(size: number): Promise<void> {
@@ -34,7 +34,7 @@ function etcdctl(node: TestNode, ...args: readonly string[]): string {
   return stdout.trim();
 }
 
-const storedAt = (node: TestNode, key: string) =>
+const readValue = (node: TestNode, key: string) =>
   etcdctl(node, 'get', key, '--print-value-only').trim();
 
 /** The same flags that the test cluster passes to `run`. */
@@ -46,8 +46,8 @@ function flagsOf(node: TestNode, size: number): readonly string[] {
 }
 
 async function save(node: TestNode): Promise<{ readonly id: string; readonly lineage: string }> {
-  const own = ['--host', node.host, '-n', String(cluster.nodes.length)];
-  const { record } = await askE2d('snapshot', 'save', ...own, ...store);
+  const nodeFlags = ['--host', node.host, '-n', String(cluster.nodes.length)];
+  const { record } = await callE2dJson('snapshot', 'save', ...nodeFlags, ...storeFlags);
   return record as { id: string; lineage: string };
 }
 
@@ -70,91 +70,91 @@ describe('a manual restore of one node', () => {
   test('rolls back to the snapshot as a new lineage whose parent is the old one', async () => {
     await node.stop();
     const before = JSON.parse(await readFile(join(node.dataDir, 'e2d/identity.json'), 'utf8'));
-    const { exit, out, err } = await restore('latest', ...flags, ...store, '--yes');
+    const { exit, out, err } = await restore('latest', ...flags, ...storeFlags, '--yes');
     expect(exit).toBe(0);
     expect(err).toMatch(/^lineage +\S+\nwill keep +revision \d+, \d+ rows,/m);
     expect(err).toMatch(/^existing data +an etcd member; will be moved aside \(S3\)$/m);
     expect(err).toContain('is deleted after seven days');
     expect(err).toMatch(new RegExp(`^old identity +n1, member ${before.memberId} of lineage`, 'm'));
-    const [aside = ''] = await node.movedAside();
-    expect(out).toMatch(new RegExp(`^old data +${join(node.dataDir, aside)}$`, 'm'));
+    const [asideDir = ''] = await node.movedAside();
+    expect(out).toMatch(new RegExp(`^old data +${join(node.dataDir, asideDir)}$`, 'm'));
     const receipts = join(node.dataDir, 'e2d', 'receipts');
     const [name = ''] = await readdir(receipts);
     expect((await stat(join(receipts, name))).mode & 0o777).toBe(0o600);
     expect(JSON.parse(await readFile(join(receipts, name), 'utf8'))).toMatchObject({
       snapshot: { id: saved.id, lineage: saved.lineage },
-      movedTo: join(node.dataDir, aside),
+      movedTo: join(node.dataDir, asideDir),
       replacedIdentity: before,
       installedAt: expect.any(String),
     });
     node.start();
     await cluster.isHealthy();
     await node.isSettled();
-    expect(storedAt(node, '/app')).toBe('saved');
-    expect(JSON.parse(storedAt(node, '/_e2d/cluster'))).toEqual({
+    expect(readValue(node, '/app')).toBe('saved');
+    expect(JSON.parse(readValue(node, '/_e2d/cluster'))).toEqual({
       lineage: name.replace('.json', ''),
       requiredSize: 1,
       parent: expect.objectContaining({ lineage: saved.lineage, snapshotId: saved.id }),
     });
-    expect(JSON.parse(storedAt(node, '/_e2d/snapshot'))).toMatchObject({ snapshotId: saved.id });
+    expect(JSON.parse(readValue(node, '/_e2d/snapshot'))).toMatchObject({ snapshotId: saved.id });
     expect(existsSync(join(node.dataDir, 'restoring'))).toBe(false);
   });
 
   test('is refused while e2d or etcd runs, or without confirmation, and changes nothing', async () => {
-    const refused = await restore('latest', ...flags, ...store, '--yes');
+    const refused = await restore('latest', ...flags, ...storeFlags, '--yes');
     expect(refused).toMatchObject({ exit: 1, out: '' });
     expect(refused.err).toMatch(/is in use by another e2d: process \d+\./);
     await node.killE2d();
-    const again = await restore('latest', ...flags, ...store, '--yes');
+    const again = await restore('latest', ...flags, ...storeFlags, '--yes');
     expect(again).toMatchObject({ exit: 1, out: '' });
     expect(again.err).toContain(
       `Cannot restore: etcd is running on ${node.dataDir} (process ${node.etcdPid}).`,
     );
     await node.killEtcd();
-    const unasked = await restore('latest', ...flags, ...store);
-    expect(unasked).toMatchObject({ exit: 2, out: '' });
+    const unconfirmed = await restore('latest', ...flags, ...storeFlags);
+    expect(unconfirmed).toMatchObject({ exit: 2, out: '' });
     expect(await node.movedAside()).toEqual([]);
     expect(existsSync(join(node.dataDir, 'restoring'))).toBe(false);
     node.start();
     await cluster.isHealthy();
-    expect(storedAt(node, '/app')).toBe('later');
+    expect(readValue(node, '/app')).toBe('later');
   });
 
   test('accepts a snapshot file and a data directory that does not exist', async () => {
     const file = join(cluster.folder, 'plain.db');
-    const own = ['--host', node.host, '--output', file];
-    expect((await callE2d('snapshot', 'save', ...own)).exit).toBe(0);
+    const nodeFlags = ['--host', node.host, '--output', file];
+    expect((await callE2d('snapshot', 'save', ...nodeFlags)).exit).toBe(0);
     await node.stop();
     await node.loseDisk();
-    const receipt = await askE2d('snapshot', 'restore', file, ...flags, '--yes');
+    const receipt = await callE2dJson('snapshot', 'restore', file, ...flags, '--yes');
     expect(receipt).toMatchObject({ from: file, movedTo: null, replacedIdentity: null });
     node.start();
     await cluster.isHealthy();
-    expect(storedAt(node, '/app')).toBe('later');
+    expect(readValue(node, '/app')).toBe('later');
   });
 
   test('is completed by the next start if it was interrupted after its plan was pinned', async () => {
     await node.stop();
-    const { plan } = (await askE2d(
+    const { plan } = (await callE2dJson(
       'snapshot',
       'restore',
       'latest',
       ...flags,
-      ...store,
+      ...storeFlags,
       '--yes',
     )) as {
       plan: { id: string };
     };
     // Recreate the state before the swap: the restored data is staged and the old data is in place.
-    const [aside = ''] = await node.movedAside();
+    const [asideDir = ''] = await node.movedAside();
     const staged = join(node.dataDir, 'restoring', plan.id);
     await mkdir(staged, { recursive: true });
     spawnSync('mv', [join(node.dataDir, 'member'), join(staged, 'member')]);
-    spawnSync('mv', [join(node.dataDir, aside), join(node.dataDir, 'member')]);
+    spawnSync('mv', [join(node.dataDir, asideDir), join(node.dataDir, 'member')]);
     node.start();
     await cluster.isHealthy();
     await node.isSettled();
-    expect(storedAt(node, '/app')).toBe('saved');
+    expect(readValue(node, '/app')).toBe('saved');
     expect(await node.movedAside()).toHaveLength(1);
   });
 });
@@ -173,18 +173,24 @@ describe('a manual restore of three nodes', () => {
 
   test('restores all nodes as one cluster', async () => {
     const { id } = await startAndLoseAll();
-    const together = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
+    const clusterFlags = ['--initial-cluster', members(), '--initial-cluster-token', 'again-1'];
     for (const node of cluster.nodes) {
-      const { err, exit } = await restore(id, ...flagsOf(node, 3), ...store, ...together, '--yes');
+      const { err, exit } = await restore(
+        id,
+        ...flagsOf(node, 3),
+        ...storeFlags,
+        ...clusterFlags,
+        '--yes',
+      );
       expect({ exit, err: exit === 0 ? '' : err }).toEqual({ exit: 0, err: '' });
     }
     cluster.start();
     await cluster.isHealthy();
     for (const node of cluster.nodes) {
       await node.isSettled();
-      expect(storedAt(node, '/app')).toBe('saved');
+      expect(readValue(node, '/app')).toBe('saved');
     }
-    const records = cluster.nodes.map((node) => storedAt(node, '/_e2d/cluster'));
+    const records = cluster.nodes.map((node) => readValue(node, '/_e2d/cluster'));
     expect(new Set(records).size).toBe(1);
     expect(records[0]).toMatch(/"lineage":"again-1-[0-9a-f]{12}"/);
   });
@@ -192,11 +198,11 @@ describe('a manual restore of three nodes', () => {
   test('can restore a single node, which the empty nodes then join', async () => {
     const { id, lineage } = await startAndLoseAll();
     const first = cluster.node(0);
-    const givingUp = ['--yes', '--lineage', lineage];
-    expect((await restore(id, ...flagsOf(first, 3), ...store, ...givingUp)).exit).toBe(0);
+    const confirmFlags = ['--yes', '--lineage', lineage];
+    expect((await restore(id, ...flagsOf(first, 3), ...storeFlags, ...confirmFlags)).exit).toBe(0);
     cluster.start();
     await cluster.isHealthy();
-    expect(storedAt(cluster.node(2), '/app')).toBe('saved');
+    expect(readValue(cluster.node(2), '/app')).toBe('saved');
   });
 
   test('does not create a second cluster alongside the serving one', async () => {
@@ -205,22 +211,22 @@ describe('a manual restore of three nodes', () => {
     const { id, lineage } = await save(first);
     etcdctl(first, 'put', '/app', 'later');
     await first.stop();
-    const refused = await restore(id, ...flagsOf(first, 3), ...store, '--yes');
+    const refused = await restore(id, ...flagsOf(first, 3), ...storeFlags, '--yes');
     expect(refused).toMatchObject({ exit: 1, out: '' });
     expect(refused.err).toMatch(/n2 and n3 still serve this node's cluster/);
     expect(await first.movedAside()).toEqual([]);
-    const drill = ['--data-dir', join(cluster.folder, 'drill'), ...store, '--yes'];
+    const drill = ['--data-dir', join(cluster.folder, 'drill'), ...storeFlags, '--yes'];
     expect(await restore(id, ...drill)).toMatchObject({ exit: 0 });
     // S2: stopped members may have newer data. Discarding it requires `--lineage`.
     await Promise.all(others.map((node) => node.killBoth()));
-    const again = [id, ...flagsOf(first, 3), ...store, '--yes'];
-    const unsaid = await restore(...again);
-    expect(unsaid).toMatchObject({ exit: 2, out: '' });
-    expect(unsaid.err).toMatch(
+    const again = [id, ...flagsOf(first, 3), ...storeFlags, '--yes'];
+    const withoutLineage = await restore(...again);
+    expect(withoutLineage).toMatchObject({ exit: 2, out: '' });
+    expect(withoutLineage.err).toMatch(
       /^left out +n[23] at \S+ and n[23] at \S+: they are not serving now/m,
     );
-    expect(unsaid.err).toMatch(/^will discard +revisions? \d+/m);
-    expect(unsaid.err).toContain(`--yes --lineage ${lineage}`);
+    expect(withoutLineage.err).toMatch(/^will discard +revisions? \d+/m);
+    expect(withoutLineage.err).toContain(`--yes --lineage ${lineage}`);
     expect(await restore(...again, '--lineage', 'another')).toMatchObject({ exit: 1 });
     expect(await first.movedAside()).toEqual([]);
     expect(await restore(...again, '--lineage', lineage)).toMatchObject({ exit: 0 });
@@ -239,14 +245,14 @@ describe('a manual restore of three nodes', () => {
   test('requires a token, an explicit snapshot ID and a matching member list', async () => {
     await prepare(3);
     const [first] = [cluster.node(0)];
-    const wanted = ['--initial-cluster', members(), ...store, '--yes'];
+    const wanted = ['--initial-cluster', members(), ...storeFlags, '--yes'];
     const { exit, err } = await restore('latest', ...flagsOf(first, 3), ...wanted);
     expect(exit).toBe(2);
     expect(err).toMatch(/requires an --initial-cluster-token .* such as restored-[0-9a-f]{10}\./);
     expect(err).toContain('"latest" or a time may select a different restore point on each node');
-    const other = ['--initial-cluster', 'x=http://10.1.1.1:2380', ...store, '--yes'];
-    const misfit = await restore('latest', ...flagsOf(first, 3), ...other);
-    expect(misfit.err).toContain('lists 1 member, but -n is 3.');
-    expect(misfit.err).toContain("does not include this node's peer URL http://");
+    const other = ['--initial-cluster', 'x=http://10.1.1.1:2380', ...storeFlags, '--yes'];
+    const mismatch = await restore('latest', ...flagsOf(first, 3), ...other);
+    expect(mismatch.err).toContain('lists 1 member, but -n is 3.');
+    expect(mismatch.err).toContain("does not include this node's peer URL http://");
   });
 });

@@ -5,22 +5,22 @@ import { copyFile, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { askE2d } from '../../support/call-e2d.ts';
+import { callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 
 /** Operators rely on this page in an emergency, so these tests run its commands as printed. */
 const page = resolve(import.meta.dirname, '../../../docs/restore/without-e2d.md');
-const firstE2d = resolve(import.meta.dirname, '../../fixtures/e2d-go-snapshots');
+const goE2dSnapshots = resolve(import.meta.dirname, '../../fixtures/e2d-go-snapshots');
 const folder = mkdtempSync(join(tmpdir(), 'e2d-stock-tools-'));
-const tools = process.env['E2D_ETCD_BIN_DIR'] ?? '';
-const [caKey, curveKey] = [join(folder, 'ca.key'), join(folder, 'curve.key')];
+const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
+const [caKey, ecdsaKey] = [join(folder, 'ca.key'), join(folder, 'curve.key')];
 const keyFile = join(folder, 'raw.key');
 const forms = {
   stored: [],
   compressed: ['--snapshot-compression'],
   'encrypted with the key of the CA': ['--snapshot-encryption', '--ca-key', caKey],
-  'encrypted with the ECDSA key of the CA': ['--snapshot-encryption', '--ca-key', curveKey],
+  'encrypted with the ECDSA key of the CA': ['--snapshot-encryption', '--ca-key', ecdsaKey],
   'encrypted with a key of its own': ['--snapshot-encryption-key-file', keyFile],
 };
 type Form = keyof typeof forms;
@@ -29,21 +29,28 @@ const saved = new Map<string, { folder: string; contentBytes: number }>();
 beforeAll(async () => {
   await writeFile(caKey, new CertificateAuthority().key);
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  await writeFile(curveKey, privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  await writeFile(ecdsaKey, privateKey.export({ type: 'pkcs8', format: 'pem' }));
   await writeFile(keyFile, Buffer.alloc(32, 9));
   const cluster = await startEtcdCluster(1);
   try {
     const { clientUrl } = cluster.member(0);
     const put = (...pair: readonly string[]) =>
-      spawnSync(join(tools, 'etcdctl'), ['--endpoints', clientUrl, 'put', ...pair]);
+      spawnSync(join(binDir, 'etcdctl'), ['--endpoints', clientUrl, 'put', ...pair]);
     put('/_e2d/cluster', '{"lineage":"oak","requiredSize":1}');
     put('/app', 'precious');
     const { host, hostname } = new URL(clientUrl);
     for (const [form, flags] of Object.entries(forms)) {
       const to = join(folder, form.replaceAll(' ', '-'));
-      const own = ['--host', hostname, '--client-addr', host];
-      const asked = await askE2d('snapshot', 'save', ...own, '--to', `file://${to}`, ...flags);
-      const { id, content } = asked['record'] as { id: string; content: { sizeBytes: number } };
+      const nodeFlags = ['--host', hostname, '--client-addr', host];
+      const response = await callE2dJson(
+        'snapshot',
+        'save',
+        ...nodeFlags,
+        '--to',
+        `file://${to}`,
+        ...flags,
+      );
+      const { id, content } = response['record'] as { id: string; content: { sizeBytes: number } };
       saved.set(form, { folder: join(to, id), contentBytes: content.sizeBytes });
     }
   } finally {
@@ -53,23 +60,23 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** Returns the first fenced code block that contains `begin`. */
-async function block(begin: string): Promise<string> {
+async function findCodeBlock(needle: string): Promise<string> {
   const blocks = (await readFile(page, 'utf8')).matchAll(/^```\w*\n(.*?)^```$/gms);
-  const found = [...blocks].map(([, text = '']) => text).find((text) => text.includes(begin));
-  if (found === undefined) throw new Error(`${page} has no block with "${begin}"`);
+  const found = [...blocks].map(([, text = '']) => text).find((text) => text.includes(needle));
+  if (found === undefined) throw new Error(`${page} has no block with "${needle}"`);
   return found;
 }
 
 /** Creates a directory with only the snapshot data, as if downloaded from a bucket. */
-async function fetched(form: Form): Promise<string> {
+async function downloadSnapshot(form: Form): Promise<string> {
   const from = saved.get(form)?.folder ?? '';
-  const work = mkdtempSync(join(folder, 'work-'));
-  await copyFile(join(from, 'etcd.backup.gz'), join(work, 'etcd.backup.gz'));
-  return work;
+  const workDir = mkdtempSync(join(folder, 'work-'));
+  await copyFile(join(from, 'etcd.backup.gz'), join(workDir, 'etcd.backup.gz'));
+  return workDir;
 }
 
 function shell(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): string {
-  const path = `${tools}:${process.env['PATH']}`;
+  const path = `${binDir}:${process.env['PATH']}`;
   const options = { cwd, env: { PATH: path, ...env }, encoding: 'utf8' } as const;
   const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-euc', script], options);
   if (status !== 0) throw new Error(`${stderr}${stdout}`);
@@ -77,46 +84,46 @@ function shell(script: string, cwd: string, env: NodeJS.ProcessEnv = {}): string
 }
 
 /** Checks that the restored database file contains the test value. */
-function expectRestored(work: string): void {
+function expectRestored(workDir: string): void {
   const keys = shell(
     'strings -a restored/member/snap/db 2>/dev/null || cat restored/member/snap/db',
-    work,
+    workDir,
   );
   expect(keys).toContain('precious');
 }
 
 describe('restoring with only the bucket, the key and standard tools', () => {
   test.each(['stored', 'compressed'] as const)('a snapshot that is %s', async (form) => {
-    const work = await fetched(form);
-    shell(await block('# plain or compressed'), work);
-    expectRestored(work);
+    const workDir = await downloadSnapshot(form);
+    shell(await findCodeBlock('# plain or compressed'), workDir);
+    expectRestored(workDir);
   });
 
   test.each([
     ['encrypted with the key of the CA', caKey],
-    ['encrypted with the ECDSA key of the CA', curveKey],
+    ['encrypted with the ECDSA key of the CA', ecdsaKey],
   ])('a snapshot that is %s, using openssl', async (form, key) => {
-    const work = await fetched(form);
-    await copyFile(key, join(work, 'ca.key'));
+    const workDir = await downloadSnapshot(form);
+    await copyFile(key, join(workDir, 'ca.key'));
     const content = String(saved.get(form)?.contentBytes);
-    const said = shell(await block('# encrypted, with openssl'), work, { content });
-    expect(said).toContain('authentic');
-    expectRestored(work);
+    const output = shell(await findCodeBlock('# encrypted, with openssl'), workDir, { content });
+    expect(output).toContain('authentic');
+    expectRestored(workDir);
   });
 
   test.each([
     ['encrypted with the key of the CA', caKey],
-    ['encrypted with the ECDSA key of the CA', curveKey],
+    ['encrypted with the ECDSA key of the CA', ecdsaKey],
     ['encrypted with a key of its own', keyFile],
   ])('a snapshot that is %s, using the script', async (form, key) => {
-    const work = await fetched(form);
-    await writeFile(join(work, 'decrypt.mjs'), await block('// decrypt.mjs'));
+    const workDir = await downloadSnapshot(form);
+    await writeFile(join(workDir, 'decrypt.mjs'), await findCodeBlock('// decrypt.mjs'));
     const run = (...args: readonly string[]) =>
-      spawnSync(process.execPath, ['decrypt.mjs', ...args], { cwd: work, encoding: 'utf8' });
+      spawnSync(process.execPath, ['decrypt.mjs', ...args], { cwd: workDir, encoding: 'utf8' });
     expect(run(key, 'etcd.backup.gz', 'etcd.db')).toMatchObject({ status: 0, stderr: '' });
-    shell('etcdutl snapshot restore etcd.db --data-dir restored', work);
-    expectRestored(work);
-    const wrong = join(work, 'wrong.key');
+    shell('etcdutl snapshot restore etcd.db --data-dir restored', workDir);
+    expectRestored(workDir);
+    const wrong = join(workDir, 'wrong.key');
     await writeFile(wrong, Buffer.alloc(32, 1));
     expect(run(wrong, 'etcd.backup.gz', 'wrong.db').stderr).toContain(
       'the key or the data is wrong',
@@ -124,13 +131,13 @@ describe('restoring with only the bucket, the key and standard tools', () => {
   });
 
   test('a snapshot from the first e2d, which has no trailing hash', async () => {
-    const work = join(folder, 'first-e2d');
-    await mkdir(work);
-    await copyFile(join(firstE2d, 'gzip'), join(work, 'etcd.backup.gz'));
-    const script = await block('# plain or compressed');
-    expect(() => shell(script, work)).toThrow(/hash/);
-    await rm(join(work, 'restored'), { recursive: true, force: true });
-    shell(script.replace('etcd.db --data', 'etcd.db --skip-hash-check --data'), work);
-    expect(await readdir(join(work, 'restored', 'member'))).toEqual(['snap', 'wal']);
+    const workDir = join(folder, 'first-e2d');
+    await mkdir(workDir);
+    await copyFile(join(goE2dSnapshots, 'gzip'), join(workDir, 'etcd.backup.gz'));
+    const script = await findCodeBlock('# plain or compressed');
+    expect(() => shell(script, workDir)).toThrow(/hash/);
+    await rm(join(workDir, 'restored'), { recursive: true, force: true });
+    shell(script.replace('etcd.db --data', 'etcd.db --skip-hash-check --data'), workDir);
+    expect(await readdir(join(workDir, 'restored', 'member'))).toEqual(['snap', 'wal']);
   });
 });

@@ -4,17 +4,17 @@ import { appendFile, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../support/etcd-launcher.ts';
 import { type S3Server, startS3Server } from '../../support/s3-server/s3-server.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'e2d-snapshot-cli-'));
+const directory = mkdtempSync(join(tmpdir(), 'e2d-snapshot-cli-'));
 let cluster: EtcdCluster;
 /** The flags that select the running etcd. */
-let own: readonly string[];
-let stores = 0;
+let nodeFlags: readonly string[];
+let storeCount = 0;
 /** The flags that select the backup store, which is new and empty for each test. */
-let store: readonly string[];
+let storeFlags: readonly string[];
 let storeDir: string;
 
 function etcdctl(...args: readonly string[]): string {
@@ -29,19 +29,19 @@ const lineage = 'oak';
 beforeAll(async () => {
   cluster = await startEtcdCluster(1);
   const { host, hostname } = new URL(cluster.member(0).clientUrl);
-  own = ['--host', hostname, '--client-addr', host];
+  nodeFlags = ['--host', hostname, '--client-addr', host];
   put('/_e2d/cluster', JSON.stringify({ lineage, requiredSize: 1 }));
   for (let key = 0; key < 20; key += 1) put(`key-${key}`, 'v'.repeat(100));
 });
 afterAll(async () => {
   await cluster.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 beforeEach(async () => {
-  stores += 1;
-  storeDir = join(folder, `store-${stores}`);
+  storeCount += 1;
+  storeDir = join(directory, `store-${storeCount}`);
   await mkdir(storeDir);
-  store = ['--snapshot-backup-url', `file://${storeDir}`];
+  storeFlags = ['--snapshot-backup-url', `file://${storeDir}`];
 });
 
 interface Saved {
@@ -51,13 +51,13 @@ interface Saved {
 }
 
 async function save(...flags: readonly string[]): Promise<Saved> {
-  const { record } = await askE2d('snapshot', 'save', ...own, ...store, ...flags);
+  const { record } = await callE2dJson('snapshot', 'save', ...nodeFlags, ...storeFlags, ...flags);
   return record as Saved;
 }
 
 describe('e2d snapshot save', () => {
   test('saves a snapshot to the backup store and prints its ID', async () => {
-    const { exit, out, err } = await callE2d('snapshot', 'save', ...own, ...store);
+    const { exit, out, err } = await callE2d('snapshot', 'save', ...nodeFlags, ...storeFlags);
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     const [id = ''] = await readdir(storeDir);
     expect(out).toMatch(`Saved snapshot ${id} to file://${storeDir}\n  revision `);
@@ -65,13 +65,13 @@ describe('e2d snapshot save', () => {
   });
 
   test('creates a missing directory only if it is given with --to', async () => {
-    const to = join(folder, 'named');
-    const missing = ['--snapshot-backup-url', `file://${join(folder, 'missing')}`];
-    expect(await callE2d('snapshot', 'save', ...own, '--to', `file://${to}`)).toMatchObject({
+    const to = join(directory, 'named');
+    const missing = ['--snapshot-backup-url', `file://${join(directory, 'missing')}`];
+    expect(await callE2d('snapshot', 'save', ...nodeFlags, '--to', `file://${to}`)).toMatchObject({
       exit: 0,
     });
     expect(await readdir(to)).toHaveLength(1);
-    expect(await callE2d('snapshot', 'save', ...own, ...missing)).toMatchObject({
+    expect(await callE2d('snapshot', 'save', ...nodeFlags, ...missing)).toMatchObject({
       exit: 1,
       err: expect.stringContaining('e2d does not create it automatically'),
     });
@@ -82,13 +82,13 @@ describe('e2d snapshot save', () => {
     try {
       const { host, hostname } = new URL(other.member(0).clientUrl);
       const flags = ['--host', hostname, '--client-addr', host];
-      const refused = await callE2d('snapshot', 'save', ...flags, ...store);
+      const refused = await callE2d('snapshot', 'save', ...flags, ...storeFlags);
       expect(refused).toMatchObject({ exit: 1, out: '' });
       expect(refused.err).toMatch(
         /has no e2d cluster record.*\(S6\)\.\nSave it to a file with --output/,
       );
       expect(await readdir(storeDir)).toEqual([]);
-      const output = join(folder, 'unknown.db');
+      const output = join(directory, 'unknown.db');
       expect(await callE2d('snapshot', 'save', ...flags, '--output', output)).toMatchObject({
         exit: 0,
       });
@@ -99,19 +99,23 @@ describe('e2d snapshot save', () => {
 
   test('reports an unreachable etcd', async () => {
     const flags = ['--host', '127.0.0.1', '--client-addr', '127.0.0.1:1'];
-    const { exit, err } = await callE2d('snapshot', 'save', ...flags, ...store);
+    const { exit, err } = await callE2d('snapshot', 'save', ...flags, ...storeFlags);
     expect(exit).toBe(1);
     expect(err).toMatch(/^e2d: The etcd request failed \(unavailable\)/);
   });
 
   test('writes plain and compressed files that standard tools can read', async () => {
-    const plain = join(folder, 'plain.db');
-    const packed = join(folder, 'packed.db.gz');
-    for (const file of [plain, packed]) await callE2d('snapshot', 'save', ...own, '--output', file);
-    const unpacked = join(folder, 'unpacked.db');
-    await writeFile(unpacked, spawnSync('gunzip', ['-c', packed], { maxBuffer: 2 ** 26 }).stdout);
+    const plain = join(directory, 'plain.db');
+    const compressed = join(directory, 'packed.db.gz');
+    for (const file of [plain, compressed])
+      await callE2d('snapshot', 'save', ...nodeFlags, '--output', file);
+    const decompressed = join(directory, 'unpacked.db');
+    await writeFile(
+      decompressed,
+      spawnSync('gunzip', ['-c', compressed], { maxBuffer: 2 ** 26 }).stdout,
+    );
     const tool = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdutl');
-    for (const file of [plain, unpacked]) {
+    for (const file of [plain, decompressed]) {
       const { stdout } = spawnSync(tool, ['snapshot', 'status', file, '-w', 'json']);
       expect(JSON.parse(String(stdout))).toMatchObject({ revision: currentRevision() });
       const into = ['--data-dir', `${file}.restored`];
@@ -120,22 +124,22 @@ describe('e2d snapshot save', () => {
   });
 
   test('rotates only the files that match its own naming pattern', async () => {
-    const backups = join(folder, 'backups');
+    const backups = join(directory, 'backups');
     await mkdir(backups);
-    const strangers = ['etcd-20200101-000000.backup.old', 'etcd-mine.backup', 'notes'];
-    for (const name of strangers) await writeFile(join(backups, name), '');
+    const unrelatedFiles = ['etcd-20200101-000000.backup.old', 'etcd-mine.backup', 'notes'];
+    for (const name of unrelatedFiles) await writeFile(join(backups, name), '');
     for (const name of ['etcd-20200101-000000.backup', 'etcd-20200102-000000.backup']) {
       await writeFile(join(backups, name), '');
     }
     const flags = ['--output', backups, '--max-backups', '2'];
-    const { out, exit } = await callE2d('snapshot', 'save', ...own, ...flags);
+    const { out, exit } = await callE2d('snapshot', 'save', ...nodeFlags, ...flags);
     expect(exit).toBe(0);
     expect(out).toMatch(
       /^created backup (etcd-\d{8}-\d{6}\.backup)\nremoved etcd-20200101-000000\.backup\n$/,
     );
-    const left = (await readdir(backups)).filter((name) => !strangers.includes(name)).sort();
+    const left = (await readdir(backups)).filter((name) => !unrelatedFiles.includes(name)).sort();
     expect(left).toEqual(['etcd-20200102-000000.backup', out.split(/\s/)[2]]);
-    expect(await readdir(backups)).toEqual(expect.arrayContaining(strangers));
+    expect(await readdir(backups)).toEqual(expect.arrayContaining(unrelatedFiles));
   });
 });
 
@@ -144,13 +148,13 @@ describe('a stored snapshot', () => {
     const { id, revision } = await save('--snapshot-compression');
     await mkdir(join(storeDir, '2020-01-01T00:00:00Z-000001'));
     await writeFile(join(storeDir, '2020-01-01T00:00:00Z-000001', '_etcd_backup.meta'), '{}');
-    const listed = await callE2d('snapshot', 'list', ...store);
+    const listed = await callE2d('snapshot', 'list', ...storeFlags);
     expect(listed.exit).toBe(0);
     expect(listed.out).toMatch(/^ID +TAKEN +AGE +REVISION +SIZE +LINEAGE +ETCD +TESTED +ENC/);
     expect(listed.out).toMatch(new RegExp(`^${id} .* ${revision} .* oak .* - +no +request$`, 'm'));
     expect(listed.err).toMatch(/^Warning: Ignoring snapshot 2020-01-01T00:00:00Z-000001: /);
-    const data = ['--data-dir', join(folder, 'no-node')];
-    const shown = await callE2d('snapshot', 'show', 'latest', ...store, ...data);
+    const data = ['--data-dir', join(directory, 'no-node')];
+    const shown = await callE2d('snapshot', 'show', 'latest', ...storeFlags, ...data);
     expect(shown).toMatchObject({ exit: 0, err: listed.err });
     expect(shown.out).toMatch(new RegExp(`^id +${id}$`, 'm'));
     expect(shown.out).toMatch(/^hash of keys +\d+ at revision/m);
@@ -161,36 +165,36 @@ describe('a stored snapshot', () => {
 
   test('can be downloaded as a file for etcdutl, or as stored', async () => {
     const { id, content } = await save('--snapshot-compression');
-    const [file, raw] = [join(folder, 'got.db'), join(folder, 'got.gz')];
-    const got = await callE2d('snapshot', 'get', id.slice(0, -2), '--output', file, ...store);
+    const [file, raw] = [join(directory, 'got.db'), join(directory, 'got.gz')];
+    const got = await callE2d('snapshot', 'get', id.slice(0, -2), '--output', file, ...storeFlags);
     expect(got).toMatchObject({ exit: 0, err: '' });
     expect(got.out).toContain(`SHA-256 ${content.sha256}\n  to restore it: etcdutl snapshot`);
     expect((await stat(file)).size).toBe(content.sizeBytes);
     expect((await stat(file)).mode & 0o777).toBe(0o600);
-    await callE2d('snapshot', 'get', id, '--as-stored', '--output', raw, ...store);
+    await callE2d('snapshot', 'get', id, '--as-stored', '--output', raw, ...storeFlags);
     expect(await readFile(raw)).toEqual(await readFile(join(storeDir, id, 'etcd.backup.gz')));
   });
 
   test('leaves no partial file if it is corrupt', async () => {
     const { id } = await save();
     await appendFile(join(storeDir, id, 'etcd.backup.gz'), 'x');
-    const file = join(folder, 'damaged.db');
+    const file = join(directory, 'damaged.db');
     for (const flags of [[], ['--as-stored']]) {
-      const got = await callE2d('snapshot', 'get', id, '--output', file, ...flags, ...store);
+      const got = await callE2d('snapshot', 'get', id, '--output', file, ...flags, ...storeFlags);
       expect(got).toMatchObject({ exit: 1, out: '' });
     }
-    expect((await readdir(folder)).filter((name) => name.includes('damaged'))).toEqual([]);
+    expect((await readdir(directory)).filter((name) => name.includes('damaged'))).toEqual([]);
   });
 
   test('is verified against its checksum', async () => {
     const [first, second] = [await save(), await save()];
-    const { exit, out } = await callE2d('snapshot', 'verify', '--all', ...store);
+    const { exit, out } = await callE2d('snapshot', 'verify', '--all', ...storeFlags);
     expect({ exit, lines: out.match(/^ok /gm)?.length }).toEqual({ exit: 0, lines: 2 });
     const path = join(storeDir, first.id, 'etcd.backup.gz');
     const bytes = await readFile(path);
     bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] ?? 0) ^ 1;
     await writeFile(path, bytes);
-    const again = await callE2d('snapshot', 'verify', '--all', ...store);
+    const again = await callE2d('snapshot', 'verify', '--all', ...storeFlags);
     expect(again.exit).toBe(1);
     expect(again.out).toMatch(new RegExp(`^BAD +${first.id} .*SHA-256`, 'm'));
     expect(again.out).toMatch(new RegExp(`^ok +${second.id} `, 'm'));
@@ -198,32 +202,32 @@ describe('a stored snapshot', () => {
 
   test('is restore-tested, and the result is stored with it', async () => {
     const { id } = await save();
-    const workDir = join(folder, 'proofs');
-    const flags = ['--restore', '--work-dir', workDir, ...store];
+    const workDir = join(directory, 'proofs');
+    const flags = ['--restore', '--work-dir', workDir, ...storeFlags];
     const { exit, out } = await callE2d('snapshot', 'verify', ...flags);
     expect(exit).toBe(0);
     expect(out).toMatch(new RegExp(`^ok +${id} \\(\\d+\\.\\d s\\) .* the hash .* matches\\.\n$`));
     expect(await readdir(workDir)).toEqual([]);
     expect(await readdir(join(storeDir, id))).toContainEqual(expect.stringMatching(/^e2d\.proof-/));
-    const { entries } = await askE2d('snapshot', 'list', ...store);
+    const { entries } = await callE2dJson('snapshot', 'list', ...storeFlags);
     expect(entries).toMatchObject([{ id, proof: { outcome: 'proven' } }]);
   });
 
   test('is encrypted on request, and then requires the key', async () => {
-    const key = join(folder, 'snapshot.key');
+    const key = join(directory, 'snapshot.key');
     await writeFile(key, Buffer.alloc(32, 7));
     const withKey = ['--snapshot-encryption-key-file', key];
     const { id } = await save(...withKey);
-    const file = join(folder, 'decrypted.db');
-    const get = ['snapshot', 'get', id, '--output', file, ...store];
+    const file = join(directory, 'decrypted.db');
+    const get = ['snapshot', 'get', id, '--output', file, ...storeFlags];
     expect(await callE2d(...get)).toMatchObject({
       exit: 1,
       err: expect.stringContaining('no key was provided'),
     });
     expect(await callE2d(...get, ...withKey)).toMatchObject({ exit: 0 });
-    const inTheClear = await callE2d('snapshot', 'save', ...own, ...store);
-    expect(inTheClear).toMatchObject({ exit: 1, out: '' });
-    expect(inTheClear.err).toContain(
+    const unencrypted = await callE2d('snapshot', 'save', ...nodeFlags, ...storeFlags);
+    expect(unencrypted).toMatchObject({ exit: 1, out: '' });
+    expect(unencrypted.err).toContain(
       `Refusing to store an unencrypted snapshot: this cluster's snapshots, such as ${id}, ` +
         'are encrypted',
     );
@@ -235,14 +239,21 @@ describe('removing snapshots', () => {
   test('prune applies the retention policy only to the selected lineage', async () => {
     const records = [await save(), await save(), await save()];
     const keepOne = ['--snapshot-keep-count', '1'];
-    const dry = await callE2d('snapshot', 'prune', '--dry-run', ...own, ...store, ...keepOne);
+    const dry = await callE2d(
+      'snapshot',
+      'prune',
+      '--dry-run',
+      ...nodeFlags,
+      ...storeFlags,
+      ...keepOne,
+    );
     expect(dry.exit).toBe(0);
     expect(dry.out.match(/ would remove +Only the newest 1 snapshots are kept/g)).toHaveLength(2);
     expect(await readdir(storeDir)).toHaveLength(3);
-    const foreign = ['prune', '--lineage', 'fir', ...store, ...keepOne];
+    const foreign = ['prune', '--lineage', 'fir', ...storeFlags, ...keepOne];
     expect((await callE2d('snapshot', ...foreign)).out).toContain('no snapshots of lineage fir');
     expect(await readdir(storeDir)).toHaveLength(3);
-    const pruned = await askE2d('snapshot', 'prune', ...own, ...store, ...keepOne);
+    const pruned = await callE2dJson('snapshot', 'prune', ...nodeFlags, ...storeFlags, ...keepOne);
     expect(pruned).toMatchObject({ lineage, dryRun: false, failed: [] });
     const newest = records.map(({ id }) => id).sort();
     expect(newest).toEqual(expect.arrayContaining(await readdir(storeDir)));
@@ -251,24 +262,26 @@ describe('removing snapshots', () => {
 
   test('delete requires confirmation, and --force for the newest snapshot of a lineage', async () => {
     const ids = [(await save()).id, (await save()).id, (await save()).id];
-    const { entries } = await askE2d('snapshot', 'list', ...store);
+    const { entries } = await callE2dJson('snapshot', 'list', ...storeFlags);
     const listed = (entries as { id: string; record: Saved }[]).map(({ id }) => id);
     const [best = '', other = ''] = listed;
-    const unasked = await callE2d('snapshot', 'delete', other, ...store);
-    expect(unasked).toMatchObject({ exit: 2, out: '' });
-    expect(unasked.err).toMatch(
+    const unconfirmed = await callE2d('snapshot', 'delete', other, ...storeFlags);
+    expect(unconfirmed).toMatchObject({ exit: 2, out: '' });
+    expect(unconfirmed.err).toMatch(
       /Will be permanently removed from file:.*:\n.*\n.*without a terminal/,
     );
-    const refused = await callE2d('snapshot', 'delete', other, best, '--yes', ...store);
+    const refused = await callE2d('snapshot', 'delete', other, best, '--yes', ...storeFlags);
     expect(refused).toMatchObject({ exit: 1, out: '' });
     expect(refused.err).toContain(
       `because ${best} must be kept (S6): Newest snapshot of its lineage.`,
     );
     expect(await readdir(storeDir)).toHaveLength(ids.length);
-    const gone = await callE2d('snapshot', 'delete', other, '--yes', ...store);
-    expect(gone).toEqual({ exit: 0, out: `removed ${other}\n`, err: '' });
+    const deleted = await callE2d('snapshot', 'delete', other, '--yes', ...storeFlags);
+    expect(deleted).toEqual({ exit: 0, out: `removed ${other}\n`, err: '' });
     expect(await readdir(storeDir)).not.toContain(other);
-    expect((await callE2d('snapshot', 'delete', best, '--yes', '--force', ...store)).exit).toBe(0);
+    expect(
+      (await callE2d('snapshot', 'delete', best, '--yes', '--force', ...storeFlags)).exit,
+    ).toBe(0);
   });
 });
 
@@ -281,15 +294,15 @@ describe('bad usage', () => {
     [['verify', 'x', '--all'], /^e2d: Pass a snapshot ID or --all, not both/],
     [['delete', 'latest', '--yes'], /^e2d: Cannot delete "latest", because it can change/],
     [['restore', './nothing', '--etcd-version', '9'], /^e2d: --etcd-version "9" must be/],
-  ])('%j exits with 2', async (args, said) => {
+  ])('%j exits with 2', async (args, message) => {
     const { exit, err, out } = await callE2d('snapshot', ...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
-    expect(err).toMatch(said);
+    expect(err).toMatch(message);
   });
 
   test('an unknown ID exits with 2 and suggests a similar one', async () => {
     const { id } = await save();
-    const { exit, err } = await callE2d('snapshot', 'show', `${id.slice(0, -3)}xyz`, ...store);
+    const { exit, err } = await callE2d('snapshot', 'show', `${id.slice(0, -3)}xyz`, ...storeFlags);
     expect(exit).toBe(2);
     expect(err).toContain(`Did you mean ${id}?`);
   });
@@ -309,9 +322,9 @@ describe('a bucket', () => {
       ...['--aws-access-key', credentials.accessKeyId],
       ...['--aws-secret-key', credentials.secretAccessKey],
     ];
-    const saved = await callE2d('snapshot', 'save', ...own, ...flags);
+    const saved = await callE2d('snapshot', 'save', ...nodeFlags, ...flags);
     expect(saved).toMatchObject({ exit: 0, err: '' });
-    const { entries } = await askE2d('snapshot', 'list', ...flags);
+    const { entries } = await callE2dJson('snapshot', 'list', ...flags);
     expect(entries).toMatchObject([{ kind: 'e2d', record: { lineage } }]);
     expect((await callE2d('snapshot', 'verify', ...flags)).exit).toBe(0);
     s3.faults.add({ status: 403 });

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
@@ -11,22 +11,22 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const cluster = new TestCluster({ size: 1 });
 const node = cluster.node(0);
-const authority = new CertificateAuthority();
+const ca = new CertificateAuthority();
 const credentials = ['--aws-access-key', 'AKIAEXAMPLE', '--aws-secret-key', 'hunter2'];
-const here = ['--data-dir', node.dataDir, ...credentials];
+const localFlags = ['--data-dir', node.dataDir, ...credentials];
 /** The first key is derived from a CA's key, and the second has a file of its own. */
-const oldKey = file('old.key', authority.key);
-const newKey = file('new.key', Buffer.alloc(32, 2));
+const oldKey = writeTestFile('old.key', ca.key);
+const newKey = writeTestFile('new.key', Buffer.alloc(32, 2));
 let server: S3Server;
-let store: readonly string[];
+let storeFlags: readonly string[];
 
-function file(name: string, content: string | Buffer): string {
+function writeTestFile(name: string, content: string | Buffer): string {
   writeFileSync(join(cluster.folder, name), content, { mode: 0o600 });
   return join(cluster.folder, name);
 }
 
 async function records(): Promise<readonly SnapshotRecord[]> {
-  const { entries } = await askE2d('snapshot', 'list', ...here);
+  const { entries } = await callE2dJson('snapshot', 'list', ...localFlags);
   return (entries as readonly { readonly record: SnapshotRecord }[]).map(({ record }) => record);
 }
 
@@ -41,14 +41,14 @@ function until(what: string, condition: () => Promise<boolean>) {
 
 /** Starts the node, waits for a snapshot with its key, and gets one write into the change log. */
 async function startAndWrite(keyFlags: readonly string[], key: string, keyCount: number) {
-  node.start(...store, '--s3-kms-key-id', 'kms-1', '--backup-delay', '1s', ...keyFlags);
+  node.start(...storeFlags, '--s3-kms-key-id', 'kms-1', '--backup-delay', '1s', ...keyFlags);
   await node.isSettled();
   await until('a snapshot has the current key', async () => {
     return new Set((await records()).map((one) => one.encryptionKeyId)).size === keyCount;
   });
   const revision = await node.gateway.put(key, `value of ${key}`, 30_000);
   await until(`${key} is in the change log`, async () => {
-    return (await callE2d('snapshot', 'log', '--since', '1h', ...here)).out.includes(key);
+    return (await callE2d('snapshot', 'log', '--since', '1h', ...localFlags)).out.includes(key);
   });
   return revision;
 }
@@ -61,11 +61,11 @@ beforeAll(async () => {
     host,
     buckets: ['backups'],
     credentials: [{ accessKeyId: 'AKIAEXAMPLE', secretAccessKey: 'hunter2' }],
-    tls: authority.issue('s3', [host]),
+    tls: ca.issue('s3', [host]),
   });
-  store = [
+  storeFlags = [
     ...['--snapshot-backup-url', 's3://backups/etcd', '--s3-region', 'eu-west-3'],
-    ...['--s3-endpoint', server.url, '--s3-ca-cert', file('s3.crt', authority.certificate)],
+    ...['--s3-endpoint', server.url, '--s3-ca-cert', writeTestFile('s3.crt', ca.certificate)],
     ...credentials,
   ];
   const oldKeys = ['--snapshot-encryption', '--ca-key', oldKey];
@@ -82,7 +82,7 @@ afterAll(async () => {
 
 test("save uses the node's endpoint, CA, KMS key and encryption key", async () => {
   const [newest] = await records();
-  const record = (await askE2d('snapshot', 'save', ...here))['record'] as SnapshotRecord;
+  const record = (await callE2dJson('snapshot', 'save', ...localFlags))['record'] as SnapshotRecord;
   expect(record.encryptionKeyId).toBe(newest?.encryptionKeyId);
   expect(server.headersOf('backups', `etcd/${record.id}/etcd.backup.gz`)).toMatchObject({
     'x-amz-server-side-encryption-aws-kms-key-id': 'kms-1',
@@ -93,7 +93,7 @@ test.each([['snapshot list'], ['restore latest --dry-run'], ['ctl list-backups']
   "%s uses the node's settings, and names the credentials that it lacks",
   async (command) => {
     const words = command.split(' ');
-    expect(await callE2d(...words, ...here)).toMatchObject({ exit: 0 });
+    expect(await callE2d(...words, ...localFlags)).toMatchObject({ exit: 0 });
     const { exit, err } = await callE2d(...words, '--data-dir', node.dataDir);
     expect(exit).toBe(1);
     expect(err).toContain('The node uses --aws-access-key, --aws-secret-key, which this command');
@@ -108,7 +108,7 @@ test('log, diff and get-key read across the change of key', async () => {
     '--snapshot-decryption-key-file',
     newKey,
   ];
-  for (const flags of [here, [...store, ...ownKeys]]) {
+  for (const flags of [localFlags, [...storeFlags, ...ownKeys]]) {
     const log = await callE2d('snapshot', 'log', '--since', '1h', ...flags);
     expect(log).toMatchObject({ exit: 0, out: expect.stringMatching(/\/before.*\/after/s) });
     const diff = await callE2d('snapshot', 'diff', `${before - 1}`, `${after}`, ...flags);
@@ -123,10 +123,10 @@ test('log, diff and get-key read across the change of key', async () => {
 test('with a repeated encryption key flag, both keys decrypt and the last one encrypts', async () => {
   const second = ['--snapshot-encryption-key-file', newKey];
   const keys = ['--snapshot-encryption-key-file', oldKey, ...second];
-  const log = await callE2d('snapshot', 'log', '--since', '1h', ...store, ...keys);
+  const log = await callE2d('snapshot', 'log', '--since', '1h', ...storeFlags, ...keys);
   expect(log).toMatchObject({ exit: 0, out: expect.stringMatching(/\/before.*\/after/s) });
   const keyIdWith = async (flags: readonly string[]) => {
-    const { stdout } = await node.run('snapshot', 'save', '--json', ...store, ...flags);
+    const { stdout } = await node.run('snapshot', 'save', '--json', ...storeFlags, ...flags);
     return JSON.parse(stdout).record.encryptionKeyId;
   };
   expect(await keyIdWith(keys)).toBe(await keyIdWith(second));
@@ -135,7 +135,7 @@ test('with a repeated encryption key flag, both keys decrypt and the last one en
 test('the node restores a revision that only its old key can read', async () => {
   const { lineage } = (await node.report()).cluster;
   const to = ['--to-revision', `${revisions.before}`, '--yes', '--lineage', `${lineage}`];
-  const { exit, err } = await callE2d('restore', ...to, ...here);
+  const { exit, err } = await callE2d('restore', ...to, ...localFlags);
   expect(exit, err).toBe(0);
   await cluster.isHealthy();
   expect(await node.gateway.list('/before')).toMatchObject([{ value: 'value of /before' }]);

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -18,27 +18,27 @@ afterAll(() => cluster.destroy());
 /** The flags that select a node, including its certificates. */
 function flagsOf({ host, dataDir }: TestNode): readonly string[] {
   const tls = cluster.tls?.flagsFor(host) ?? [];
-  const ofAuthority = tls.indexOf('--ca-key');
-  return ['--data-dir', dataDir, ...tls.toSpliced(ofAuthority, 2)];
+  const caKeyIndex = tls.indexOf('--ca-key');
+  return ['--data-dir', dataDir, ...tls.toSpliced(caKeyIndex, 2)];
 }
 
 test('leadership moves to the named member, and no acknowledged write is lost', async () => {
   const leader = await cluster.leader();
   const follower = await cluster.follower();
   const name = follower.name ?? '';
-  const order = ['switchover', '--to', name, ...flagsOf(follower)];
+  const command = ['switchover', '--to', name, ...flagsOf(follower)];
 
-  const shown = await askE2d(...order, '--dry-run');
+  const shown = await callE2dJson(...command, '--dry-run');
   expect(shown).toEqual({ from: leader.name, to: name, leader: leader.name, leaderlessMs: null });
   expect(await cluster.leader()).toBe(leader);
 
-  const done = await callE2d(...order);
+  const done = await callE2d(...command);
   expect(done).toMatchObject({ exit: 0, err: '' });
   expect(done.out).toContain(
     `Transferring leadership from ${leader.name} to ${name}.\nDone: ${name} is the leader.`,
   );
   expect(await cluster.leader()).toBe(follower);
-  expect(await callE2d(...order)).toEqual({
+  expect(await callE2d(...command)).toEqual({
     exit: 0,
     out: `${name} is already the leader.\n`,
     err: '',
@@ -50,7 +50,7 @@ test('leadership moves to the named member, and no acknowledged write is lost', 
 
 test('without --to another voter takes over, and an unknown name is refused', async () => {
   const leader = await cluster.leader();
-  const { from, leader: now } = await askE2d('switchover', ...flagsOf(leader));
+  const { from, leader: now } = await callE2dJson('switchover', ...flagsOf(leader));
   expect(from).toBe(leader.name);
   expect((await cluster.leader()).name).toBe(now);
   const refused = await callE2d('switchover', '--to', 'n9', ...flagsOf(leader));
@@ -67,12 +67,22 @@ test('the remote admin API of a follower serves cluster commands and switchover'
     organizations: ['e2d:operators'],
   });
   const shown = tls.pairFlags('client', tls.pairFiles('olga', operator));
-  const afar = ['--endpoint', host, '--ca-cert', tls.caFile, ...shown];
-  expect(await askE2d('cluster', 'show', ...afar)).toMatchObject({ members: ['n1', 'n2', 'n3'] });
-  const paused = await callE2d('cluster', 'pause', '--for', '1m', '--why', 'a test', ...afar);
+  const remoteFlags = ['--endpoint', host, '--ca-cert', tls.caFile, ...shown];
+  expect(await callE2dJson('cluster', 'show', ...remoteFlags)).toMatchObject({
+    members: ['n1', 'n2', 'n3'],
+  });
+  const paused = await callE2d(
+    'cluster',
+    'pause',
+    '--for',
+    '1m',
+    '--why',
+    'a test',
+    ...remoteFlags,
+  );
   expect(paused).toMatchObject({ exit: 0, err: '' });
   expect(paused.out).toContain(`until you run "e2d cluster resume --endpoint ${host} --ca-cert `);
-  expect(await callE2d('cluster', 'resume', ...afar)).toMatchObject({ exit: 0 });
+  expect(await callE2d('cluster', 'resume', ...remoteFlags)).toMatchObject({ exit: 0 });
   const before = (await cluster.leader()).name;
-  expect(await askE2d('switchover', ...afar)).toMatchObject({ from: before });
+  expect(await callE2dJson('switchover', ...remoteFlags)).toMatchObject({ from: before });
 });

@@ -25,7 +25,7 @@ export function exchange(socket: Socket, request: object): Promise<string> {
   return text(socket);
 }
 
-export function askLocalNode(dataDir: string, request: object): Promise<string> {
+export function requestLocalNode(dataDir: string, request: object): Promise<string> {
   const token = readFileSync(join(dataDir, 'e2d/control.token'), 'utf8').trim();
   return exchange(connect(join(dataDir, 'e2d/e2d.sock')), { ...request, token });
 }

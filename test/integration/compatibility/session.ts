@@ -7,7 +7,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { readFixture } from '../../unit/compatibility/releases.ts';
-import { askLocalNode, deadlineMs, exchange, runProgram } from './clients.ts';
+import { deadlineMs, exchange, requestLocalNode, runProgram } from './clients.ts';
 import { type Fields, jsonFields, metricFields } from './fields.ts';
 
 /** The result of a request. `status` is an exit code or an HTTP status, and 0 for the admin API. */
@@ -155,7 +155,7 @@ export class Session {
   async #admin(kind: 'socket' | 'remote', request: object): Promise<Response> {
     const body =
       kind === 'socket'
-        ? await askLocalNode(this.#node.dataDir, request)
+        ? await requestLocalNode(this.#node.dataDir, request)
         : await exchange(connectTls({ ...this.#operator(), port: 7981 }), request);
     return { status: 0, body };
   }

@@ -5,7 +5,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { fixturePath, readFixture, releases, unpack } from '../../unit/compatibility/releases.ts';
-import { askLocalNode, deadlineMs, runProgram } from './clients.ts';
+import { deadlineMs, requestLocalNode, runProgram } from './clients.ts';
 
 const keyFlags = ['--snapshot-encryption-key-file', 'snapshot.key'];
 
@@ -208,7 +208,9 @@ describe.each(releases)('the node of %s', (release) => {
 
   test('returns the receipt of the restore that the release ran', async () => {
     const [receipt] = receipts();
-    const { result } = JSON.parse(await askLocalNode(machine.node.dataDir, { method: 'receipt' }));
+    const { result } = JSON.parse(
+      await requestLocalNode(machine.node.dataDir, { method: 'receipt' }),
+    );
     expect(result.receipt).toMatchObject(JSON.parse(receipt!));
   });
 

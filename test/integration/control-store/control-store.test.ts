@@ -13,15 +13,15 @@ describe('a cluster that follows the control files of etcd-manager', () => {
   let node: TestNode;
   let store: string;
   const specFile = 'control/etcd-cluster-spec';
-  const created = 'control/etcd-cluster-created';
-  const old = 'control/2019-01-14T15:29:48Z-000000/_command.json';
+  const createdMarker = 'control/etcd-cluster-created';
+  const oldCommandFile = 'control/2019-01-14T15:29:48Z-000000/_command.json';
 
   beforeAll(async () => {
     cluster = new TestCluster({ size: 1 });
     store = join(cluster.folder, 'store');
     node = cluster.node(0);
     put(specFile, '{"member_count":1}');
-    put(old, '{"timestamp":"1547480961703914946","restoreBackup":{"backup":"2019"}}');
+    put(oldCommandFile, '{"timestamp":"1547480961703914946","restoreBackup":{"backup":"2019"}}');
     start();
     await node.isSettled();
   });
@@ -45,14 +45,14 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     return { out, err };
   };
 
-  const answered = (pattern: RegExp) =>
+  const waitForResponse = (pattern: RegExp) =>
     waitUntil(async () => pattern.test((await ctl('list-commands')).err), {
       what: `the response to a command matches ${pattern}`,
       withinMs: 15_000,
       explain: () => node.explain(),
     });
 
-  const says = (path: string, expected: object) =>
+  const waitForFields = (path: string, expected: object) =>
     waitUntil(
       () => {
         const found: object = JSON.parse(readFileSync(join(store, path), 'utf8'));
@@ -62,7 +62,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     );
 
   test('ignores a command that is older than the cluster', async () => {
-    await answered(
+    await waitForResponse(
       /\(backup 2019\): ignored, because the command is older than the cluster's lineage/,
     );
     // The node writes the answer first, and then removes the command.
@@ -70,14 +70,14 @@ describe('a cluster that follows the control files of etcd-manager', () => {
   });
 
   test('keeps running with its keys when the cluster-created marker is deleted', async () => {
-    await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
+    await waitUntil(() => readFileSync(join(store, createdMarker), 'utf8').includes('timestamp'), {
       what: 'the cluster is marked as created',
       withinMs: 15_000,
     });
     await node.gateway.put('before', '1', 30_000);
     const { etcdPid } = node;
-    rmSync(join(store, created));
-    await waitUntil(() => readFileSync(join(store, created), 'utf8').includes('timestamp'), {
+    rmSync(join(store, createdMarker));
+    await waitUntil(() => readFileSync(join(store, createdMarker), 'utf8').includes('timestamp'), {
       what: 'the marker is written again',
       withinMs: 15_000,
     });
@@ -103,7 +103,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     const history = await node.run('cluster', 'history');
     expect(history.stdout).toMatch(/the control store.*from 1 to 3 members/);
     expect((await node.run('cluster', 'set', '--size', '1', '--yes')).code).toBe(0);
-    await says(specFile, { memberCount: 1 });
+    await waitForFields(specFile, { memberCount: 1 });
   });
 
   test('rolls back a live cluster only if the command confirms the lineage', async () => {
@@ -117,7 +117,9 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     const backup = out.trim().split('\n').at(-1) ?? '';
     await node.gateway.put('late', '1', 30_000);
     await ctl('restore-backup', backup);
-    await answered(/the cluster is running, and the restore would discard the writes of lineage/);
+    await waitForResponse(
+      /the cluster is running, and the restore would discard the writes of lineage/,
+    );
     expect(await node.gateway.list('late')).toHaveLength(1);
     const { lineage } = (await node.report()).cluster;
     await ctl('--lineage', String(lineage), 'restore-backup', backup);
@@ -141,6 +143,8 @@ describe('a cluster that follows the control files of etcd-manager', () => {
     await ctl('restore-backup', out.trim().split('\n').at(-1) ?? '');
     await node.isSettled();
     expect(await node.gateway.list('kept')).toHaveLength(1);
-    await answered(/Response to the last command .*: the cluster was restored from this backup/);
+    await waitForResponse(
+      /Response to the last command .*: the cluster was restored from this backup/,
+    );
   });
 });

@@ -8,16 +8,16 @@ import { type ControlServer, serveControl } from '../../../src/control/control-s
 import type { RequestRecord } from '../../../src/control/requests.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-let folder: string;
+let directory: string;
 let socketPath: string;
 let server: ControlServer;
 let token: string;
-const asked: RequestRecord[] = [];
+const auditRecords: RequestRecord[] = [];
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
-  socketPath = join(folder, 'e2d.sock');
-  asked.length = 0;
+  directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  socketPath = join(directory, 'e2d.sock');
+  auditRecords.length = 0;
   const methods = {
     greet: () => ({ hello: 'world' }),
     fail: () => {
@@ -25,41 +25,41 @@ beforeEach(async () => {
     },
     wait: () => Promise.resolve('at last'),
   };
-  server = await serveControl(socketPath, methods, { onAsked: (one) => asked.push(one) });
-  token = (await readFile(join(folder, 'control.token'), 'utf8')).trim();
+  server = await serveControl(socketPath, methods, { onAsked: (one) => auditRecords.push(one) });
+  token = (await readFile(join(directory, 'control.token'), 'utf8')).trim();
 });
 
 afterEach(async () => {
   await server.close();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 /** Sends text and returns the response once the server closes the connection. */
-function ask(text: string): Promise<string> {
+function sendRaw(text: string): Promise<string> {
   return new Promise((resolve) => {
     const socket = createConnection(socketPath);
-    let answer = '';
+    let response = '';
     socket.on('data', (chunk) => {
-      answer += chunk.toString();
+      response += chunk.toString();
     });
-    socket.on('error', () => resolve(answer));
-    socket.on('close', () => resolve(answer));
+    socket.on('error', () => resolve(response));
+    socket.on('close', () => resolve(response));
     socket.write(text);
   });
 }
 
 /** Sends a request with the valid token. */
-const askFor = (method: string) => ask(`${JSON.stringify({ token, method })}\n`);
+const callMethod = (method: string) => sendRaw(`${JSON.stringify({ token, method })}\n`);
 
 describe('the control socket', () => {
   test('is accessible only to its owner', async () => {
     expect((await stat(socketPath)).mode & 0o777).toBe(0o600);
-    expect((await stat(join(folder, 'control.token'))).mode & 0o777).toBe(0o600);
+    expect((await stat(join(directory, 'control.token'))).mode & 0o777).toBe(0o600);
   });
 
   test('is never accessible to other users, even with umask 0', async () => {
-    const usual = process.umask(0);
-    const watch = await ModeWatch.of(join(folder, 'watched.sock'));
+    const previousUmask = process.umask(0);
+    const watch = await ModeWatch.of(join(directory, 'watched.sock'));
     try {
       for (let round = 0; round < 20; round += 1) {
         const next = await serveControl(watch.path, {});
@@ -68,42 +68,42 @@ describe('the control socket', () => {
       }
       expect(process.umask()).toBe(0);
     } finally {
-      process.umask(usual);
+      process.umask(previousUmask);
     }
     expect(await watch.othersHad()).toBe(0);
   });
 
   test('answers each request line with one response line', async () => {
-    expect(await askFor('greet')).toBe('{"result":{"hello":"world"}}\n');
-    expect(await askFor('wait')).toBe('{"result":"at last"}\n');
+    expect(await callMethod('greet')).toBe('{"result":{"hello":"world"}}\n');
+    expect(await callMethod('wait')).toBe('{"result":"at last"}\n');
   });
 
   test('refuses requests without the correct token', async () => {
     const other = `${token.startsWith('A') ? 'B' : 'A'}${token.slice(1)}`;
-    for (const shown of [undefined, '', other, `${token}x`, token.slice(1), 42]) {
-      const answer = await ask(`${JSON.stringify({ token: shown, method: 'greet' })}\n`);
-      expect(answer).not.toContain('world');
-      expect(answer).not.toContain(token);
+    for (const badToken of [undefined, '', other, `${token}x`, token.slice(1), 42]) {
+      const response = await sendRaw(`${JSON.stringify({ token: badToken, method: 'greet' })}\n`);
+      expect(response).not.toContain('world');
+      expect(response).not.toContain(token);
     }
-    expect(await ask('{"method":"greet"}\n')).toContain('"code":"E2D_CONTROL_DENIED"');
-    expect(asked.every(({ refusal }) => refusal !== null)).toBe(true);
-    expect(JSON.stringify(asked)).not.toContain(other);
+    expect(await sendRaw('{"method":"greet"}\n')).toContain('"code":"E2D_CONTROL_DENIED"');
+    expect(auditRecords.every(({ refusal }) => refusal !== null)).toBe(true);
+    expect(JSON.stringify(auditRecords)).not.toContain(other);
   });
 
   test('has a new token after each start, and removes it on close', async () => {
     const again = await serveControl(socketPath, {});
-    const next = await readFile(join(folder, 'control.token'), 'utf8');
+    const next = await readFile(join(directory, 'control.token'), 'utf8');
     expect(next.trim()).not.toBe(token);
-    expect(await askFor('greet')).toContain('the control token is missing or wrong');
+    expect(await callMethod('greet')).toContain('the control token is missing or wrong');
     await again.close();
-    await expect(stat(join(folder, 'control.token'))).rejects.toThrow('ENOENT');
+    await expect(stat(join(directory, 'control.token'))).rejects.toThrow('ENOENT');
   });
 
   test('reports each request for auditing, without the token', async () => {
     const order = { kind: 'callOff', snapshotId: null, lineage: 'l1' };
-    await ask(`${JSON.stringify({ token, method: 'fail', order })}\n`);
-    await askFor('greet');
-    expect(asked).toEqual([
+    await sendRaw(`${JSON.stringify({ token, method: 'fail', order })}\n`);
+    await callMethod('greet');
+    expect(auditRecords).toEqual([
       {
         caller: { kind: 'local' },
         method: 'fail',
@@ -116,41 +116,41 @@ describe('the control socket', () => {
   });
 
   test('serves concurrent requests', async () => {
-    const answers = await Promise.all(Array.from({ length: 50 }, () => askFor('greet')));
+    const answers = await Promise.all(Array.from({ length: 50 }, () => callMethod('greet')));
     expect(new Set(answers)).toEqual(new Set(['{"result":{"hello":"world"}}\n']));
   });
 
   test.each([
     ['invalid JSON', 'hello\n', 'could not be processed'],
     ['no method', '{}\n', 'could not be processed'],
-  ])('refuses a request with %s and says why', async (_, request, sentence) => {
-    expect(await ask(request)).toContain(sentence);
+  ])('refuses a request with %s and says why', async (_, request, message) => {
+    expect(await sendRaw(request)).toContain(message);
   });
 
   test.each([
     ['an unknown method', 'fly', 'knows no method \\"fly\\"'],
     ['a method of Object', 'toString', 'knows no method \\"toString\\"'],
     ['a method that fails', 'fail', 'not today'],
-  ])('refuses %s and says why', async (_, method, sentence) => {
-    expect(await askFor(method)).toContain(sentence);
+  ])('refuses %s and says why', async (_, method, message) => {
+    expect(await callMethod(method)).toContain(message);
   });
 
   test('disconnects on an oversized request and keeps serving', async () => {
-    expect(await ask('x'.repeat(100_000))).toBe('');
-    expect(await ask(`${' '.repeat(70_000)}{}\n`)).toBe('');
-    expect(await askFor('greet')).toContain('world');
+    expect(await sendRaw('x'.repeat(100_000))).toBe('');
+    expect(await sendRaw(`${' '.repeat(70_000)}{}\n`)).toBe('');
+    expect(await callMethod('greet')).toContain('world');
   });
 
   test('replaces a stale socket left by a dead e2d', async () => {
-    const left = join(folder, 'left.sock');
-    await writeFile(left, '');
-    const next = await serveControl(left, {});
-    expect((await stat(left)).isSocket()).toBe(true);
+    const staleSocket = join(directory, 'left.sock');
+    await writeFile(staleSocket, '');
+    const next = await serveControl(staleSocket, {});
+    expect((await stat(staleSocket)).isSocket()).toBe(true);
     await next.close();
   });
 
   test('reports a path that is too long for a socket', async () => {
-    const path = join(folder, 'x'.repeat(120));
+    const path = join(directory, 'x'.repeat(120));
     await expect(serveControl(path, {})).rejects.toMatchObject({ code: 'E2D_CONTROL_SOCKET' });
   });
 

@@ -29,34 +29,34 @@ const serving: StatusReport = {
 
 const nodeOf = (status: () => StatusReport) => ({ status, standsNow: async () => true });
 
-async function served(report: StatusReport) {
+async function startServer(report: StatusReport) {
   const { address, close } = await serveHttp(
     { host: '127.0.0.1', port: 0 },
     nodeOf(() => report),
   );
   onTestFinished(close);
   return async (path: string, method = 'GET') => {
-    const answer = await fetch(`http://${address}${path}`, { method });
-    return { status: answer.status, text: await answer.text() };
+    const response = await fetch(`http://${address}${path}`, { method });
+    return { status: response.status, text: await response.text() };
   };
 }
 
 test('serves health routes for load balancers and probes, and metrics for Prometheus', async () => {
-  const ask = await served(serving);
-  expect((await ask('/metrics?x=1')).text).toMatch(/^e2d_quorum{state="held",.*} 1$/m);
-  expect(await ask('/readyz')).toMatchObject({ status: 200 });
-  expect(await ask('/member')).toMatchObject({ status: 200 });
-  expect(await ask('/leader')).toEqual({ status: 503, text: 'm2 is the leader\n' });
-  expect((await ask('/readyz', 'HEAD')).text).toBe('');
-  expect((await ask('/readyz', 'POST')).status).toBe(405);
-  expect((await ask('/')).text).toMatch(/^GET one of \/metrics, /);
+  const send = await startServer(serving);
+  expect((await send('/metrics?x=1')).text).toMatch(/^e2d_quorum{state="held",.*} 1$/m);
+  expect(await send('/readyz')).toMatchObject({ status: 200 });
+  expect(await send('/member')).toMatchObject({ status: 200 });
+  expect(await send('/leader')).toEqual({ status: 503, text: 'm2 is the leader\n' });
+  expect((await send('/readyz', 'HEAD')).text).toBe('');
+  expect((await send('/readyz', 'POST')).status).toBe(405);
+  expect((await send('/')).text).toMatch(/^GET one of \/metrics, /);
 });
 
 test('a warning does not change the status of any health route', async () => {
   const statusesWith = async (warnings: readonly string[]) => {
-    const ask = await served({ ...serving, leader: 'm1', warnings });
+    const send = await startServer({ ...serving, leader: 'm1', warnings });
     const paths = ['/livez', '/startupz', '/readyz', '/leader', '/member'];
-    return Promise.all(paths.map(async (path) => (await ask(path)).status));
+    return Promise.all(paths.map(async (path) => (await send(path)).status));
   };
   expect(await statusesWith([])).toEqual([200, 200, 200, 200, 200]);
   expect(await statusesWith(['any warning'])).toEqual([200, 200, 200, 200, 200]);
@@ -71,10 +71,10 @@ test('a flood of requests whose responses are never read causes few status reads
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, nodeOf(status));
   onTestFinished(close);
   const port = Number(address.split(':')[1]);
-  const question = 'GET /metrics HTTP/1.1\r\nHost: e2d\r\n\r\n';
+  const rawRequest = 'GET /metrics HTTP/1.1\r\nHost: e2d\r\n\r\n';
   const flood = Array.from({ length: 300 }, () => {
     const socket = connect(port, '127.0.0.1').pause();
-    socket.on('error', () => undefined).write(question.repeat(200));
+    socket.on('error', () => undefined).write(rawRequest.repeat(200));
     return socket;
   });
   onTestFinished(() => flood.forEach((socket) => void socket.destroy()));
@@ -84,84 +84,87 @@ test('a flood of requests whose responses are never read causes few status reads
 });
 
 test('without quorum a node is live but not ready', async () => {
-  const ask = await served({ ...serving, quorum: { ...serving.quorum, state: 'lost' } });
-  expect([(await ask('/readyz')).status, (await ask('/livez')).status]).toEqual([503, 200]);
+  const send = await startServer({ ...serving, quorum: { ...serving.quorum, state: 'lost' } });
+  expect([(await send('/readyz')).status, (await send('/livez')).status]).toEqual([503, 200]);
 });
 
 test('with a dead etcd, /member and /startupz fail but /livez passes', async () => {
-  const ask = await served({ ...serving, etcd: { ...serving.etcd, state: 'restarting' } });
-  const all = ['/member', '/startupz', '/livez'].map(async (path) => (await ask(path)).status);
+  const send = await startServer({ ...serving, etcd: { ...serving.etcd, state: 'restarting' } });
+  const all = ['/member', '/startupz', '/livez'].map(async (path) => (await send(path)).status);
   expect(await Promise.all(all)).toEqual([503, 503, 200]);
 });
 
 test('operators list, download and request backups over TLS through the CKE-compatible API', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-http-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const authority = new CertificateAuthority();
-  const server = authority.issue('server', ['127.0.0.1']);
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-http-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const testCa = new CertificateAuthority();
+  const server = testCa.issue('server', ['127.0.0.1']);
   const files = Object.fromEntries(
     Object.entries({
-      caCertFile: authority.certificate,
+      caCertFile: testCa.certificate,
       certFile: server.certificate,
       keyFile: server.key,
     }).map(([name, pem]) => {
-      writeFileSync(join(folder, name), pem);
-      return [name, join(folder, name)];
+      writeFileSync(join(directory, name), pem);
+      return [name, join(directory, name)];
     }),
   ) as { caCertFile: string; certFile: string; keyFile: string };
   const record = buildRecord();
   const catalogue = new Catalogue(new MemoryStore(objectsOf(record)).open());
-  const orders: string[] = [];
+  const requesters: string[] = [];
   const taken = { kind: 'taken', id: record.id, revision: 1, storedBytes: 4, atMs: 0 } as const;
   const parts = {
     open: async () => ({ catalogue }) as unknown as OpenSnapshots,
     take: async () => taken,
-    onOrder: (by: string) => void orders.push(by),
+    onOrder: (by: string) => void requesters.push(by),
   };
   const node = { ...nodeOf(() => serving), backups: () => parts };
   const tls = { files, onTrouble: () => undefined };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node, tls);
   onTestFinished(close);
-  const ask = (as: { certificate: string; key: string } | null, path = '', method = 'GET') =>
+  const send = (client: { certificate: string; key: string } | null, path = '', method = 'GET') =>
     new Promise<readonly [number | undefined, string]>((done, fail) => {
-      const shown = as === null ? {} : { cert: as.certificate, key: as.key };
-      const options = { ca: authority.certificate, agent: false, method, ...shown };
-      request(`https://${address}/api/v1/backup${path}`, options, (answer) => {
-        text(answer).then((body) => done([answer.statusCode, body]), fail);
+      const shown = client === null ? {} : { cert: client.certificate, key: client.key };
+      const options = { ca: testCa.certificate, agent: false, method, ...shown };
+      request(`https://${address}/api/v1/backup${path}`, options, (response) => {
+        text(response).then((body) => done([response.statusCode, body]), fail);
       })
         .on('error', fail)
         .end();
     });
-  const of = (organization: string) =>
-    authority.issue('ann', [], { organizations: [organization], usages: ['client'] });
-  const operator = of('e2d:operators');
+  const clientOf = (organization: string) =>
+    testCa.issue('ann', [], { organizations: [organization], usages: ['client'] });
+  const operator = clientOf('e2d:operators');
   const name = 'snapshot-20261121_103000.db.gz';
 
-  expect((await ask(null))[0]).toBe(403);
-  expect(await ask(of('e2d:viewers'))).toEqual([403, expect.stringContaining('an operator')]);
-  expect(await ask(operator)).toEqual([200, JSON.stringify([name])]);
-  expect(await ask(operator, `/${name}`)).toEqual([200, expect.stringMatching(/^.{4}$/s)]);
-  expect((await ask(operator, '/etcd.db'))[0]).toBe(400);
-  expect((await ask(operator, '/snapshot-20200101_000000.db.gz'))[0]).toBe(404);
-  const [status, body] = await ask(operator, '', 'POST');
+  expect((await send(null))[0]).toBe(403);
+  expect(await send(clientOf('e2d:viewers'))).toEqual([
+    403,
+    expect.stringContaining('an operator'),
+  ]);
+  expect(await send(operator)).toEqual([200, JSON.stringify([name])]);
+  expect(await send(operator, `/${name}`)).toEqual([200, expect.stringMatching(/^.{4}$/s)]);
+  expect((await send(operator, '/etcd.db'))[0]).toBe(400);
+  expect((await send(operator, '/snapshot-20200101_000000.db.gz'))[0]).toBe(404);
+  const [status, body] = await send(operator, '', 'POST');
   expect([status, JSON.parse(body)]).toEqual([
     ...[200, { message: 'backup successfully', filename: name, filesize: 4 }],
   ]);
-  expect(orders).toEqual(['ann']);
+  expect(requesters).toEqual(['ann']);
 });
 
 test('over TLS it requires no client certificate, and serves a renewed certificate', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-http-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const authority = new CertificateAuthority();
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-http-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const testCa = new CertificateAuthority();
   const files = {
-    caCertFile: join(folder, 'ca.crt'),
-    certFile: join(folder, 'server.crt'),
-    keyFile: join(folder, 'server.key'),
+    caCertFile: join(directory, 'ca.crt'),
+    certFile: join(directory, 'server.crt'),
+    keyFile: join(directory, 'server.key'),
   };
   const issue = (name: string) => {
-    const { certificate, key } = authority.issue(name, ['127.0.0.1']);
-    writeFileSync(files.caCertFile, authority.certificate);
+    const { certificate, key } = testCa.issue(name, ['127.0.0.1']);
+    writeFileSync(files.caCertFile, testCa.certificate);
     writeFileSync(files.certFile, certificate);
     writeFileSync(files.keyFile, key);
   };
@@ -176,10 +179,10 @@ test('over TLS it requires no client certificate, and serves a renewed certifica
   const shown = () =>
     new Promise<string>((done, fail) => {
       const url = `https://${address}/readyz`;
-      const asked = get(url, { ca: authority.certificate, agent: false }, (answer) => {
-        expect(answer.statusCode).toBe(200);
-        const { subject } = (answer.socket as TLSSocket).getPeerCertificate();
-        answer.resume().on('end', () => done(String(subject.CN)));
+      const asked = get(url, { ca: testCa.certificate, agent: false }, (response) => {
+        expect(response.statusCode).toBe(200);
+        const { subject } = (response.socket as TLSSocket).getPeerCertificate();
+        response.resume().on('end', () => done(String(subject.CN)));
       });
       asked.on('error', fail);
     });
@@ -207,7 +210,7 @@ test('a node starts although its port is in use, and listens once the port is fr
   const other = createServer().listen(0, '127.0.0.1');
   await new Promise((done) => other.once('listening', done));
   const { port } = other.address() as { port: number };
-  const looks: (() => void)[] = [];
+  const retries: (() => void)[] = [];
   const warnings: string[] = [];
   const server = await openWithRetry(
     () =>
@@ -216,14 +219,17 @@ test('a node starts although its port is in use, and listens once the port is fr
         nodeOf(() => serving),
       ),
     {
-      clock: { setTimeout: (look: () => void) => looks.push(look), clearTimeout: () => undefined },
-      log: { warn: (sentence: string) => void warnings.push(sentence) } as unknown as Log,
+      clock: {
+        setTimeout: (retry: () => void) => retries.push(retry),
+        clearTimeout: () => undefined,
+      },
+      log: { warn: (message: string) => void warnings.push(message) } as unknown as Log,
     },
   );
   onTestFinished(() => server.close());
   expect(warnings).toEqual([expect.stringContaining(`127.0.0.1:${port} (`)]);
   await new Promise((done) => other.close(done));
-  looks.shift()?.();
+  retries.shift()?.();
   const isServed = () => fetch(`http://127.0.0.1:${port}/livez`).then(({ ok }) => ok);
   await waitUntil(isServed, { what: 'the port is served', withinMs: 5_000 });
   await server.close();
@@ -257,15 +263,15 @@ test('S24: a leader that was frozen does not claim leadership after another node
   onTestFinished(() => cluster.destroy());
   for (const node of cluster.nodes) node.start('--http-addr', `${node.host}:7982`);
   await cluster.isHealthy();
-  const leads = async ({ host }: TestNode) => (await fetch(`http://${host}:7982/leader`)).ok;
+  const isLeader = async ({ host }: TestNode) => (await fetch(`http://${host}:7982/leader`)).ok;
   const find = async (nodes: readonly TestNode[]) => {
-    const answers = await Promise.all(nodes.map(leads));
-    return nodes.find((_, at) => answers[at]) ?? null;
+    const results = await Promise.all(nodes.map(isLeader));
+    return nodes.find((_, at) => results[at]) ?? null;
   };
-  const led = { what: 'there is a leader', withinMs: 20_000 };
-  const former = await waitUntil(() => find(cluster.nodes), led);
-  former.freeze();
-  await waitUntil(() => find(cluster.nodes.filter((node) => node !== former)), led);
-  former.thaw();
-  for (let asked = 0; asked < 20; asked += 1) expect(await leads(former)).toBe(false);
+  const waitOptions = { what: 'there is a leader', withinMs: 20_000 };
+  const oldLeader = await waitUntil(() => find(cluster.nodes), waitOptions);
+  oldLeader.freeze();
+  await waitUntil(() => find(cluster.nodes.filter((node) => node !== oldLeader)), waitOptions);
+  oldLeader.thaw();
+  for (let asked = 0; asked < 20; asked += 1) expect(await isLeader(oldLeader)).toBe(false);
 });

@@ -19,39 +19,43 @@ import {
 import { waitUntil } from '../../support/wait-until.ts';
 
 const host = '127.0.0.1';
-const authority = new CertificateAuthority();
-const stranger = new CertificateAuthority('stranger');
-const viewer = person('vera', ['e2d:viewers']);
-const operator = person('olga', ['e2d:operators']);
+const testCa = new CertificateAuthority();
+const foreignCa = new CertificateAuthority('stranger');
+const viewer = issueClientCert('vera', ['e2d:viewers']);
+const operator = issueClientCert('olga', ['e2d:operators']);
 
-let folder: string;
+let directory: string;
 let files: RemoteControlOptions['files'];
 let server: RemoteControl | null = null;
-const asked: RequestRecord[] = [];
-const turnedAway: string[] = [];
-const troubles: string[] = [];
+const auditRecords: RequestRecord[] = [];
+const rejections: string[] = [];
+const tlsErrors: string[] = [];
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-remote-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-remote-'));
   files = {
-    caCertFile: join(folder, 'ca.crt'),
-    certFile: join(folder, 'server.crt'),
-    keyFile: join(folder, 'server.key'),
+    caCertFile: join(directory, 'ca.crt'),
+    certFile: join(directory, 'server.crt'),
+    keyFile: join(directory, 'server.key'),
   };
-  await writeFile(files.caCertFile, authority.certificate);
-  await writeServer(authority.issue('server', [host]));
+  await writeFile(files.caCertFile, testCa.certificate);
+  await writeServer(testCa.issue('server', [host]));
 });
 
 afterEach(async () => {
   await server?.close();
   server = null;
-  for (const list of [asked, turnedAway, troubles]) list.length = 0;
+  for (const list of [auditRecords, rejections, tlsErrors]) list.length = 0;
 });
 
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
-function person(name: string, organizations: readonly string[], more: LeafOptions = {}): KeyPair {
-  return authority.issue(name, [], { usages: ['client'], organizations, ...more });
+function issueClientCert(
+  name: string,
+  organizations: readonly string[],
+  more: LeafOptions = {},
+): KeyPair {
+  return testCa.issue(name, [], { usages: ['client'], organizations, ...more });
 }
 
 /** Replaces each file atomically, as a certificate renewal does. */
@@ -72,45 +76,48 @@ async function start(more: Partial<RemoteControlOptions> = {}): Promise<number> 
     files,
     service: {
       methods: { status: () => 'well', inspect: () => 'all of it', restore: () => 'done' },
-      onAsked: (one) => asked.push(one),
+      onAsked: (one) => auditRecords.push(one),
     },
-    onRejected: (sentence) => turnedAway.push(sentence),
-    onTrouble: (sentence) => troubles.push(sentence),
+    onRejected: (message) => rejections.push(message),
+    onTrouble: (message) => tlsErrors.push(message),
     ...more,
   });
   return server.port;
 }
 
-const shown = (pair: KeyPair): ConnectionOptions => ({ cert: pair.certificate, key: pair.key });
+const clientCert = (pair: KeyPair): ConnectionOptions => ({
+  cert: pair.certificate,
+  key: pair.key,
+});
 
 function open(port: number, more: ConnectionOptions): TLSSocket {
-  return connect({ host, port, ca: authority.certificate, ...more });
+  return connect({ host, port, ca: testCa.certificate, ...more });
 }
 
 /** Sends a line and returns the response, or the error message if no response arrived. */
-function ask(port: number, line: string, more: ConnectionOptions): Promise<string> {
+function sendRaw(port: number, line: string, more: ConnectionOptions): Promise<string> {
   return new Promise((resolve) => {
     const socket = open(port, more);
-    let answer = '';
+    let response = '';
     socket.on('data', (chunk) => {
-      answer += chunk.toString();
+      response += chunk.toString();
     });
-    socket.on('error', (error) => resolve(answer === '' ? error.message : answer));
-    socket.on('close', () => resolve(answer));
+    socket.on('error', (error) => resolve(response === '' ? error.message : response));
+    socket.on('close', () => resolve(response));
     socket.on('secureConnect', () => socket.write(line));
   });
 }
 
-const askFor = (port: number, method: string, more: ConnectionOptions) =>
-  ask(port, `${JSON.stringify({ method })}\n`, more);
+const callMethod = (port: number, method: string, more: ConnectionOptions) =>
+  sendRaw(port, `${JSON.stringify({ method })}\n`, more);
 
 describe('the remote admin API', () => {
   test('lets a viewer read, and refuses all other methods', async () => {
     const port = await start();
-    expect(await askFor(port, 'status', shown(viewer))).toBe('{"result":"well"}\n');
-    expect(await askFor(port, 'inspect', shown(viewer))).toBe('{"result":"all of it"}\n');
+    expect(await callMethod(port, 'status', clientCert(viewer))).toBe('{"result":"well"}\n');
+    expect(await callMethod(port, 'inspect', clientCert(viewer))).toBe('{"result":"all of it"}\n');
     for (const method of ['restore', 'anything', 'toString']) {
-      const { error } = JSON.parse(await askFor(port, method, shown(viewer)));
+      const { error } = JSON.parse(await callMethod(port, method, clientCert(viewer)));
       expect(error.message).toBe(
         `"${method}" requires the operator role, but vera has the viewer role`,
       );
@@ -118,7 +125,7 @@ describe('the remote admin API', () => {
       expect(error.code).toBe('E2D_CONTROL_DENIED');
     }
     expect(
-      asked.map(({ method, isOrder, refusal }) => [method, isOrder, refusal === null]),
+      auditRecords.map(({ method, isOrder, refusal }) => [method, isOrder, refusal === null]),
     ).toEqual([
       ['status', false, true],
       ['inspect', false, true],
@@ -130,17 +137,17 @@ describe('the remote admin API', () => {
 
   test('accepts requests from an operator, and reports the caller', async () => {
     const port = await start();
-    expect(await askFor(port, 'status', shown(operator))).toBe('{"result":"well"}\n');
-    expect(await askFor(port, 'restore', shown(operator))).toBe('{"result":"done"}\n');
-    expect(await askFor(port, 'anything', shown(operator))).toContain('knows no method');
-    expect(asked[1]).toMatchObject({
+    expect(await callMethod(port, 'status', clientCert(operator))).toBe('{"result":"well"}\n');
+    expect(await callMethod(port, 'restore', clientCert(operator))).toBe('{"result":"done"}\n');
+    expect(await callMethod(port, 'anything', clientCert(operator))).toContain('knows no method');
+    expect(auditRecords[1]).toMatchObject({
       caller: { kind: 'remote', name: 'olga', role: 'operator', address: host },
       method: 'restore',
       isOrder: true,
       refusal: null,
     });
-    const both = person('otto', ['somebody', 'e2d:viewers', 'e2d:operators']);
-    expect(await askFor(port, 'restore', shown(both))).toBe('{"result":"done"}\n');
+    const both = issueClientCert('otto', ['somebody', 'e2d:viewers', 'e2d:operators']);
+    expect(await callMethod(port, 'restore', clientCert(both))).toBe('{"result":"done"}\n');
   });
 
   test.each([
@@ -150,40 +157,40 @@ describe('the remote admin API', () => {
     ['a role in the name', ['CN=e2d:operators', 'x\nO=e2d:operators']],
   ])('gives no role to a certificate with %s', async (_, organizations) => {
     const port = await start();
-    const nobody = person('O=e2d:operators\nnobody', organizations);
-    const { error } = JSON.parse(await askFor(port, 'status', shown(nobody)));
+    const roleless = issueClientCert('O=e2d:operators\nnobody', organizations);
+    const { error } = JSON.parse(await callMethod(port, 'status', clientCert(roleless)));
     expect(error.message).toContain('grants no role');
     expect(error.message).not.toContain('\n');
     expect(error.remedy).toMatch(/e2d:viewers .*e2d:operators/);
-    expect(asked).toEqual([]);
+    expect(auditRecords).toEqual([]);
   });
 
   test.each([
     ['no certificate', {}, /no client certificate was presented/],
-    ['signed by another CA', shown(foreign()), /was rejected \(/],
-    ['expired', shown(expired()), /was rejected \(CERT_HAS_EXPIRED\)/],
-    ['valid only for servers', shown(serverOnly()), /was rejected \(/],
-  ])('refuses a bad client certificate: %s', async (_, more: ConnectionOptions, sentence) => {
+    ['signed by another CA', clientCert(foreign()), /was rejected \(/],
+    ['expired', clientCert(expired()), /was rejected \(CERT_HAS_EXPIRED\)/],
+    ['valid only for servers', clientCert(serverOnly()), /was rejected \(/],
+  ])('refuses a bad client certificate: %s', async (_, more: ConnectionOptions, message) => {
     const port = await start();
-    const answer = await askFor(port, 'status', more);
-    expect(JSON.parse(answer).error.message).toMatch(sentence);
-    expect(asked).toEqual([]);
-    expect(turnedAway.join()).toMatch(sentence);
+    const response = await callMethod(port, 'status', more);
+    expect(JSON.parse(response).error.message).toMatch(message);
+    expect(auditRecords).toEqual([]);
+    expect(rejections.join()).toMatch(message);
   });
 
   test('accepts TLS 1.2 and later only', async () => {
     const port = await start();
-    const only = (version: 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3') =>
-      askFor(port, 'status', {
-        ...shown(viewer),
+    const statusOverTls = (version: 'TLSv1.1' | 'TLSv1.2' | 'TLSv1.3') =>
+      callMethod(port, 'status', {
+        ...clientCert(viewer),
         minVersion: version,
         maxVersion: version,
         ciphers: 'DEFAULT@SECLEVEL=0',
       });
-    expect(await only('TLSv1.3')).toContain('well');
-    expect(await only('TLSv1.2')).toContain('well');
-    expect(await only('TLSv1.1')).not.toContain('well');
-    expect(turnedAway).toHaveLength(1);
+    expect(await statusOverTls('TLSv1.3')).toContain('well');
+    expect(await statusOverTls('TLSv1.2')).toContain('well');
+    expect(await statusOverTls('TLSv1.1')).not.toContain('well');
+    expect(rejections).toHaveLength(1);
   });
 
   test('reports a client that does not speak TLS in one line', async () => {
@@ -191,40 +198,40 @@ describe('the remote admin API', () => {
     const socket = createConnection({ host, port }).on('error', () => undefined);
     socket.end('GET / HTTP/1.1\r\n\r\n');
     await new Promise((resolve) => socket.resume().on('close', resolve));
-    await waitUntil(() => turnedAway.length > 0, {
+    await waitUntil(() => rejections.length > 0, {
       what: 'the failed handshake is reported',
       withinMs: 5_000,
     });
-    expect(turnedAway[0]).toMatch(/^TLS handshake with 127\.0\.0\.1 failed: .*http request.*\.$/);
+    expect(rejections[0]).toMatch(/^TLS handshake with 127\.0\.0\.1 failed: .*http request.*\.$/);
   });
 
   test('does not accept a resumed TLS session in place of a certificate', async () => {
     const port = await start();
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
       const sessions: Buffer[] = [];
-      const first = open(port, { ...shown(viewer), maxVersion });
+      const first = open(port, { ...clientCert(viewer), maxVersion });
       first.on('session', (session: Buffer) => sessions.push(session));
       first.on('secureConnect', () => first.write('{"method":"status"}\n'));
       await new Promise((resolve) => first.resume().on('close', resolve));
       for (const session of sessions) {
-        expect(await askFor(port, 'status', { session, maxVersion })).not.toContain('well');
+        expect(await callMethod(port, 'status', { session, maxVersion })).not.toContain('well');
       }
     }
-    expect(asked).toHaveLength(2);
+    expect(auditRecords).toHaveLength(2);
   });
 
   test('reloads a renewed certificate, and keeps the old one if the new one is invalid', async () => {
     const port = await start({ lookEveryMs: 20 });
     const serialOf = () =>
       new Promise<string>((resolve) => {
-        const socket = open(port, shown(viewer));
+        const socket = open(port, clientCert(viewer));
         socket.on('secureConnect', () => {
           resolve(socket.getPeerCertificate().serialNumber);
           socket.destroy();
         });
       });
     const before = await serialOf();
-    await writeServer(authority.issue('server', [host]));
+    await writeServer(testCa.issue('server', [host]));
     const renewed = await waitUntil(
       async () => {
         const serial = await serialOf();
@@ -234,53 +241,53 @@ describe('the remote admin API', () => {
     );
     await writeFile(files.certFile, 'no certificate');
     // Between the two file writes, the server may also have reported a mismatched pair.
-    const told = () =>
-      troubles.some((one) =>
+    const isReported = () =>
+      tlsErrors.some((one) =>
         /keeps using its previous certificate: .*server\.crt .*no cert/.test(one),
       );
-    await waitUntil(told, { what: 'the error is reported', withinMs: 10_000 });
+    await waitUntil(isReported, { what: 'the error is reported', withinMs: 10_000 });
     expect(await serialOf()).toBe(renewed);
-    expect(await askFor(port, 'status', shown(viewer))).toContain('well');
-    await writeServer(authority.issue('server', [host]));
+    expect(await callMethod(port, 'status', clientCert(viewer))).toContain('well');
+    await writeServer(testCa.issue('server', [host]));
   });
 
   test('disconnects on an oversized request and on an idle or slow client', async () => {
     const port = await start({ limits: { idleMs: 200, wholeMs: 400 } });
-    expect(await ask(port, 'x'.repeat(100_000), shown(operator))).not.toContain('result');
-    expect(await ask(port, '{"method":', shown(operator))).toBe('');
-    const ended = (socket: { on(event: 'close', done: () => void): unknown }) =>
+    expect(await sendRaw(port, 'x'.repeat(100_000), clientCert(operator))).not.toContain('result');
+    expect(await sendRaw(port, '{"method":', clientCert(operator))).toBe('');
+    const waitForClose = (socket: { on(event: 'close', done: () => void): unknown }) =>
       new Promise<void>((resolve) => socket.on('close', resolve));
-    const drip = open(port, shown(operator)).on('error', () => undefined);
-    const drops = setInterval(() => drip.write(' '), 50);
-    await ended(drip.resume());
-    clearInterval(drops);
+    const slowClient = open(port, clientCert(operator)).on('error', () => undefined);
+    const dripTimer = setInterval(() => slowClient.write(' '), 50);
+    await waitForClose(slowClient.resume());
+    clearInterval(dripTimer);
     // This limit also applies to the handshakes above, which can take longer on a busy machine.
     await server?.close();
     const strictPort = await start({ limits: { strangerMs: 200 } });
-    const silent = createConnection({ host, port: strictPort }).on('error', () => undefined);
-    await ended(silent.resume());
+    const idleClient = createConnection({ host, port: strictPort }).on('error', () => undefined);
+    await waitForClose(idleClient.resume());
   });
 
   test('serves authenticated clients while many unauthenticated connections are open', async () => {
     const port = await start();
-    const strangers = Array.from({ length: 80 }, () => {
+    const unauthenticated = Array.from({ length: 80 }, () => {
       const socket = createConnection({ host, port });
       return socket.on('error', () => undefined).resume();
     });
-    await Promise.all(strangers.map((one) => new Promise((done) => one.on('connect', done))));
-    const idle = Array.from({ length: 20 }, () => open(port, shown(viewer)));
+    await Promise.all(unauthenticated.map((one) => new Promise((done) => one.on('connect', done))));
+    const idle = Array.from({ length: 20 }, () => open(port, clientCert(viewer)));
     for (const socket of idle) socket.on('error', () => undefined).resume();
     await Promise.all(
       idle.map((one) => Promise.race(['secureConnect', 'close'].map((type) => once(one, type)))),
     );
-    expect(await askFor(port, 'restore', shown(operator))).toContain('done');
+    expect(await callMethod(port, 'restore', clientCert(operator))).toContain('done');
     // An authenticated client is limited to its own quota, and cannot use the quota for
     // unauthenticated connections.
     await waitUntil(() => idle.filter((socket) => !socket.destroyed).length <= 16, {
       what: 'the oldest connections are closed',
       withinMs: 2_000,
     });
-    for (const socket of [...strangers, ...idle]) socket.destroy();
+    for (const socket of [...unauthenticated, ...idle]) socket.destroy();
   });
 
   test('reports an address in use or unusable TLS files', async () => {
@@ -296,11 +303,11 @@ describe('the remote admin API', () => {
       code: 'E2D_CONTROL_ADDR',
       message: expect.stringContaining(`${host}:${port}`),
     });
-    const empty = join(folder, 'empty.crt');
+    const empty = join(directory, 'empty.crt');
     await writeFile(empty, '');
     for (const wrong of [
       { caCertFile: empty },
-      { caCertFile: join(folder, 'missing') },
+      { caCertFile: join(directory, 'missing') },
       { keyFile: files.certFile },
       { certFile: files.caCertFile },
     ]) {
@@ -312,13 +319,13 @@ describe('the remote admin API', () => {
 
 function foreign(): KeyPair {
   const organizations = ['e2d:operators'];
-  return stranger.issue('sly', [], { usages: ['client'], organizations });
+  return foreignCa.issue('sly', [], { usages: ['client'], organizations });
 }
 
 function expired(): KeyPair {
-  return person('late', ['e2d:operators'], { from: new Date(0), to: new Date(1_000_000) });
+  return issueClientCert('late', ['e2d:operators'], { from: new Date(0), to: new Date(1_000_000) });
 }
 
 function serverOnly(): KeyPair {
-  return person('server', ['e2d:operators'], { usages: ['server'] });
+  return issueClientCert('server', ['e2d:operators'], { usages: ['server'] });
 }

@@ -16,7 +16,7 @@ import {
 import { followDiscovery } from '../../../src/discovery/follow-discovery.ts';
 
 /** Answers a request in AWS's query protocol, given its form fields. */
-type Answer = (form: URLSearchParams) => { readonly status?: number; readonly body: string };
+type Handler = (form: URLSearchParams) => { readonly status?: number; readonly body: string };
 
 const metadata: Readonly<Record<string, string>> = {
   'api/token': 'a-token',
@@ -25,14 +25,14 @@ const metadata: Readonly<Record<string, string>> = {
   'meta-data/placement/region': 'eu-west-1',
 };
 
-const bounds = () => AbortSignal.timeout(10_000);
+const timeoutSignal = () => AbortSignal.timeout(10_000);
 
 /**
  * Mocks EC2 and Auto Scaling as their API references describe them, and the instance metadata
  * service.
  */
 async function serveAws(
-  answers: Readonly<Record<string, Answer>>,
+  answers: Readonly<Record<string, Handler>>,
   { hasMetadata = () => true }: { readonly hasMetadata?: () => boolean } = {},
 ) {
   const asked: string[] = [];
@@ -97,7 +97,7 @@ test('finds instances that have all tags, across pages', async () => {
       };
     },
   });
-  const found = await byTags('role=etcd,team')(bounds());
+  const found = await byTags('role=etcd,team')(timeoutSignal());
   expect(found).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
   const [first] = forms;
   expect([1, 2, 3].map((at) => first?.get(`Filter.${at}.Name`))).toEqual([
@@ -109,15 +109,15 @@ test('finds instances that have all tags, across pages', async () => {
 
 test('finds instances once the credentials file exists', async () => {
   await serveAws({ DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) });
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'credentials');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'credentials');
   vi.stubEnv('AWS_ACCESS_KEY_ID', undefined);
   vi.stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
-  await expect(byTags('role=etcd')(bounds())).rejects.toThrow('Credentials');
+  await expect(byTags('role=etcd')(timeoutSignal())).rejects.toThrow('Credentials');
   writeFileSync(file, '[default]\naws_access_key_id=AKIDEXAMPLE\naws_secret_access_key=late\n');
-  expect(await byTags('role=etcd')(bounds())).toEqual(['10.0.0.1']);
+  expect(await byTags('role=etcd')(timeoutSignal())).toEqual(['10.0.0.1']);
 });
 
 const autoScaling = 'xmlns="http://autoscaling.amazonaws.com/doc/2011-01-01/"';
@@ -148,7 +148,7 @@ test('S1: finds all instances of its own Auto Scaling group except terminated on
       return { body: body.replace(/(?<=<name>)running/g, () => states.shift() ?? '') };
     },
   });
-  expect(await byAutoScalingGroup()(bounds())).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.9']);
+  expect(await byAutoScalingGroup()(timeoutSignal())).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.9']);
   expect(asked).toHaveLength(3);
 });
 
@@ -166,10 +166,10 @@ test('reports an instance that is in no group or lacks permission', async () => 
         <RequestID>1</RequestID></Response>`,
     }),
   });
-  await expect(byAutoScalingGroup()(bounds())).rejects.toThrow(
+  await expect(byAutoScalingGroup()(timeoutSignal())).rejects.toThrow(
     'i-1 is not in an Auto Scaling group',
   );
-  const refusal = await byTags('role=etcd')(bounds()).catch((error: unknown) => error);
+  const refusal = await byTags('role=etcd')(timeoutSignal()).catch((error: unknown) => error);
   expect(refusal).toMatchObject({
     code: 'E2D_DISCOVERY',
     remedy: expect.stringMatching(/^Allow /),
@@ -180,9 +180,9 @@ test('reports an instance that is in no group or lacks permission', async () => 
 });
 
 /** Runs peer discovery as a node does, but with short delays, and collects the log messages. */
-function follow(name: 'ec2-tags' | 'aws-autoscaling-group') {
+function startDiscovery(name: 'ec2-tags' | 'aws-autoscaling-group') {
   const told: string[] = [];
-  const tell = (sentence: string) => void told.push(sentence);
+  const record = (sentence: string) => void told.push(sentence);
   const watch = followDiscovery({
     methods: [{ name, argument: name === 'ec2-tags' ? 'role=etcd' : '' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
@@ -194,19 +194,19 @@ function follow(name: 'ec2-tags' | 'aws-autoscaling-group') {
       setTimeout: (run, ms) => setTimeout(run, ms / 100),
       clearTimeout: (timer) => clearTimeout(timer as NodeJS.Timeout),
     },
-    log: { info: tell, warn: tell },
+    log: { info: record, warn: record },
   });
   onTestFinished(watch.stop);
   return { told, watch };
 }
 
 /** Error responses of EC2 and Auto Scaling, in their documented formats. */
-const refused = (status: number, code: string, message: string) => ({
+const ec2Error = (status: number, code: string, message: string) => ({
   status,
   body: `<Response><Errors><Error><Code>${code}</Code><Message>${message}</Message></Error></Errors>
     <RequestID>ea966190-f9aa-478e-9ede-example</RequestID></Response>`,
 });
-const refusedByGroups = (status: number, code: string, message: string) => ({
+const autoScalingError = (status: number, code: string, message: string) => ({
   status,
   body: `<ErrorResponse ${autoScaling}><Error><Type>Sender</Type><Code>${code}</Code>
     <Message>${message}</Message></Error><RequestId>0f4a</RequestId></ErrorResponse>`,
@@ -221,7 +221,7 @@ describe('a group with a warm pool', () => {
   const name = '<AutoScalingGroupName>etcd</AutoScalingGroupName>';
 
   /** Returns the name and values of the filter that is sent to EC2. */
-  async function filterAfter(DescribeWarmPool: Answer): Promise<string[]> {
+  async function filterAfter(DescribeWarmPool: Handler): Promise<string[]> {
     const filter: string[] = [];
     const pool = '<WarmPoolConfiguration><PoolState>Stopped</PoolState></WarmPoolConfiguration>';
     const group = `<AutoScalingGroups><member>${name}${listed('i-1')}${pool}</member></AutoScalingGroups>`;
@@ -235,7 +235,7 @@ describe('a group with a warm pool', () => {
         return { body: instances(['10.0.0.1']) };
       },
     });
-    await byAutoScalingGroup()(bounds());
+    await byAutoScalingGroup()(timeoutSignal());
     return filter;
   }
 
@@ -250,18 +250,21 @@ describe('a group with a warm pool', () => {
   });
 
   test('is found by its tag if the role may not list the pool', async () => {
-    const filter = await filterAfter(() => refusedByGroups(403, 'AccessDenied', 'Denied.'));
+    const filter = await filterAfter(() => autoScalingError(403, 'AccessDenied', 'Denied.'));
     expect(filter).toEqual(['tag:aws:autoscaling:groupName', 'etcd']);
   });
 
   test('S1: is not reported without its pool after any other error', async () => {
-    const invalid = () => refusedByGroups(400, 'InvalidNextToken', 'Invalid.');
+    const invalid = () => autoScalingError(400, 'InvalidNextToken', 'Invalid.');
     await expect(filterAfter(invalid)).rejects.toThrow('InvalidNextToken');
   });
 });
 
 describe('discovery logs a clear error and retries after', () => {
-  const isOver = async ({ told, watch }: ReturnType<typeof follow>, sentence: RegExp) => {
+  const expectErrorThenRecovery = async (
+    { told, watch }: ReturnType<typeof startDiscovery>,
+    sentence: RegExp,
+  ) => {
     await expect.poll(() => told.length).toBeGreaterThan(0);
     expect(told[0]).toMatch(sentence);
     await expect.poll(() => told.at(-1)).toMatch(/found 10\.0\.0\.1:7980/);
@@ -271,12 +274,12 @@ describe('discovery logs a clear error and retries after', () => {
   test.each([
     [
       'throttling',
-      refused(503, 'RequestLimitExceeded', 'Request limit exceeded.'),
+      ec2Error(503, 'RequestLimitExceeded', 'Request limit exceeded.'),
       /503 RequestLimitExceeded/,
     ],
     [
       'expired credentials',
-      refused(400, 'RequestExpired', 'Request has expired.'),
+      ec2Error(400, 'RequestExpired', 'Request has expired.'),
       /Renew e2d's AWS credentials/,
     ],
     ['a missing tag', { body: instances([]) }, /^ec2-tags found no peers\.$/],
@@ -288,15 +291,15 @@ describe('discovery logs a clear error and retries after', () => {
       return asked <= 3 ? answer : { body: instances(['10.0.0.1']) };
     };
     await serveAws({ DescribeInstances });
-    await isOver(follow('ec2-tags'), sentence);
+    await expectErrorThenRecovery(startDiscovery('ec2-tags'), sentence);
   });
 
   test.each([
     ['Throttling', 400, 'Rate exceeded'],
     ['ExpiredToken', 403, 'The security token included in the request is expired'],
   ])('the Auto Scaling error %s', async (code, status, message) => {
-    await serveAws({ DescribeAutoScalingInstances: () => refusedByGroups(status, code, message) });
-    const { watch } = follow('aws-autoscaling-group');
+    await serveAws({ DescribeAutoScalingInstances: () => autoScalingError(status, code, message) });
+    const { watch } = startDiscovery('aws-autoscaling-group');
     await expect.poll(() => watch.warnings().join()).toContain(`${status} ${code}`);
   });
 
@@ -304,10 +307,13 @@ describe('discovery logs a clear error and retries after', () => {
     let isOn = false;
     const answers = { DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) };
     await serveAws(answers, { hasMetadata: () => isOn });
-    const following = follow('ec2-tags');
-    await expect.poll(() => following.told.length).toBe(1);
+    const discovery = startDiscovery('ec2-tags');
+    await expect.poll(() => discovery.told.length).toBe(1);
     isOn = true;
-    await isOver(following, /metadata service is unreachable or disabled \(HTTP 403\)$/);
+    await expectErrorThenRecovery(
+      discovery,
+      /metadata service is unreachable or disabled \(HTTP 403\)$/,
+    );
   });
 });
 
@@ -317,7 +323,7 @@ test('an instance without an IPv4 address is found by its IPv6 address', async (
     '<ipv6Address>$1</ipv6Address>',
   );
   await serveAws({ DescribeInstances: () => ({ body }) });
-  expect(await byTags('role=etcd')(bounds())).toEqual(['10.0.0.1', '2001:db8::2']);
+  expect(await byTags('role=etcd')(timeoutSignal())).toEqual(['10.0.0.1', '2001:db8::2']);
 });
 
 test('instances count as terminated only when AWS confirms it for each of them', async () => {
@@ -339,21 +345,21 @@ test('instances count as terminated only when AWS confirms it for each of them',
     },
   });
   expect(await ownInstance()).toEqual({ machine: 'i-1', zone: 'eu-west-1b' });
-  expect(await areTerminated(['i-1'], bounds())).toBe(true);
-  expect(await areTerminated(['i-1', 'i-2'], bounds())).toBe(false);
-  expect(await areTerminated(['i-1', 'i-unknown'], bounds())).toBe(false);
+  expect(await areTerminated(['i-1'], timeoutSignal())).toBe(true);
+  expect(await areTerminated(['i-1', 'i-2'], timeoutSignal())).toBe(false);
+  expect(await areTerminated(['i-1', 'i-unknown'], timeoutSignal())).toBe(false);
   states['i-2'] = 'terminated';
-  expect(await areTerminated(['i-1', 'i-2'], bounds())).toBe(true);
+  expect(await areTerminated(['i-1', 'i-2'], timeoutSignal())).toBe(true);
 });
 
 test('an endless response is aborted', async () => {
   let sent = 0;
   const server = createServer((_, response) => {
-    const more = () => {
+    const writeMore = () => {
       while (!response.destroyed && response.write(Buffer.alloc(1024 * 1024, ' '))) sent += 1;
     };
-    response.on('drain', more);
-    more();
+    response.on('drain', writeMore);
+    writeMore();
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -365,7 +371,7 @@ test('an endless response is aborted', async () => {
   vi.stubEnv('AWS_ENDPOINT_URL', url);
   vi.stubEnv('AWS_EC2_METADATA_SERVICE_ENDPOINT', url);
   vi.stubEnv('AWS_REGION', 'eu-west-1');
-  await expect(byTags('role=etcd')(bounds())).rejects.toThrow('AnswerTooLong');
+  await expect(byTags('role=etcd')(timeoutSignal())).rejects.toThrow('AnswerTooLong');
   await expect(ownInstance()).rejects.toThrow('metadata service');
   expect(sent).toBeLessThan(500);
 });

@@ -7,9 +7,9 @@ import { byInstanceLabels } from '../../../src/discovery/google.ts';
 import { byServerLabels } from '../../../src/discovery/hetzner.ts';
 import { textWithRemedy } from '../../../src/errors/e2d-error.ts';
 
-const bounds = () => AbortSignal.timeout(10_000);
+const timeoutSignal = () => AbortSignal.timeout(10_000);
 
-interface Answer {
+interface MockResponse {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: unknown;
@@ -19,10 +19,12 @@ interface Answer {
 let mocks = 0;
 
 /** Starts a mock of a cloud API and returns its URL. */
-async function serve(answer: (url: URL, request: IncomingMessage) => Answer): Promise<string> {
+async function serve(
+  respond: (url: URL, request: IncomingMessage) => MockResponse,
+): Promise<string> {
   const server = createServer((request, response) => {
     const url = new URL(request.url ?? '', `http://${request.headers.host}`);
-    const { status = 200, headers, body } = answer(url, request);
+    const { status = 200, headers, body } = respond(url, request);
     response.writeHead(status, { 'content-type': 'application/json', ...headers });
     response.end(JSON.stringify(body));
   });
@@ -51,12 +53,12 @@ test('finds Hetzner servers by label across pages, including stopped ones, and p
     const pagination = { page: isFirst ? 1 : 2, per_page: 50, next_page: isFirst ? 2 : null };
     return { body: { servers, meta: { pagination } } };
   });
-  expect(await byServerLabels('role=etcd', 't0ken', url)(bounds())).toEqual([
+  expect(await byServerLabels('role=etcd', 't0ken', url)(timeoutSignal())).toEqual([
     '10.0.0.2',
     '10.0.0.3',
     '198.51.100.7',
   ]);
-  await expect(byServerLabels('role=etcd', undefined, url)(bounds())).rejects.toMatchObject({
+  await expect(byServerLabels('role=etcd', undefined, url)(timeoutSignal())).rejects.toMatchObject({
     code: 'E2D_DISCOVERY',
     remedy: expect.stringContaining('HCLOUD_TOKEN'),
   });
@@ -65,7 +67,7 @@ test('finds Hetzner servers by label across pages, including stopped ones, and p
 test('finds Google Cloud instances in all zones, and fails if a zone is unreachable', async () => {
   const instance = (networkIP: string) => ({ networkInterfaces: [{ name: 'nic0', networkIP }] });
   const empty = { warning: { code: 'NO_RESULTS_ON_PAGE', message: 'There are no results.' } };
-  let silent = {};
+  let unreachableZones = {};
   const url = await serve(({ pathname, searchParams }, { headers }) => {
     if (pathname.startsWith('/computeMetadata/v1/')) {
       expect(headers['metadata-flavor']).toBe('Google');
@@ -76,7 +78,11 @@ test('finds Google Cloud instances in all zones, and fails if a zone is unreacha
     expect(pathname).toBe('/compute/v1/projects/p1/aggregated/instances');
     expect(searchParams.get('filter')).toBe('labels.role="etcd" AND labels.db:*');
     return searchParams.has('pageToken')
-      ? { body: { items: { 'zones/b': { instances: [instance('10.1.0.3')] }, ...silent } } }
+      ? {
+          body: {
+            items: { 'zones/b': { instances: [instance('10.1.0.3')] }, ...unreachableZones },
+          },
+        }
       : {
           body: {
             items: { 'zones/a': { instances: [instance('10.1.0.2')] }, 'zones/c': empty },
@@ -85,9 +91,11 @@ test('finds Google Cloud instances in all zones, and fails if a zone is unreacha
         };
   });
   const find = byInstanceLabels('role=etcd,db', { metadata: url, compute: url });
-  expect(await find(bounds())).toEqual(['10.1.0.2', '10.1.0.3']);
-  silent = { 'zones/d': { warning: { code: 'UNREACHABLE', message: 'Zone is unreachable.' } } };
-  await expect(find(bounds())).rejects.toThrow('cannot list the instances in zones/d');
+  expect(await find(timeoutSignal())).toEqual(['10.1.0.2', '10.1.0.3']);
+  unreachableZones = {
+    'zones/d': { warning: { code: 'UNREACHABLE', message: 'Zone is unreachable.' } },
+  };
+  await expect(find(timeoutSignal())).rejects.toThrow('cannot list the instances in zones/d');
 });
 
 test('finds Azure machines by the tags of their network interfaces', async () => {
@@ -112,15 +120,15 @@ test('finds Azure machines by the tags of their network interfaces', async () =>
         };
   });
   const find = byInterfaceTags('role=etcd,env', { metadata: url, management: url });
-  expect(await find(bounds())).toEqual(['10.2.0.4', '10.2.0.6']);
+  expect(await find(timeoutSignal())).toEqual(['10.2.0.4', '10.2.0.6']);
 });
 
 test('a malformed response and a 429 are errors', async () => {
-  const answers: Answer[] = [{ body: { servers: 'none' } }, { status: 429, body: {} }];
-  const url = await serve(() => answers.shift() ?? { body: {} });
+  const responses: MockResponse[] = [{ body: { servers: 'none' } }, { status: 429, body: {} }];
+  const url = await serve(() => responses.shift() ?? { body: {} });
   const find = byServerLabels('role=etcd', 't0ken', url);
-  await expect(find(bounds())).rejects.toThrow('returned an unexpected response');
-  await expect(find(bounds())).rejects.toThrow('returned HTTP 429');
+  await expect(find(timeoutSignal())).rejects.toThrow('returned an unexpected response');
+  await expect(find(timeoutSignal())).rejects.toThrow('returned HTTP 429');
 });
 
 test('Azure ignores case in tag names, but not in tag values', async () => {
@@ -139,14 +147,14 @@ test('Azure ignores case in tag names, but not in tag values', async () => {
       : { value, nextLink: null },
   }));
   const find = byInterfaceTags('Role=etcd,Env', { metadata: url, management: url });
-  expect(await find(bounds())).toEqual(['10.2.0.4']);
+  expect(await find(timeoutSignal())).toEqual(['10.2.0.4']);
 });
 
 test('an Azure machine without a managed identity gets a remedy', async () => {
   const body = { error: 'invalid_request', error_description: 'Identity not found' };
   const url = await serve(() => ({ status: 400, body }));
   const find = byInterfaceTags('role=etcd', { metadata: url, management: url });
-  await expect(find(bounds())).rejects.toMatchObject({
+  await expect(find(timeoutSignal())).rejects.toMatchObject({
     remedy: expect.stringContaining('managed identity'),
   });
 });
@@ -154,7 +162,7 @@ test('an Azure machine without a managed identity gets a remedy', async () => {
 test('a Google instance without a service account gets a remedy', async () => {
   const url = await serve(() => ({ status: 404, body: 'Not Found' }));
   const find = byInstanceLabels('role=etcd', { metadata: url, compute: url });
-  await expect(find(bounds())).rejects.toMatchObject({
+  await expect(find(timeoutSignal())).rejects.toMatchObject({
     remedy: expect.stringContaining('service account'),
   });
 });
@@ -170,7 +178,7 @@ test.for([
       : { status: 403, body: { error: { code: 403, ...error } } },
   );
   const find = byInstanceLabels('role=etcd', { metadata: url, compute: url });
-  expect(await find(bounds()).catch(textWithRemedy)).toMatch(text);
+  expect(await find(timeoutSignal()).catch(textWithRemedy)).toMatch(text);
 });
 
 const noServers = { body: { servers: [], meta: { pagination: { next_page: null } } } };
@@ -183,26 +191,29 @@ function stopClock(): void {
 
 test.for([429, 503])('no request is sent before the Retry-After of a %i', async (status) => {
   stopClock();
-  const answers: Answer[] = [{ status, headers: { 'retry-after': '120' }, body: {} }, noServers];
-  const url = await serve(() => answers.shift() ?? { body: {} });
-  const find = () => byServerLabels('role=etcd', 't0ken', url)(bounds());
+  const responses: MockResponse[] = [
+    { status, headers: { 'retry-after': '120' }, body: {} },
+    noServers,
+  ];
+  const url = await serve(() => responses.shift() ?? { body: {} });
+  const find = () => byServerLabels('role=etcd', 't0ken', url)(timeoutSignal());
   await expect(find()).rejects.toThrow(`returned HTTP ${status}`);
   vi.advanceTimersByTime(119_000);
   await expect(find()).rejects.toThrow('Retry-After');
-  expect(answers).toHaveLength(1);
+  expect(responses).toHaveLength(1);
   vi.advanceTimersByTime(1_000);
   expect(await find()).toEqual([]);
 });
 
 test('Hetzner gets one request every 15 seconds after the first twelve', async () => {
   stopClock();
-  const answer = vi.fn(() => noServers);
-  const find = byServerLabels('role=etcd', 't0ken', await serve(answer));
-  for (let request = 0; request < 12; request += 1) await find(bounds());
+  const respond = vi.fn(() => noServers);
+  const find = byServerLabels('role=etcd', 't0ken', await serve(respond));
+  for (let request = 0; request < 12; request += 1) await find(timeoutSignal());
   vi.advanceTimersByTime(14_000);
   await expect(find(AbortSignal.timeout(500))).rejects.toMatchObject({ name: 'TimeoutError' });
-  expect(answer).toHaveBeenCalledTimes(12);
+  expect(respond).toHaveBeenCalledTimes(12);
   vi.advanceTimersByTime(1_000);
-  await find(bounds());
-  expect(answer).toHaveBeenCalledTimes(13);
+  await find(timeoutSignal());
+  expect(respond).toHaveBeenCalledTimes(13);
 });

@@ -24,7 +24,7 @@ test('a hanging metadata service blocks neither a node with data nor the shutdow
   // The leftovers of a first start do not count as data.
   mkdirSync(join(other.dataDir, 'member'), { recursive: true });
   other.start(...discovery);
-  const answer = () => other.report().catch(({ message }: Error) => message);
-  await expect.poll(answer).toMatch(/looking up this machine in the cloud API/);
+  const reportOrError = () => other.report().catch(({ message }: Error) => message);
+  await expect.poll(reportOrError).toMatch(/looking up this machine in the cloud API/);
   expect(await other.stop(15_000)).toMatchObject({ code: 0 });
 });

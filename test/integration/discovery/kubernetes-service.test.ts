@@ -9,10 +9,10 @@ import { CertificateAuthority } from '../../support/certificates.ts';
 import { KubernetesServer } from '../../support/kubernetes-server.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const authority = new CertificateAuthority('kubernetes');
+const ca = new CertificateAuthority('kubernetes');
 const core = '/api/v1/namespaces/kube-system';
 const slices = '/apis/discovery.k8s.io/v1/namespaces/kube-system/endpointslices';
-const soon = { what: 'Kubernetes has received the change', withinMs: 10_000 };
+const waitOptions = { what: 'Kubernetes has received the change', withinMs: 10_000 };
 let server: KubernetesServer;
 let accountDir: string;
 
@@ -20,17 +20,17 @@ beforeEach(async () => {
   accountDir = mkdtempSync(join(tmpdir(), 'e2d-account-'));
   onTestFinished(() => rmSync(accountDir, { recursive: true }));
   writeFileSync(join(accountDir, 'token'), 'a-token');
-  writeFileSync(join(accountDir, 'ca.crt'), authority.certificate);
+  writeFileSync(join(accountDir, 'ca.crt'), ca.certificate);
   writeFileSync(join(accountDir, 'namespace'), 'db');
-  server = await KubernetesServer.start(authority);
+  server = await KubernetesServer.start(ca);
 });
 
 /** Maintains the Service until the test ends or the caller calls `end`. */
-function keep(...endpoints: readonly ClientEndpoint[]) {
-  return keepFor({ lineage: 'l1', ancestors: [] }, ...endpoints);
+function maintainService(...endpoints: readonly ClientEndpoint[]) {
+  return maintainServiceFor({ lineage: 'l1', ancestors: [] }, ...endpoints);
 }
 
-function keepFor(
+function maintainServiceFor(
   cluster: { readonly lineage: string; readonly ancestors: readonly string[] },
   ...endpoints: readonly ClientEndpoint[]
 ) {
@@ -53,8 +53,8 @@ const n1 = { name: 'n1', clientUrl: 'https://10.0.0.1:2379', isReady: true };
 const n2 = { name: 'N2', clientUrl: 'https://10.0.0.2:2379', isReady: false };
 
 test('creates a headless Service and its EndpointSlices, and updates them when members change', async () => {
-  const first = keep(n1, n2);
-  await waitUntil(() => server.objects.has(`${slices}/etcd-ipv4-2379`), soon);
+  const first = maintainService(n1, n2);
+  await waitUntil(() => server.objects.has(`${slices}/etcd-ipv4-2379`), waitOptions);
   expect(server.objects.get(`${core}/services/etcd`)).toMatchObject({
     kind: 'Service',
     spec: { clusterIP: 'None', ports: [{ name: 'client', port: 2379 }] },
@@ -71,19 +71,22 @@ test('creates a headless Service and its EndpointSlices, and updates them when m
   });
   first.end();
   server.changes.length = 0;
-  const second = keep({ ...n1, clientUrl: 'https://[fd00::1]:2379' }, { ...n2, isReady: true });
-  await waitUntil(() => server.changes.length === 2, soon);
+  const second = maintainService(
+    { ...n1, clientUrl: 'https://[fd00::1]:2379' },
+    { ...n2, isReady: true },
+  );
+  await waitUntil(() => server.changes.length === 2, waitOptions);
   expect(server.changes.toSorted()).toEqual([`POST ${slices}`, `PUT ${slices}/etcd-ipv4-2379`]);
   second.end();
-  keep({ ...n2, isReady: true });
-  await waitUntil(() => server.changes.includes(`DELETE ${slices}/etcd-ipv6-2379`), soon);
+  maintainService({ ...n2, isReady: true });
+  await waitUntil(() => server.changes.includes(`DELETE ${slices}/etcd-ipv6-2379`), waitOptions);
   expect(server.changes).toHaveLength(3);
 });
 
 test('updates an Endpoints object if one already exists', async () => {
   server.put(`${core}/endpoints/etcd`, { kind: 'Endpoints', metadata: { name: 'etcd' } });
-  keep(n1, n2);
-  await waitUntil(() => server.changes.includes(`PUT ${core}/endpoints/etcd`), soon);
+  maintainService(n1, n2);
+  await waitUntil(() => server.changes.includes(`PUT ${core}/endpoints/etcd`), waitOptions);
   expect(server.objects.get(`${core}/endpoints/etcd`)).toMatchObject({
     metadata: { labels: { 'endpointslice.kubernetes.io/skip-mirror': 'true' } },
     subsets: [
@@ -99,9 +102,9 @@ test('updates an Endpoints object if one already exists', async () => {
 test('leaves a Service with a pod selector unchanged, and names a missing permission', async () => {
   const selector = { app: 'etcd' };
   server.put(`${core}/services/etcd`, { metadata: { name: 'etcd' }, spec: { selector } });
-  await expect(keep(n1).kept).rejects.toThrow('because it has a pod selector');
+  await expect(maintainService(n1).kept).rejects.toThrow('because it has a pod selector');
   writeFileSync(join(accountDir, 'token'), 'another');
-  await expect(keep(n1).kept).rejects.toMatchObject({
+  await expect(maintainService(n1).kept).rejects.toMatchObject({
     remedy: expect.stringContaining('change services, endpoints and endpointslices in kube-system'),
   });
   expect(server.changes).toEqual([]);
@@ -109,7 +112,7 @@ test('leaves a Service with a pod selector unchanged, and names a missing permis
 
 test('reports a namespace that does not exist', async () => {
   server.namespaces.clear();
-  await expect(keep(n1).kept).rejects.toMatchObject({
+  await expect(maintainService(n1).kept).rejects.toMatchObject({
     code: 'E2D_KUBERNETES_SERVICE',
     message: expect.stringContaining('namespace kube-system does not exist'),
   });
@@ -117,7 +120,7 @@ test('reports a namespace that does not exist', async () => {
 
 test('leaves the slice of another lineage unchanged, unless that lineage is an ancestor', async () => {
   const place = `${slices}/etcd-ipv4-2379`;
-  const leadsTo = (ip: string) => () =>
+  const pointsTo = (ip: string) => () =>
     JSON.stringify(server.objects.get(place) ?? null).includes(`"${ip}"`);
   // An older e2d created this slice without recording its lineage.
   const labels = {
@@ -126,17 +129,19 @@ test('leaves the slice of another lineage unchanged, unless that lineage is an a
   };
   const metadata = { name: 'etcd-ipv4-2379', labels };
   server.put(place, { metadata, addressType: 'IPv4' });
-  const first = keep(n1);
-  await waitUntil(leadsTo('10.0.0.1'), soon);
+  const first = maintainService(n1);
+  await waitUntil(pointsTo('10.0.0.1'), waitOptions);
   first.end();
   server.changes.length = 0;
   const elsewhere = { ...n2, clientUrl: 'https://10.0.0.2:3379' };
-  await expect(keepFor({ lineage: 'l9', ancestors: [] }, elsewhere).kept).rejects.toMatchObject({
+  await expect(
+    maintainServiceFor({ lineage: 'l9', ancestors: [] }, elsewhere).kept,
+  ).rejects.toMatchObject({
     code: 'E2D_KUBERNETES_SERVICE',
     message: expect.stringContaining('another cluster (lineage l1)'),
   });
   expect(server.changes).toEqual([]);
-  keepFor({ lineage: 'l2', ancestors: ['l1'] }, n1);
-  await waitUntil(() => server.changes.length === 1, soon);
-  await expect(keep(n1).kept).rejects.toThrow('(lineage l2)');
+  maintainServiceFor({ lineage: 'l2', ancestors: ['l1'] }, n1);
+  await waitUntil(() => server.changes.length === 1, waitOptions);
+  await expect(maintainService(n1).kept).rejects.toThrow('(lineage l2)');
 });

@@ -10,23 +10,25 @@ import { byFolder } from '../../../src/discovery/folder.ts';
 import { byEndpoints, byPodLabels } from '../../../src/discovery/kubernetes.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
-const bounds = () => AbortSignal.timeout(10_000);
-const authority = new CertificateAuthority('kubernetes');
-let folder: string;
+const timeoutSignal = () => AbortSignal.timeout(10_000);
+const ca = new CertificateAuthority('kubernetes');
+let directory: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'e2d-discovery-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  directory = mkdtempSync(join(tmpdir(), 'e2d-discovery-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
 });
 
 /** Mocks the Kubernetes API. `lists` maps a path and query to the items that it returns. */
 async function serve(lists: Readonly<Record<string, readonly unknown[]>>): Promise<number> {
-  const { certificate: cert, key } = authority.issue('kube-apiserver', ['127.0.0.1']);
+  const { certificate: cert, key } = ca.issue('kube-apiserver', ['127.0.0.1']);
   const server = createServer({ cert, key }, ({ url = '', headers }, response) => {
     const items = lists[decodeURIComponent(url)];
-    const isKnown = headers.authorization === 'Bearer a-token';
-    response.writeHead(isKnown ? (items ? 200 : 404) : 403);
-    response.end(JSON.stringify(isKnown && items ? { kind: 'List', items } : { kind: 'Status' }));
+    const isAuthorized = headers.authorization === 'Bearer a-token';
+    response.writeHead(isAuthorized ? (items ? 200 : 404) : 403);
+    response.end(
+      JSON.stringify(isAuthorized && items ? { kind: 'List', items } : { kind: 'Status' }),
+    );
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -35,10 +37,10 @@ async function serve(lists: Readonly<Record<string, readonly unknown[]>>): Promi
 }
 
 function accountDir(token: string): string {
-  const dir = join(folder, 'account');
+  const dir = join(directory, 'account');
   mkdirSync(dir, { recursive: true });
   writeFileSync(join(dir, 'token'), `${token}\n`);
-  writeFileSync(join(dir, 'ca.crt'), authority.certificate);
+  writeFileSync(join(dir, 'ca.crt'), ca.certificate);
   writeFileSync(join(dir, 'namespace'), 'db');
   return dir;
 }
@@ -60,14 +62,16 @@ test('finds pods by label from inside a pod, including unready and terminating o
   });
   const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(port) };
   const place = { env, accountDir: accountDir('a-token') };
-  expect(await byPodLabels('app=etcd,tier=db', place)(bounds())).toEqual([
+  expect(await byPodLabels('app=etcd,tier=db', place)(timeoutSignal())).toEqual([
     '10.3.0.2',
     '10.3.0.5',
     '10.3.0.4',
   ]);
-  expect(await byPodLabels('app=etcd,namespace=other', place)(bounds())).toEqual(['10.3.1.2']);
-  const stranger = { env, accountDir: accountDir('another') };
-  await expect(byPodLabels('app=etcd', stranger)(bounds())).rejects.toMatchObject({
+  expect(await byPodLabels('app=etcd,namespace=other', place)(timeoutSignal())).toEqual([
+    '10.3.1.2',
+  ]);
+  const unauthorized = { env, accountDir: accountDir('another') };
+  await expect(byPodLabels('app=etcd', unauthorized)(timeoutSignal())).rejects.toMatchObject({
     remedy: "Give this pod's service account a role that can list pods.",
   });
 });
@@ -85,8 +89,8 @@ test('finds the endpoints of a Service through a kubeconfig', async () => {
     '/apis/discovery.k8s.io/v1/namespaces/db/endpointslices?labelSelector=kubernetes.io/service-name=etcd':
       [slice, { addressType: 'IPv6', endpoints: null }],
   });
-  const KUBECONFIG = join(folder, 'config');
-  const data = Buffer.from(authority.certificate).toString('base64');
+  const KUBECONFIG = join(directory, 'config');
+  const data = Buffer.from(ca.certificate).toString('base64');
   writeFileSync(
     KUBECONFIG,
     `apiVersion: v1
@@ -100,14 +104,18 @@ users: [{ name: u, user: { token: a-token } }]
 `,
   );
   const place = { env: { KUBECONFIG }, accountDir: '/none' };
-  expect(await byEndpoints('etcd', place)(bounds())).toEqual(['10.3.0.2', '10.3.0.3', '10.3.0.4']);
+  expect(await byEndpoints('etcd', place)(timeoutSignal())).toEqual([
+    '10.3.0.2',
+    '10.3.0.3',
+    '10.3.0.4',
+  ]);
   writeFileSync(`${KUBECONFIG}.broken`, 'users: [{ user: { token: *SECRET }');
   const broken = { env: { KUBECONFIG: `${KUBECONFIG}.broken` }, accountDir: '/none' };
-  const refused = await byEndpoints('etcd', broken)(bounds()).catch((error: Error) => error);
+  const refused = await byEndpoints('etcd', broken)(timeoutSignal()).catch((error: Error) => error);
   expect(String(refused)).toMatch(/line 1 is not valid YAML/);
   expect(inspect(refused)).not.toContain('SECRET');
-  const nowhere = { env: { KUBECONFIG: join(folder, 'none') }, accountDir: '/none' };
-  await expect(byEndpoints('etcd', nowhere)(bounds())).rejects.toThrow(
+  const missingConfig = { env: { KUBECONFIG: join(directory, 'none') }, accountDir: '/none' };
+  await expect(byEndpoints('etcd', missingConfig)(timeoutSignal())).rejects.toThrow(
     'Cannot find the Kubernetes API',
   );
 });
@@ -120,9 +128,9 @@ test.for([
   const port = await serve({
     '/api/v1/namespaces/default/pods?labelSelector=app=etcd': [{ status: { podIP: '10.3.0.2' } }],
   });
-  if (file !== null) writeFileSync(join(folder, 'token'), file);
-  writeFileSync(join(folder, 'ca.crt'), authority.certificate);
-  const KUBECONFIG = join(folder, 'config');
+  if (file !== null) writeFileSync(join(directory, 'token'), file);
+  writeFileSync(join(directory, 'ca.crt'), ca.certificate);
+  const KUBECONFIG = join(directory, 'config');
   writeFileSync(
     KUBECONFIG,
     `current-context: here
@@ -131,24 +139,26 @@ clusters: [{ name: c, cluster: { server: "https://127.0.0.1:${port}", certificat
 users: [{ name: u, user: { token: ${token}, tokenFile: token } }]
 `,
   );
-  expect(await byPodLabels('app=etcd', { env: { KUBECONFIG } })(bounds())).toEqual(['10.3.0.2']);
+  expect(await byPodLabels('app=etcd', { env: { KUBECONFIG } })(timeoutSignal())).toEqual([
+    '10.3.0.2',
+  ]);
 });
 
 test('nodes find each other through a shared directory, and an entry expires after a week', async () => {
-  const share = join(folder, 'share');
-  await expect(byFolder(share, '10.0.0.1:7980')(bounds())).rejects.toThrow(
+  const share = join(directory, 'share');
+  await expect(byFolder(share, '10.0.0.1:7980')(timeoutSignal())).rejects.toThrow(
     'does not exist: create it, or mount the share',
   );
   mkdirSync(share);
-  expect(await byFolder(share, '10.0.0.1:7980')(bounds())).toEqual(['10.0.0.1:7980']);
+  expect(await byFolder(share, '10.0.0.1:7980')(timeoutSignal())).toEqual(['10.0.0.1:7980']);
   const another = byFolder(share, '[fd00::2]:7980');
-  expect(await another(bounds())).toHaveLength(2);
-  const written = (daysAgo: number) => {
+  expect(await another(timeoutSignal())).toHaveLength(2);
+  const setEntryAge = (daysAgo: number) => {
     const atSeconds = Date.now() / 1000 - daysAgo * 86_400;
     utimesSync(join(share, `${encodeURIComponent('10.0.0.1:7980')}.node`), atSeconds, atSeconds);
   };
-  written(6.9);
-  expect(await another(bounds()), 'the share was away, and the node runs').toHaveLength(2);
-  written(7.1);
-  expect(await another(bounds())).toEqual(['[fd00::2]:7980']);
+  setEntryAge(6.9);
+  expect(await another(timeoutSignal()), 'the share was away, and the node runs').toHaveLength(2);
+  setEntryAge(7.1);
+  expect(await another(timeoutSignal())).toEqual(['[fd00::2]:7980']);
 });

@@ -8,7 +8,7 @@ import { byDropletTags } from '../../../src/discovery/digitalocean.ts';
 import { byName } from '../../../src/discovery/dns.ts';
 import { TestCluster } from '../../support/cluster.ts';
 
-const bounds = () => AbortSignal.timeout(10_000);
+const timeoutSignal = () => AbortSignal.timeout(10_000);
 
 /** A droplet in the API's documented format, without the fields that do not matter here. */
 function droplet(address: string, status = 'active', tags = ['etcd', 'prod']) {
@@ -29,16 +29,16 @@ test('finds droplets that have all tags, across pages, using a token', async () 
     const body = isSecond
       ? { droplets: [droplet('10.0.0.3'), droplet('10.0.0.4', 'off')], links: {} }
       : { droplets: [droplet('10.0.0.1'), droplet('10.0.0.2', 'active', ['etcd'])], links: next };
-    const isKnown = request.headers.authorization === 'Bearer dop_v1_x';
-    response.writeHead(isKnown ? 200 : 401, { 'content-type': 'application/json' });
-    response.end(JSON.stringify(isKnown ? body : { id: 'unauthorized' }));
+    const isAuthorized = request.headers.authorization === 'Bearer dop_v1_x';
+    response.writeHead(isAuthorized ? 200 : 401, { 'content-type': 'application/json' });
+    response.end(JSON.stringify(isAuthorized ? body : { id: 'unauthorized' }));
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const places = { metadata: url, api: url };
-  const find = (token: string) => byDropletTags('etcd,prod', token, places)(bounds());
+  const urls = { metadata: url, api: url };
+  const find = (token: string) => byDropletTags('etcd,prod', token, urls)(timeoutSignal());
   expect(await find('dop_v1_x')).toEqual(['10.0.0.1', '10.0.0.3', '10.0.0.4']);
   await expect(find('wrong')).rejects.toMatchObject({ code: 'E2D_DISCOVERY' });
 });
@@ -58,14 +58,14 @@ test('without a tag, finds droplets by this droplet’s own tags that start with
   onTestFinished(() => void server.close());
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const find = byDropletTags('', 'dop_v1_x', { metadata: url, api: url });
-  expect(await find(bounds())).toEqual(['10.0.0.1']);
+  expect(await find(timeoutSignal())).toEqual(['10.0.0.1']);
   own = [];
-  await expect(find(bounds())).rejects.toThrow('no tag that starts with e2d');
+  await expect(find(timeoutSignal())).rejects.toThrow('no tag that starts with e2d');
 });
 
 test('resolves a DNS name to its addresses', async () => {
-  expect(await byName('localhost:7981')(bounds())).toContain('127.0.0.1:7981');
-  await expect(byName('nobody.invalid')(bounds())).rejects.toThrow('nobody.invalid');
+  expect(await byName('localhost:7981')(timeoutSignal())).toContain('127.0.0.1:7981');
+  await expect(byName('nobody.invalid')(timeoutSignal())).rejects.toThrow('nobody.invalid');
 });
 
 test('three nodes without bootstrap addresses find each other once discovery lists them', async () => {

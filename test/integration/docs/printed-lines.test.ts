@@ -8,17 +8,17 @@ import { partitionBlocker } from '../../../src/playground/network.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { childEnvironment } from '../../support/test-node.ts';
 
-const projectFolder = resolve(import.meta.dirname, '../../..');
-const main = join(projectFolder, 'dist/src/cli/main.js');
-const machine = join(projectFolder, 'test/support/printed-machine.sh');
+const projectDir = resolve(import.meta.dirname, '../../..');
+const main = join(projectDir, 'dist/src/cli/main.js');
+const machine = join(projectDir, 'test/support/printed-machine.sh');
 
 /** Runs shell lines on an isolated machine, expects each to succeed, and returns their output. */
-async function run(lines: readonly string[], cwd = projectFolder): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-printed-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  writeFileSync(join(folder, 'lines'), lines.join('\n'));
+async function run(lines: readonly string[], cwd = projectDir): Promise<string> {
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-printed-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  writeFileSync(join(directory, 'lines'), lines.join('\n'));
   const isolated = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
-  const shell = spawn('unshare', [...isolated, 'bash', machine, folder, main], {
+  const shell = spawn('unshare', [...isolated, 'bash', machine, directory, main], {
     cwd,
     env: childEnvironment(),
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -32,14 +32,14 @@ async function run(lines: readonly string[], cwd = projectFolder): Promise<strin
     text(shell.stderr),
     new Promise((done) => shell.once('exit', done)),
   ]);
-  const logs = readdirSync(folder).filter((name) => name.endsWith('.log'));
-  const logged = logs.map((name) => readFileSync(join(folder, name), 'utf8').slice(-2_000));
+  const logs = readdirSync(directory).filter((name) => name.endsWith('.log'));
+  const logged = logs.map((name) => readFileSync(join(directory, name), 'utf8').slice(-2_000));
   expect(code, [out, err, ...logged].join('\n')).toBe(0);
   return out;
 }
 
-function pageOf(path: string): string {
-  return readFileSync(join(projectFolder, path), 'utf8');
+function readPage(path: string): string {
+  return readFileSync(join(projectDir, path), 'utf8');
 }
 
 /** Fills in the backup store URL as the page instructs, with one directory per cluster. */
@@ -48,7 +48,7 @@ function withStore(block: string): string {
 }
 
 /** Replaces the example snapshot IDs with `$taken`. */
-function ofTaken(block: string): string {
+function withSnapshotId(block: string): string {
   return block.replaceAll(/\d{4}-\d\d-\d\dT[\d:]+Z/g, '"$taken"');
 }
 
@@ -70,14 +70,14 @@ const threeMachines = [
 ];
 
 /** Simulates the loss of the disks of all three machines. */
-const loseAll = [
+const loseAllDisks = [
   'systemctl stop e2d',
   'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r /var/lib/{5,6,e2d/etcd}',
 ];
-const start3 = [start(5), start(6), 'systemctl start e2d'];
+const startAll = [start(5), start(6), 'systemctl start e2d'];
 
 /** Waits until the local node requires an operator because of `rule`. */
-function asksBy(rule: string): string {
+function waitForOperatorPrompt(rule: string): string {
   return `until e2d status --verbose | tr '\\n' ' ' | grep 'awaitingOperator.*(rule ${rule})'; do sleep 1; done`;
 }
 
@@ -145,7 +145,7 @@ describe.skipIf(partitionBlocker() !== null)(
   'the commands in the docs, run on an isolated machine',
   () => {
     test('the tutorial starts three nodes, replaces a lost disk and restores a key', async () => {
-      const said = await run([
+      const output = await run([
         printed('docs/tutorial.md: Prepare')
           // The machine has no network, and its own `e2d` function answers confirmation prompts.
           .replace('e2d etcd install\n', '')
@@ -163,9 +163,9 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/tutorial.md: Restore, 2'),
         printed('docs/tutorial.md: Clean up'),
       ]);
-      expect(said).toContain('healthy (3 of 3 voters healthy)');
-      expect(said).toContain('All 3 members agree');
-      expect(said).toMatch(/^greeting\ngoodbye\n$/m);
+      expect(output).toContain('healthy (3 of 3 voters healthy)');
+      expect(output).toContain('All 3 members agree');
+      expect(output).toMatch(/^greeting\ngoodbye\n$/m);
     });
 
     test('the pages on certificates, the admin API, snapshots and logs work for one node', async () => {
@@ -173,11 +173,11 @@ describe.skipIf(partitionBlocker() !== null)(
       expect(printed('docs/security/certificates.md: Create a CA and node certificates, 2')).toBe(
         start,
       );
-      const [, fromAfar = ''] = printed('docs/security/admin-api.md: Enable the admin API').split(
-        '\n',
-      );
-      const recorded = join(projectFolder, 'test/replay/recordings/bootstrap');
-      const said = await run([
+      const [, remoteCommand = ''] = printed(
+        'docs/security/admin-api.md: Enable the admin API',
+      ).split('\n');
+      const recorded = join(projectDir, 'test/replay/recordings/bootstrap');
+      const output = await run([
         'cd /var/lib && mkdir snapshots node_exporter',
         printed('docs/security/certificates.md: Create a CA and node certificates'),
         'e2d pki issue --profile client --name vera --role viewer',
@@ -187,7 +187,7 @@ describe.skipIf(partitionBlocker() !== null)(
         `cat > /etc/e2d.yaml <<'YAML'\n${options}YAML`,
         `${start.trimEnd()} 2> "$folder/node.log" &`,
         'e2d status --wait',
-        fromAfar.replace('10.0.0.5', '10.0.0.4'),
+        remoteCommand.replace('10.0.0.5', '10.0.0.4'),
         // `--watch` would run until it is interrupted.
         printed('docs/debugging/README.md: Debug a node').replace('e2d inspect --watch\n', ''),
         printed('docs/operations/monitoring.md: Monitor a cluster'),
@@ -205,11 +205,11 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/security/ca-rotation.md: Steps, 2'),
         printed('docs/security/ca-rotation.md: Steps, 3'),
       ]);
-      expect(said).toContain('e2d_up');
+      expect(output).toContain('e2d_up');
     });
 
     test('the runbooks roll back a cluster, and rebuild it from the only surviving member', async () => {
-      const said = await run(
+      const output = await run(
         [
           ...threeMachines,
           printed('docs/runbooks.md: Find etcdctl'),
@@ -217,8 +217,8 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/runbooks.md: A restore test failed'),
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
           'cd /var/lib',
-          ofTaken(printed('docs/runbooks.md: Bad data was written')),
-          ofTaken(printed('docs/runbooks.md: Bad data was written, 2')),
+          withSnapshotId(printed('docs/runbooks.md: Bad data was written')),
+          withSnapshotId(printed('docs/runbooks.md: Bad data was written, 2')),
           printed('docs/runbooks.md: The database is full'),
           printed('docs/runbooks.md: The database is full, 2'),
           'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
@@ -229,9 +229,9 @@ describe.skipIf(partitionBlocker() !== null)(
           start(6),
           'e2d status --wait',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
-      expect(said).toMatch(/^kept +data of /m);
+      expect(output).toMatch(/^kept +data of /m);
     });
 
     test('the runbooks restore a cluster that lost all disks', async () => {
@@ -242,37 +242,37 @@ describe.skipIf(partitionBlocker() !== null)(
           'e2d snapshot save',
           // A machine that has not recorded its member yet would count as a new one.
           'until [ "$(grep -l memberId /var/lib/e2d/mark-* | wc -l)" = 3 ]; do sleep 0.1; done',
-          ...loseAll,
-          ...start3,
-          asksBy('S4'),
+          ...loseAllDisks,
+          ...startAll,
+          waitForOperatorPrompt('S4'),
           printed('docs/runbooks.md: A restore needs approval'),
           // Wait until a machine has recorded a snapshot of the new lineage, which has higher
           // revisions.
           'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
-          ...loseAll,
+          ...loseAllDisks,
           'rm -r /var/lib/snapshots/e2d/*-001*',
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
-          ...start3,
-          asksBy('S1'),
-          ofTaken(printed('docs/runbooks.md: The newest backup is missing')),
+          ...startAll,
+          waitForOperatorPrompt('S1'),
+          withSnapshotId(printed('docs/runbooks.md: The newest backup is missing')),
           'e2d status --wait',
-          ...loseAll,
+          ...loseAllDisks,
           // Delete the machines' own records too, so that they look like new machines.
           'rm -r /var/lib/e2d',
-          ...start3,
-          asksBy('S2'),
+          ...startAll,
+          waitForOperatorPrompt('S2'),
           printed('docs/runbooks.md: An old member is missing'),
           'e2d status --wait',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
     });
 
     test('the runbooks recover a machine that lost its e2d, port, data or disk', async () => {
-      const back = 'e2d status --wait';
+      const waitHealthy = 'e2d status --wait';
       const disk = '/var/lib/e2d/etcd';
       // The service runs as root here.
-      const ofRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
+      const asRoot = (block: string) => block.replaceAll('e2d:e2d', 'root:root');
       await run(
         [
           ...threeMachines,
@@ -281,12 +281,12 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/operations/defragmentation.md: Defragment the database'),
           'kill -9 "$(cat "$folder/e2d.pid")"',
           printed('docs/runbooks.md: e2d is down'),
-          back,
+          waitHealthy,
           printed('docs/runbooks.md: Nodes cannot find each other').replace(
             '10.0.0.1, 10.0.0.2, 10.0.0.3',
             '10.0.0.4, 10.0.0.5, 10.0.0.6',
           ),
-          back,
+          waitHealthy,
           'systemctl stop e2d',
           printed('docs/runbooks.md: A node is down'),
           printed('docs/runbooks.md: Move data aside'),
@@ -296,18 +296,18 @@ describe.skipIf(partitionBlocker() !== null)(
           'systemctl start e2d',
           'until e2d status | grep S22; do sleep 1; done',
           printed("docs/runbooks.md: etcd's port is in use"),
-          back,
+          waitHealthy,
           `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
           `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
           'systemctl start e2d',
           `{ e2d status || true; } 2>&1 | grep 'To fix this: mount ${disk}[.]'`,
           printed('docs/runbooks.md: A disk is not mounted'),
-          back,
+          waitHealthy,
           `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
-          ofRoot(printed('docs/runbooks.md: A disk is lost')),
-          back,
+          asRoot(printed('docs/runbooks.md: A disk is lost')),
+          waitHealthy,
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
     });
 
@@ -316,20 +316,20 @@ describe.skipIf(partitionBlocker() !== null)(
         [
           ...threeMachines,
           'e2d snapshot save',
-          ...loseAll,
+          ...loseAllDisks,
           'rm -r /var/lib/e2d',
           'mkdir /var/lib/before; mv /var/lib/snapshots/e2d/* /var/lib/before',
-          ...start3,
+          ...startAll,
           'e2d status --wait; e2d snapshot save',
-          ...loseAll,
+          ...loseAllDisks,
           'rm -r /var/lib/e2d; cp -r /var/lib/before/*Z-* /var/lib/snapshots/e2d',
-          ...start3,
-          asksBy('S6'),
+          ...startAll,
+          waitForOperatorPrompt('S6'),
           'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
-          ofTaken(printed('docs/runbooks.md: The backup store holds several clusters')),
+          withSnapshotId(printed('docs/runbooks.md: The backup store holds several clusters')),
           'e2d status --wait',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
     });
 
@@ -338,7 +338,7 @@ describe.skipIf(partitionBlocker() !== null)(
       const reset = printed('docs/runbooks.md: The root password is lost')
         .replace('e2d:e2d', 'root:root')
         .replace('passwd root', 'passwd root --interactive=false <<< new');
-      const said = await run(
+      const output = await run(
         [
           ...threeMachines,
           'PATH=$PATH:$E2D_ETCD_BIN_DIR',
@@ -350,9 +350,9 @@ describe.skipIf(partitionBlocker() !== null)(
           'until ask --user root:new auth disable; do sleep 0.5; done',
           'e2d status --wait; ask get key',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
-      expect(said).toMatch(/^key\nkept$/m);
+      expect(output).toMatch(/^key\nkept$/m);
     });
 
     test('the runbooks fix files that belong to another user', async () => {
@@ -370,26 +370,26 @@ describe.skipIf(partitionBlocker() !== null)(
         'node=$!; e2d status --wait; kill "$node"; wait "$node"',
         'chown root:root /var/lib/e2d/etcd/member/snap/db',
         serve,
-        asksBy('S1'),
+        waitForOperatorPrompt('S1'),
         printed('docs/runbooks.md: Files belong to another user'),
         'e2d status --wait',
       ]);
     });
 
     test('the runbooks cancel a restore, set the etcd version, and recover from changed addresses', async () => {
-      const ended = (host: number) =>
+      const stopMachine = (host: number) =>
         `kill $(ip netns pids m${host}); while ip netns pids m${host} | grep .; do sleep 0.1; done`;
-      const moved = (host: number) => `ip -n m${host} address flush dev eth0
+      const changeAddress = (host: number) => `ip -n m${host} address flush dev eth0
         ip -n m${host} address add 10.0.1.${host}/24 dev eth0
         ip -n m${host} route add 10.0.0.4 via 10.0.1.4`;
-      const byNew = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
+      const withNewAddress = (line: string) => line.replace('10.0.0.4', '10.0.1.4');
       await run(
         [
           'mkdir /var/lib/store6',
           ...threeMachines,
           'e2d snapshot save',
           // One node cannot find the snapshot, so the restore cannot proceed.
-          ended(6),
+          stopMachine(6),
           start(6).replace('snapshots/e2d', 'store6'),
           'e2d status --wait',
           'lineage=$(e2d status --json | sed -n \'s/^ *"lineage": "\\(.*\\)",*/\\1/p\' | head -n 1)',
@@ -406,7 +406,11 @@ describe.skipIf(partitionBlocker() !== null)(
           ),
           'e2d status --wait',
           'systemctl stop e2d',
-          ...[5, 6].flatMap((host) => [ended(host), moved(host), byNew(start(host))]),
+          ...[5, 6].flatMap((host) => [
+            stopMachine(host),
+            changeAddress(host),
+            withNewAddress(start(host)),
+          ]),
           'ip address flush dev lan; ip address add 10.0.1.4/24 dev lan',
           'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
           'systemctl start e2d',
@@ -416,12 +420,12 @@ describe.skipIf(partitionBlocker() !== null)(
             .replace('eth0', 'lan'),
           'e2d status --wait',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
     });
 
     test('an observing e2d is started, queried and removed as documented', async () => {
-      const said = await run(
+      const output = await run(
         [
           // Start etcds that e2d does not manage, on the addresses that e2d would use.
           `etcd_at() {
@@ -444,11 +448,11 @@ describe.skipIf(partitionBlocker() !== null)(
           'systemctl stop e2d-observe-events; rm -r /var/lib/*-events',
           'ls /var/lib',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
-      expect(said).toContain('e2d is in observe mode');
-      expect(said).toMatch(/the other manager never disagreed/);
-      expect(said.trimEnd().split('\n').at(-1)).toBe('etcd');
+      expect(output).toContain('e2d is in observe mode');
+      expect(output).toMatch(/the other manager never disagreed/);
+      expect(output.trimEnd().split('\n').at(-1)).toBe('etcd');
     });
 
     test('the deployment page sets up a node that commands can find, and a second cluster', async () => {
@@ -459,7 +463,7 @@ describe.skipIf(partitionBlocker() !== null)(
             `--bootstrap-addrs 10.0.0.4 --snapshot-backup-url file:///var/lib/snapshots/${cluster} ` +
             `${flags} 2> /dev/null &`,
         );
-      const said = await run(
+      const output = await run(
         [
           'mkdir -p /var/lib/snapshots/e2d /var/lib/snapshots/events',
           ...others('e2d', ''),
@@ -478,22 +482,22 @@ describe.skipIf(partitionBlocker() !== null)(
           'systemctl restart e2d@events',
           'e2d status --cluster-name events --wait',
         ],
-        join(projectFolder, 'docs/deploy'),
+        join(projectDir, 'docs/deploy'),
       );
-      expect(said).toContain('Cache directory: /var/cache/e2d\n');
-      const ids = said.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
-      expect(new Set(ids).size, said).toBe(2);
+      expect(output).toContain('Cache directory: /var/cache/e2d\n');
+      const ids = output.match(/"clusterId": ?"[0-9a-f]+"/g) ?? [];
+      expect(new Set(ids).size, output).toBe(2);
     });
 
     test('the BOSH scripts start, stop and drain as monit and BOSH expect', async () => {
       const vcap = '/var/lib/vcap';
-      const options = /```yaml\n([\s\S]*?)```/.exec(pageOf('docs/migration/bosh.md'))?.[1] ?? '';
+      const options = /```yaml\n([\s\S]*?)```/.exec(readPage('docs/migration/bosh.md'))?.[1] ?? '';
       const own = withStore(options)
         .replace('e2d-1', 'e2d-0')
         .replace('host: 10.0.0.5', 'host: 10.0.0.4')
         .replaceAll('/var/vcap', vcap);
-      const ends = (script: string) => `bash ${vcap}/jobs/e2d/bin/${script}`;
-      const said = await run([
+      const jobScript = (script: string) => `bash ${vcap}/jobs/e2d/bin/${script}`;
+      const output = await run([
         `mkdir -p ${vcap}/jobs/e2d/{bin,config} ${vcap}/packages/e2d/bin /var/lib/snapshots/e2d`,
         `for script in ctl drain; do
          sed 's|/var/vcap|${vcap}|g' docs/deploy/bosh/$script > ${vcap}/jobs/e2d/bin/$script
@@ -504,25 +508,25 @@ describe.skipIf(partitionBlocker() !== null)(
         `cp ${vcap}/jobs/e2d/config/e2d.yaml /etc/e2d.yaml`,
         start(5),
         start(6),
-        `${ends('ctl start e2d')} & e2d status --wait`,
-        `${ends('ctl start watch')} &`,
+        `${jobScript('ctl start e2d')} & e2d status --wait`,
+        `${jobScript('ctl start watch')} &`,
         printed('docs/migration/bosh.md: Scale'),
         // After e2d crashes, the new e2d reattaches to the running etcd.
         `etcd=$(pgrep -f "name=e2d-0|--name e2d-0" | head -n 1); kill -9 "$(cat ${vcap}/sys/run/e2d/e2d.pid)"`,
-        `${ends('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
+        `${jobScript('ctl start e2d')} & e2d status --wait; kill -0 "$etcd"`,
         // Updating the machine keeps its member. Deleting the machine removes the member.
-        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":2048}'; [ "$(${ends('drain')})" = 0 ]`,
+        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":2048}'; [ "$(${jobScript('drain')})" = 0 ]`,
         'e2d endpoints | grep 10.0.0.4:2379',
-        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":0}'; [ "$(${ends('drain')})" = 0 ]`,
+        `export BOSH_JOB_NEXT_STATE='{"persistent_disk":0}'; [ "$(${jobScript('drain')})" = 0 ]`,
         `kill -0 "$(cat ${vcap}/sys/run/e2d/watch.pid)"`,
-        `${ends('ctl stop watch')}; ${ends('ctl stop e2d')}; [ ! -e ${vcap}/sys/run/e2d/e2d.pid ]`,
+        `${jobScript('ctl stop watch')}; ${jobScript('ctl stop e2d')}; [ ! -e ${vcap}/sys/run/e2d/e2d.pid ]`,
         'if kill -0 "$etcd"; then exit 1; fi',
       ]);
-      expect(said).toContain('That is already the desired size.');
+      expect(output).toContain('That is already the desired size.');
     });
 
     test('the CKE page moves etcd to e2d with its certificates and users, and back', async () => {
-      const said = await run([
+      const output = await run([
         'useradd --system --home-dir /var/lib/e2d --shell /usr/sbin/nologin e2d',
         'cp docs/deploy/e2d.service /etc/systemd/system/',
         'mkdir -p /etc/etcd /var/lib/snapshots/etcd /var/lib/docker/volumes/etcd-cke/_data',
@@ -559,9 +563,9 @@ describe.skipIf(partitionBlocker() !== null)(
         'until etcdctl endpoint health --cluster; do sleep 0.2; done',
         'etcdctl get kept',
       ]);
-      expect(said).toMatch(/^kept\n1\n$/m);
-      expect(said).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
-      expect(said.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
+      expect(output).toMatch(/^kept\n1\n$/m);
+      expect(output).toMatch(/^\["snapshot-\d{8}_\d{6}\.db\.gz"/m);
+      expect(output.match(/^created backup etcd-\d{8}-\d{6}\.backup$/gm)).toHaveLength(2);
     });
   },
 );

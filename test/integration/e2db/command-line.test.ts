@@ -55,8 +55,8 @@ test('lists tables with their row counts, columns and indexes', async () => {
     'shop | people | 2 | 1 | born, coins, home, id (key), name, pin (encrypted), team | name (unique), team, team+born',
     '',
   ]);
-  const asked = JSON.parse((await call('tables', 'shop', '--json')).out);
-  expect(asked).toMatchObject([{ name: 'people', rows: 2, key: 'id' }]);
+  const listing = JSON.parse((await call('tables', 'shop', '--json')).out);
+  expect(listing).toMatchObject([{ name: 'people', rows: 2, key: 'id' }]);
   expect((await call('tables', 'nobody')).out).toContain('has no tables');
 });
 
@@ -87,8 +87,8 @@ test('shows and exports rows without revealing encrypted values', async () => {
       pin: { encrypted: 'k1' },
     },
   ]);
-  const order = ['--order-by', 'born', '--direction', 'descending', '--json'];
-  const sorted = JSON.parse((await call('rows', 'shop', 'people', ...order)).out);
+  const sortFlags = ['--order-by', 'born', '--direction', 'descending', '--json'];
+  const sorted = JSON.parse((await call('rows', 'shop', 'people', ...sortFlags)).out);
   expect(sorted.map(({ name }: { name: string }) => name)).toEqual(['Bob', 'Ada']);
 });
 
@@ -105,9 +105,9 @@ test.each([
   [['rows', 'shop', 'people', '--where', 'id=x'], 'must be an integer'],
   [['rows', 'shop', 'people', '--where', 'id'], 'COLUMN=VALUE'],
   [['rows', 'shop', 'people', '--order-by', 'pin'], 'it is encrypted'],
-])('refuses %j with a clear message', async (args, sentence) => {
+])('refuses %j with a clear message', async (args, message) => {
   const { exit, err } = await call(...args);
-  expect(err).toContain(sentence);
+  expect(err).toContain(message);
   expect(exit).toBe(2);
 });
 

@@ -30,8 +30,8 @@ const secret = { email: 'ada@example.org', ward: 987_654_321, note: 'very ill, v
 const ada = { id: 'a', name: 'Ada', ...secret };
 const [k1, k2] = [randomBytes(32), randomBytes(32)];
 
-async function openPatients(space: string, encryption: EncryptionKeys) {
-  const db = await open({ etcd: url(), namespace: space, tables: { patients }, encryption });
+async function openPatients(ns: string, encryption: EncryptionKeys) {
+  const db = await open({ etcd: url(), namespace: ns, tables: { patients }, encryption });
   onTestFinished(() => db.close());
   return db;
 }
@@ -40,17 +40,17 @@ const first = { use: 'k1', keys: { k1 } };
 
 describe('encrypted columns', () => {
   test('never reach etcd in plain text, with any write method', async () => {
-    const space = namespace();
-    const db = await openPatients(space, first);
-    const given = { ...ada };
-    expect(await db.patients.insert(given)).toEqual(ada);
-    expect(given).toEqual(ada);
+    const ns = namespace();
+    const db = await openPatients(ns, first);
+    const input = { ...ada };
+    expect(await db.patients.insert(input)).toEqual(ada);
+    expect(input).toEqual(ada);
     await db.patients.update('a', { name: 'Ada L.' });
     await db.patients.upsert({ ...ada, name: 'Countess' });
     await db.tx((t) => t.patients.update('a', { ward: ada.ward }));
     await db.patients.find({ name: 'Countess' }).update({ name: 'Ada' });
     expect(await db.patients.find().all()).toEqual([ada]);
-    const pairs = await allPairs(url(), space);
+    const pairs = await allPairs(url(), ns);
     const all = Buffer.concat(pairs.flatMap(({ key, value }) => [toBytes(key), value]));
     for (const plain of Object.values(secret).map(String)) {
       for (const form of ['utf8', 'hex', 'base64'] as const) {
@@ -83,11 +83,11 @@ describe('encrypted columns', () => {
   });
 
   test('detect a value that was modified or moved from another row or column', async () => {
-    const space = namespace();
-    const db = await openPatients(space, first);
+    const ns = namespace();
+    const db = await openPatients(ns, first);
     await db.patients.insert(ada);
     await db.patients.insert({ ...ada, id: 'b', email: 'b@example.org', ward: 1, note: 'well' });
-    const pairs = await allPairs(url(), space);
+    const pairs = await allPairs(url(), ns);
     const rowOf = (id: string) =>
       pairs.find(({ key }) => new RegExp(`/row/patients[.]\\d+/${id}$`).test(key));
     const [one, other] = [rowOf('a'), rowOf('b')].map((pair) => JSON.parse(String(pair?.value)));
@@ -109,34 +109,34 @@ describe('encrypted columns', () => {
   });
 
   test('can be rotated to a new key by a program that has both keys', async () => {
-    const space = namespace();
-    const old = await openPatients(space, first);
+    const ns = namespace();
+    const old = await openPatients(ns, first);
     await old.patients.insert(ada);
     const both = { k1, k2 };
-    const db = await openPatients(space, { use: 'k2', keys: both });
+    const db = await openPatients(ns, { use: 'k2', keys: both });
     await db.patients.insert({ ...ada, id: 'b', email: 'b@example.org' });
     const again = db.patients.insert({ ...ada, id: 'c' });
     await expect(again).rejects.toMatchObject({ code: 'exists' });
     expect(await db.encryptAnew()).toBe(1);
     expect(await db.encryptAnew()).toBe(0);
-    const later = await openPatients(space, { use: 'k2', keys: { k2 } });
+    const later = await openPatients(ns, { use: 'k2', keys: { k2 } });
     expect(await later.patients.find({ email: ada.email }).all()).toEqual([ada]);
     await expect(old.patients.get('a')).rejects.toThrow('key k2 was not provided');
-    await expect(openPatients(space, first)).rejects.toThrow('key k2 was not provided');
+    await expect(openPatients(ns, first)).rejects.toThrow('key k2 was not provided');
   });
 
   test('are also rotated in large tables that the program does not declare', async () => {
-    const space = namespace();
+    const ns = namespace();
     const tables = { letters: table({ id: integer().primary(), body: text().encrypted() }) };
     const openLetters = async (encryption: EncryptionKeys) => {
-      const db = await open({ etcd: url(), namespace: space, tables, encryption });
+      const db = await open({ etcd: url(), namespace: ns, tables, encryption });
       onTestFinished(() => db.close());
       return db;
     };
     const body = 'x'.repeat(40_000);
     const letters = Array.from({ length: 50 }, (_, id) => ({ id, body }));
     await (await openLetters(first)).letters.insertMany(letters);
-    const db = await openPatients(space, { use: 'k2', keys: { k1, k2 } });
+    const db = await openPatients(ns, { use: 'k2', keys: { k1, k2 } });
     expect(await db.encryptAnew()).toBe(50);
     const later = await openLetters({ use: 'k2', keys: { k2 } });
     expect(await later.letters.find().all()).toEqual(letters);

@@ -3,7 +3,7 @@ import type { CallProperties } from '@grpc/grpc-js';
 import { Etcd3, type IOptions } from 'etcd3';
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { calls, openFixture } from '../../support/e2db-calls.ts';
-import { type EtcdProcess, healthy } from '../../support/etcd-launcher.ts';
+import { type EtcdProcess, waitUntilEtcdHealthy } from '../../support/etcd-launcher.ts';
 import { PartitionableEtcd } from '../../support/partitionable-etcd.ts';
 import { type DropRule, isAppliedTxn, startReplyDropper } from '../../support/reply-dropper.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
@@ -69,7 +69,7 @@ async function leaderSeenBy(member: EtcdProcess): Promise<'itself' | 'another' |
   return leader === header.member_id ? 'itself' : 'another';
 }
 
-function memberThatIs(role: string): Promise<EtcdProcess> {
+function findMemberByRole(role: string): Promise<EtcdProcess> {
   const { members } = etcd.cluster;
   const find = async () => {
     const leaders = await Promise.all(members.map(leaderSeenBy));
@@ -105,7 +105,7 @@ describe('every call succeeds exactly once', () => {
   });
 
   test('when the leader dies in the middle of the call', async () => {
-    const member = await memberThatIs('leader');
+    const member = await findMemberByRole('leader');
     const run = await prepareCallsOn(member);
     await member.pause();
     // The pause only lets the requests reach the socket. The test holds for any timing.
@@ -113,14 +113,14 @@ describe('every call succeeds exactly once', () => {
   });
 
   test.each(['leader', 'follower'])('when the %s hangs', async (role) => {
-    const member = await memberThatIs(role);
+    const member = await findMemberByRole(role);
     const run = await prepareCallsOn(member);
     await hang(member);
     await run();
   });
 
   test('when the leader is cut off from its peers', async () => {
-    const member = await memberThatIs('leader');
+    const member = await findMemberByRole('leader');
     const run = await prepareCallsOn(member);
     onTestFinished(() => etcd.reconnect());
     etcd.isolate(member);
@@ -128,12 +128,12 @@ describe('every call succeeds exactly once', () => {
   });
 
   test('when a member has lost its leader', async () => {
-    const member = await memberThatIs('follower');
+    const member = await findMemberByRole('follower');
     const run = await prepareCallsOn(member);
     onTestFinished(() => etcd.reconnect());
     etcd.isolate(member);
-    const hasNone = async () => (await leaderSeenBy(member)) === 'none';
-    await waitUntil(hasNone, { what: `${member.name} has no leader`, withinMs: 60_000 });
+    const hasNoLeader = async () => (await leaderSeenBy(member)) === 'none';
+    await waitUntil(hasNoLeader, { what: `${member.name} has no leader`, withinMs: 60_000 });
     await run();
   });
 
@@ -153,7 +153,7 @@ describe('every call succeeds exactly once', () => {
         const run = await prepareCallsOn(member);
         const restarted = member.kill('SIGTERM').then(() => member.restart());
         await Promise.all([run(), restarted]);
-        await healthy(member, 90_000);
+        await waitUntilEtcdHealthy(member, 90_000);
       }
     };
     const write = async () => {
@@ -201,7 +201,7 @@ describe('every call succeeds exactly once', () => {
 
 describe('a lock', () => {
   test('stays held for longer than its TTL when the leader hangs', async () => {
-    const member = await memberThatIs('leader');
+    const member = await findMemberByRole('leader');
     const { options, unpin } = pinnedTo(member);
     // The keep-alive must not wait for this timeout.
     const { db, reopen } = await fixtureOn(options, { timeoutMs: 30_000 });
@@ -216,7 +216,7 @@ describe('a lock', () => {
   });
 
   test('aborts its signal before another caller gets it', async () => {
-    const member = await memberThatIs('follower');
+    const member = await findMemberByRole('follower');
     const { db, namespace } = await fixtureOn({ hosts: member.clientUrl }, { timeoutMs: 60_000 });
     const hosts = etcd.cluster.clientUrls.filter((url) => url !== member.clientUrl);
     const other = await fixtureOn({ hosts }, { namespace });
@@ -233,8 +233,8 @@ describe('a lock', () => {
 test('without quorum, a call fails with the reason of each member', async () => {
   const [first, second, third] = etcd.cluster.members as [EtcdProcess, EtcdProcess, EtcdProcess];
   await Promise.all([kill(first), kill(second)]);
-  const hasNone = async () => (await leaderSeenBy(third)) === 'none';
-  await waitUntil(hasNone, { what: `${third.name} has no leader`, withinMs: 60_000 });
+  const hasNoLeader = async () => (await leaderSeenBy(third)) === 'none';
+  await waitUntil(hasNoLeader, { what: `${third.name} has no leader`, withinMs: 60_000 });
   const limits = { patienceMs: 500, timeoutMs: 30_000 };
   const problem = await fixtureOn({ hosts: etcd.cluster.clientUrls }, limits).catch(
     (error) => error,

@@ -4,7 +4,12 @@ import { openWithStore } from '../../../src/e2db/database.ts';
 import { E2dbError } from '../../../src/e2db/errors.ts';
 import type { Request } from '../../../src/e2db/etcd.ts';
 import { integer, serial, table, text } from '../../../src/e2db/index.ts';
-import { expectWhole, lostAnswer, type Tamper, tampered } from '../../support/e2db-audit.ts';
+import {
+  expectConsistentIndexes,
+  type Interceptor,
+  interceptedStore,
+  lostResponseError,
+} from '../../support/e2db-audit.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -15,29 +20,33 @@ const tables = { people };
 const ada = { name: 'Ada', team: 'core', age: 36 };
 
 async function openPeople(
-  space: string,
-  tamper: Tamper = (_, next) => next(),
+  ns: string,
+  tamper: Interceptor = (_, next) => next(),
   patienceMs = 10_000,
 ) {
-  const db = await openWithStore(tampered(url(), tamper), { namespace: space, tables, patienceMs });
+  const db = await openWithStore(interceptedStore(url(), tamper), {
+    namespace: ns,
+    tables,
+    patienceMs,
+  });
   onTestFinished(() => db.close());
   return db;
 }
 
-const isRow = (request: Request) =>
+const isRowWrite = (request: Request) =>
   request.success.some((one) => 'put' in one && one.put.includes('/row/'));
 
 describe('a lost response', () => {
   test('does not cause an applied write to be repeated', async () => {
-    const space = namespace();
+    const ns = namespace();
     let losses = 0;
-    const db = await openPeople(space, async (request, next) => {
-      const answer = await next();
-      if (!isRow(request) || losses >= 2) return answer;
+    const db = await openPeople(ns, async (request, next) => {
+      const response = await next();
+      if (!isRowWrite(request) || losses >= 2) return response;
       losses += 1;
-      throw lostAnswer();
+      throw lostResponseError();
     });
-    const other = await openPeople(space);
+    const other = await openPeople(ns);
     expect(await db.people.insert(ada)).toEqual({ id: 1, ...ada });
     const raise = db.people.update(1, { age: 37 });
     const more = other.people.insertMany([1, 2, 3].map((at) => ({ ...ada, name: `${at}` })));
@@ -50,9 +59,9 @@ describe('a lost response', () => {
   test('causes a retry if the request never arrived', async () => {
     let losses = 0;
     const db = await openPeople(namespace(), (request, next) => {
-      if (!isRow(request) || losses > 0) return next();
+      if (!isRowWrite(request) || losses > 0) return next();
       losses += 1;
-      throw lostAnswer();
+      throw lostResponseError();
     });
     await db.people.insert(ada);
     expect(await db.people.find().count()).toBe(1);
@@ -61,9 +70,9 @@ describe('a lost response', () => {
   test('does not let the delayed original request apply after the retry', async () => {
     const late: (() => Promise<unknown>)[] = [];
     const db = await openPeople(namespace(), (request, next) => {
-      if (!isRow(request) || late.length > 0) return next();
+      if (!isRowWrite(request) || late.length > 0) return next();
       late.push(next);
-      throw lostAnswer();
+      throw lostResponseError();
     });
     await db.people.insert(ada);
     await db.people.delete(1);
@@ -74,9 +83,9 @@ describe('a lost response', () => {
 
   test('is reported as outcome-unknown when etcd stays unreachable', async () => {
     let isGone = false;
-    const tamper: Tamper = (request, next) => {
-      isGone ||= isRow(request);
-      return isGone ? Promise.reject(lostAnswer()) : next();
+    const tamper: Interceptor = (request, next) => {
+      isGone ||= isRowWrite(request);
+      return isGone ? Promise.reject(lostResponseError()) : next();
     };
     const db = await openPeople(namespace(), tamper, 300);
     await expect(db.people.insert(ada)).rejects.toMatchObject({ code: 'outcome-unknown' });
@@ -93,25 +102,25 @@ test.each([
     'etcd rejected the request: etcdserver: mvcc: database space exceeded',
   );
   const db = await openPeople(namespace(), async (request, next) => {
-    if (!isRow(request)) return next();
+    if (!isRowWrite(request)) return next();
     if (isApplied) await next();
     throw overQuota;
   });
-  const result = await db.people.insert(ada).catch((problem) => problem);
+  const result = await db.people.insert(ada).catch((error) => error);
   expect(result).toEqual(isApplied ? { id: 1, ...ada } : overQuota);
   expect(await db.people.find().count()).toBe(isApplied ? 1 : 0);
 });
 
 test('a write that never arrives is not retried forever', async () => {
-  const tamper: Tamper = (request, next) =>
-    isRow(request) ? Promise.reject(lostAnswer()) : next();
+  const tamper: Interceptor = (request, next) =>
+    isRowWrite(request) ? Promise.reject(lostResponseError()) : next();
   const db = await openPeople(namespace(), tamper, 300);
   await expect(db.people.insert(ada)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test('a crash before or after any request leaves the table consistent', async () => {
-  const work = async (space: string, tamper: Tamper) => {
-    const db = await openPeople(space, tamper);
+  const work = async (ns: string, tamper: Interceptor) => {
+    const db = await openPeople(ns, tamper);
     await db.people.insert(ada);
     await db.people.insertMany([1, 2, 3].map((at) => ({ ...ada, name: `${at}` })));
     await db.people.update(2, { name: 'Bob', team: 'x' });
@@ -128,19 +137,19 @@ test('a crash before or after any request leaves the table consistent', async ()
     return next();
   });
   for (let last = 0; last < 2 * requests; last += 1) {
-    const space = namespace();
+    const ns = namespace();
     let count = 0;
-    const died = new E2dbError('etcd', 'the program has died');
-    const end = work(space, async (_, next) => {
+    const crash = new E2dbError('etcd', 'the program has died');
+    const end = work(ns, async (_, next) => {
       count += 1;
       if (count <= last / 2) return next();
       if (count === Math.ceil(last / 2)) await next();
-      throw died;
+      throw crash;
     });
-    await expect(end).rejects.toBe(died);
-    const db = await openPeople(space);
+    await expect(end).rejects.toBe(crash);
+    const db = await openPeople(ns);
     await db.people.insert({ ...ada, name: 'last' });
-    await expectWhole(url(), space, tables);
+    await expectConsistentIndexes(url(), ns, tables);
     db.close();
   }
 });
@@ -194,8 +203,8 @@ describe('a transaction that has read a range', () => {
   test('can read a hundred rows that have a lease', async () => {
     const db = await openPeople(namespace());
     const lease = await db.lease({ ttlSeconds: 60 });
-    const given = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at}` }));
-    await db.people.insertMany(given, { lease });
+    const input = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at}` }));
+    await db.people.insertMany(input, { lease });
     const sum = await db.tx(async (t) => {
       const { length } = await t.people.find(count).all();
       return t.people.insert({ ...ada, name: 'sum', team: 'x', age: length });
@@ -204,11 +213,11 @@ describe('a transaction that has read a range', () => {
   });
 
   test('sees one consistent revision across concurrent reads', async () => {
-    const space = namespace();
-    const writer = await openPeople(space);
+    const ns = namespace();
+    const writer = await openPeople(ns);
     await writer.people.insert(ada);
     let reads = Number.NEGATIVE_INFINITY;
-    const db = await openPeople(space, async (_, next) => {
+    const db = await openPeople(ns, async (_, next) => {
       reads += 1;
       if (reads === 2) await writer.people.update(1, { team: 'x' });
       return next();
@@ -221,10 +230,10 @@ describe('a transaction that has read a range', () => {
   });
 
   test('never creates a duplicate in concurrent find-or-insert calls', async () => {
-    const space = namespace();
-    const programs = await Promise.all(Array.from({ length: 4 }, () => openPeople(space)));
+    const ns = namespace();
+    const clients = await Promise.all(Array.from({ length: 4 }, () => openPeople(ns)));
     const rows = await Promise.all(
-      programs.map((db) =>
+      clients.map((db) =>
         db.tx(async (t) => (await t.people.find({ name: 'Ada' }).first()) ?? t.people.insert(ada)),
       ),
     );
@@ -255,23 +264,23 @@ describe('a transaction that has read a range', () => {
     const db = await openPeople(namespace(), undefined, 5_000);
     await db.people.insert(ada);
     let attempts = 0;
-    const disturbed = (team: string) =>
+    const txWithConcurrentInsert = (team: string) =>
       db.tx(async (t) => {
         await t.people.find(count).all();
         attempts += 1;
         await db.people.insert({ ...ada, name: `${attempts}`, team });
         await t.people.insert({ ...ada, name: `${attempts}t`, team: 'x' });
       });
-    await disturbed('y');
+    await txWithConcurrentInsert('y');
     expect(attempts).toBe(1);
-    await expect(disturbed('core')).rejects.toMatchObject({ code: 'conflict' });
+    await expect(txWithConcurrentInsert('core')).rejects.toMatchObject({ code: 'conflict' });
     expect(attempts).toBeGreaterThan(3);
   });
 
   test('detects a conflict after reading hundreds of rows', async () => {
     const db = await openPeople(namespace());
-    const given = Array.from({ length: 400 }, (_, at) => ({ ...ada, name: `${at}` }));
-    await db.people.insertMany(given);
+    const input = Array.from({ length: 400 }, (_, at) => ({ ...ada, name: `${at}` }));
+    await db.people.insertMany(input);
     let attempts = 0;
     await db.tx(async (t) => {
       attempts += 1;
@@ -285,17 +294,17 @@ describe('a transaction that has read a range', () => {
 
 describe('a lock', () => {
   test('has one holder at a time, and blocks the holder’s writes once it is lost', async () => {
-    const space = namespace();
-    const [one, other] = [await openPeople(space), await openPeople(space)];
+    const ns = namespace();
+    const [one, other] = [await openPeople(ns), await openPeople(ns)];
     let inside = 0;
-    const alone = (db: typeof one) =>
+    const runExclusively = (db: typeof one) =>
       db.lock('import', async () => {
         inside += 1;
         expect(inside).toBe(1);
         await db.people.find().count();
         inside -= 1;
       });
-    await Promise.all([alone(one), alone(other), alone(one)]);
+    await Promise.all([runExclusively(one), runExclusively(other), runExclusively(one)]);
     await one.lock('import', async (held) => {
       const wait = other.lock('import', async () => undefined, { waitMs: 50 });
       await expect(wait).rejects.toMatchObject({ code: 'lock-taken' });
@@ -308,16 +317,16 @@ describe('a lock', () => {
   });
 
   test('can be awaited indefinitely without polling, even after compaction', async () => {
-    const space = namespace();
+    const ns = namespace();
     let requests = 0;
-    const holder = await openPeople(space);
-    const other = await openPeople(space, (_, next) => {
+    const holder = await openPeople(ns);
+    const other = await openPeople(ns, (_, next) => {
       requests += 1;
       return next();
     });
     await holder.people.insert(ada);
     const wait = await holder.lock('import', async () => {
-      await forget();
+      await compactHistory();
       requests = 0;
       const waiting = other.lock('import', async () => 'done', {
         waitMs: Number.POSITIVE_INFINITY,
@@ -343,7 +352,7 @@ describe('a lock', () => {
   });
 
   /** Compacts the history of etcd. */
-  async function forget(): Promise<void> {
+  async function compactHistory(): Promise<void> {
     const client = new Etcd3({ hosts: url() });
     const { header } = await client.kv.put({ key: Buffer.from('now'), value: Buffer.from('') });
     await client.kv.compact({ revision: header.revision });
@@ -359,8 +368,8 @@ describe('a lock', () => {
 });
 
 test('rows with a TTL expire together with their index entries', async () => {
-  const space = namespace();
-  const db = await openPeople(space);
+  const ns = namespace();
+  const db = await openPeople(ns);
   // The row must outlive the next two calls on a busy machine.
   await db.people.insert(ada, { ttlSeconds: 6 });
   await db.people.update(1, { team: 'x' });
@@ -368,7 +377,7 @@ test('rows with a TTL expire together with their index entries', async () => {
   const isGone = async () => (await db.people.find({ team: 'x' }).count()) === 0;
   await waitUntil(isGone, { what: 'the row is gone', withinMs: 20_000 });
   await db.people.insert(ada);
-  await expectWhole(url(), space, tables);
+  await expectConsistentIndexes(url(), ns, tables);
 });
 
 test('a row gets a new lease if its TTL expires during a failover', async () => {
@@ -395,8 +404,8 @@ test('a row gets a new lease if its TTL expires during a failover', async () => 
 
 test('rows with a TTL remain when later rows of the same batch fail', async () => {
   const db = await openPeople(namespace());
-  const given = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at % 99}` }));
-  const insert = db.people.insertMany(given, { ttlSeconds: 60 });
+  const input = Array.from({ length: 100 }, (_, at) => ({ ...ada, name: `${at % 99}` }));
+  const insert = db.people.insertMany(input, { ttlSeconds: 60 });
   await expect(insert).rejects.toMatchObject({ code: 'exists' });
   expect(await db.people.find().count()).toBeGreaterThan(0);
 });

@@ -14,7 +14,7 @@ import {
   table,
   text,
 } from '../../../src/e2db/index.ts';
-import { expectWhole, isWrite, tampered } from '../../support/e2db-audit.ts';
+import { expectConsistentIndexes, interceptedStore, isWrite } from '../../support/e2db-audit.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
 import { randomRuns } from '../../support/samples.ts';
 
@@ -89,14 +89,14 @@ interface Tables {
   readonly items: Awaited<ReturnType<typeof openItems>>['items'];
 }
 
-async function openItems(space: string) {
-  return open({ etcd: url(), namespace: space, tables: { items } });
+async function openItems(ns: string) {
+  return open({ etcd: url(), namespace: ns, tables: { items } });
 }
 
 const codeOf = ({ code }: { readonly code: string }) => code;
 
 /** Applies one step to the table and returns the result as JSON. */
-async function doStep(db: Tables, one: Step): Promise<string> {
+async function applyToTable(db: Tables, one: Step): Promise<string> {
   const result = async () => {
     if ('row' in one) {
       const write = one.do === 'insert' ? db.items.insert(one.row) : db.items.upsert(one.row);
@@ -113,7 +113,7 @@ async function doStep(db: Tables, one: Step): Promise<string> {
   return JSON.stringify((await result()) ?? null);
 }
 
-function doInModel(model: Model, one: Step): string {
+function applyToModel(model: Model, one: Step): string {
   const result = () => {
     if ('row' in one) {
       const isTaken = one.do === 'insert' && model.rows.has(one.row.id);
@@ -121,10 +121,10 @@ function doInModel(model: Model, one: Step): string {
     }
     if ('id' in one) return one.do === 'get' ? model.rows.get(one.id) : model.rows.delete(one.id);
     const found = model.all().filter(queries[one.query]?.[1] ?? (() => false));
-    const sizeIn = (row: Item) => row[one.order] ?? Number.NEGATIVE_INFINITY;
+    const sortValue = (row: Item) => row[one.order] ?? Number.NEGATIVE_INFINITY;
     const sorted = found.sort((a, b) => {
-      if (sizeIn(a) === sizeIn(b)) return a.id < b.id ? -1 : 1;
-      return sizeIn(a) < sizeIn(b) ? -1 : 1;
+      if (sortValue(a) === sortValue(b)) return a.id < b.id ? -1 : 1;
+      return sortValue(a) < sortValue(b) ? -1 : 1;
     });
     return [one.down ? sorted.reverse() : sorted, found.length];
   };
@@ -141,42 +141,45 @@ const sortedJson = (text: string) =>
 test('a table behaves like the in-memory model, and its indexes stay consistent', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
-      const space = namespace();
-      const db = await openItems(space);
+      const ns = namespace();
+      const db = await openItems(ns);
       const model = new Model();
       for (const one of steps) {
-        expect(sortedJson(await doStep(db, one))).toBe(sortedJson(doInModel(model, one)));
+        expect(sortedJson(await applyToTable(db, one))).toBe(sortedJson(applyToModel(model, one)));
       }
       db.close();
-      await expectWhole(url(), space, { items });
+      await expectConsistentIndexes(url(), ns, { items });
     }),
     { numRuns: randomRuns(80) },
   );
 });
 
 /** A committed transaction: its revision, its steps and their results. */
-interface Done {
+interface CommittedTx {
   readonly revision: number;
   readonly steps: readonly Step[];
   readonly seen: readonly string[];
 }
 
 /** Runs transactions in sequence, as one program would, and records them. */
-async function work(space: string, transactions: readonly (readonly Step[])[]): Promise<Done[]> {
+async function runTransactions(
+  ns: string,
+  transactions: readonly (readonly Step[])[],
+): Promise<CommittedTx[]> {
   let revision = 0;
-  const store = tampered(url(), async (request, next) => {
-    const answer = await next();
-    if (isWrite(request) && answer.held) revision = answer.revision;
-    return answer;
+  const store = interceptedStore(url(), async (request, next) => {
+    const response = await next();
+    if (isWrite(request) && response.held) revision = response.revision;
+    return response;
   });
   const log = table({ id: text().primary() });
-  const db = await openWithStore(store, { namespace: space, tables: { items, log } });
-  const history: Done[] = [];
+  const db = await openWithStore(store, { namespace: ns, tables: { items, log } });
+  const history: CommittedTx[] = [];
   for (const steps of transactions) {
     let seen: string[] = [];
     await db.tx(async (t) => {
       seen = [];
-      for (const one of steps) seen.push(sortedJson(await doStep(t, one)));
+      for (const one of steps) seen.push(sortedJson(await applyToTable(t, one)));
       // Force a write, because a read-only transaction has no revision of its own.
       await t.log.upsert({ id: `${Math.random()}` });
     });
@@ -187,22 +190,22 @@ async function work(space: string, transactions: readonly (readonly Step[])[]): 
 }
 
 describe('concurrent transactions of several programs', () => {
-  const isQuiet = (one: Step) =>
+  const cannotFail = (one: Step) =>
     !('row' in one) || (one.do === 'upsert' && one.row.badge === undefined);
-  const transaction = fc.array(step.filter(isQuiet), { minLength: 2, maxLength: 6 });
+  const transaction = fc.array(step.filter(cannotFail), { minLength: 2, maxLength: 6 });
   const program = fc.array(transaction, { minLength: 6, maxLength: 6 });
 
   test('are serializable', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(program, { minLength: 4, maxLength: 4 }), async (programs) => {
-        const space = namespace();
-        const histories = await Promise.all(programs.map((one) => work(space, one)));
+        const ns = namespace();
+        const histories = await Promise.all(programs.map((one) => runTransactions(ns, one)));
         const all = histories.flat().sort((a, b) => a.revision - b.revision);
         const model = new Model();
         for (const { steps, seen } of all) {
-          expect(seen).toEqual(steps.map((one) => sortedJson(doInModel(model, one))));
+          expect(seen).toEqual(steps.map((one) => sortedJson(applyToModel(model, one))));
         }
-        const db = await openItems(space);
+        const db = await openItems(ns);
         expect(await db.items.find().orderBy('id').all()).toEqual(model.all());
         db.close();
       }),
@@ -211,8 +214,8 @@ describe('concurrent transactions of several programs', () => {
   });
 
   test('let only one insert a unique value', async () => {
-    const space = namespace();
-    const programs = await Promise.all(Array.from({ length: 5 }, () => openItems(space)));
+    const ns = namespace();
+    const programs = await Promise.all(Array.from({ length: 5 }, () => openItems(ns)));
     onTestFinished(() => {
       for (const db of programs) db.close();
     });
@@ -222,23 +225,23 @@ describe('concurrent transactions of several programs', () => {
     expect((await Promise.all(inserts)).sort()).toEqual(
       [...Array(4).fill('exists'), 'done'].sort(),
     );
-    await expectWhole(url(), space, { items });
+    await expectConsistentIndexes(url(), ns, { items });
   });
 
   test('lose no increment', async () => {
-    const space = namespace();
-    const programs = await Promise.all(Array.from({ length: 4 }, () => openItems(space)));
+    const ns = namespace();
+    const programs = await Promise.all(Array.from({ length: 4 }, () => openItems(ns)));
     onTestFinished(() => {
       for (const db of programs) db.close();
     });
     const [first] = programs;
     await first?.items.insert({ id: 'a', group: 'x', size: 0 });
-    const countUp = (db: (typeof programs)[number]) =>
+    const increment = (db: (typeof programs)[number]) =>
       db.tx(async (t) => {
         const size = (await t.items.get('a'))?.size ?? 0;
         await t.items.update('a', { size: size + 1 });
       });
-    await Promise.all(programs.flatMap((db) => [countUp(db), countUp(db), countUp(db)]));
+    await Promise.all(programs.flatMap((db) => [increment(db), increment(db), increment(db)]));
     expect((await first?.items.get('a'))?.size).toBe(12);
   });
 });

@@ -3,20 +3,20 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { openWithStore } from '../../../src/e2db/database.ts';
 import { E2dbError } from '../../../src/e2db/errors.ts';
 import { integer, open, serial, type Tables, table, text } from '../../../src/e2db/index.ts';
-import { expectWhole, tampered } from '../../support/e2db-audit.ts';
+import { expectConsistentIndexes, interceptedStore } from '../../support/e2db-audit.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
 
 const { url, namespace } = oneEtcd();
 
-async function openWith<const T extends Tables>(space: string, tables: T) {
-  const options = { namespace: space, tables, patienceMs: 30_000 };
+async function openWith<const T extends Tables>(ns: string, tables: T) {
+  const options = { namespace: ns, tables, patienceMs: 30_000 };
   const db = await open({ etcd: url(), ...options });
   onTestFinished(() => db.close());
   return db;
 }
 
 const people = table({ id: serial(), name: text() });
-const second = table(
+const peopleV2 = table(
   { id: serial(), first: text().unique(), last: text().index() },
   {
     version: 2,
@@ -32,35 +32,35 @@ const names = Array.from({ length: 230 }, (_, at) => ({ name: `f${at} l${at % 7}
 
 describe('a table with a new schema version', () => {
   test('migrates its rows once, and locks out older programs', async () => {
-    const space = namespace();
-    const old = await openWith(space, { people });
+    const ns = namespace();
+    const old = await openWith(ns, { people });
     await old.people.insertMany(names);
     const watched: string[] = [];
     old.people
       .find()
       .watch()
       .subscribe({ error: ({ code }) => watched.push(code) });
-    const [db, twin] = await Promise.all([
-      openWith(space, { people: second }),
-      openWith(space, { people: second }),
+    const [db, otherDb] = await Promise.all([
+      openWith(ns, { people: peopleV2 }),
+      openWith(ns, { people: peopleV2 }),
     ]);
     expect(await db.people.find({ last: 'l3' }).count()).toBe(33);
-    expect(await twin.people.get(230)).toEqual({ id: 230, first: 'f229', last: 'l5' });
+    expect(await otherDb.people.get(230)).toEqual({ id: 230, first: 'f229', last: 'l5' });
     expect(await db.people.insert({ first: 'new', last: 'x' })).toMatchObject({ id: 231 });
-    await expectWhole(url(), space, { people: second });
+    await expectConsistentIndexes(url(), ns, { people: peopleV2 });
     await expect(old.people.get(1)).rejects.toThrow('is at version 2');
     await expect(old.people.insert({ name: 'x' })).rejects.toMatchObject({ code: 'schema' });
-    await expect(openWith(space, { people })).rejects.toThrow(
+    await expect(openWith(ns, { people })).rejects.toThrow(
       'this program declares the older version 1',
     );
     await expect.poll(() => watched).toEqual(['schema']);
   });
 
   test('loses no write made during the migration', async () => {
-    const space = namespace();
-    const old = await openWith(space, { people });
+    const ns = namespace();
+    const old = await openWith(ns, { people });
     await old.people.insertMany(names);
-    const migration = openWith(space, { people: second });
+    const migration = openWith(ns, { people: peopleV2 });
     let written = 0;
     const codes: string[] = [];
     while (codes.length === 0) {
@@ -77,82 +77,82 @@ describe('a table with a new schema version', () => {
   });
 
   test('stays unchanged if a row is invalid or violates a unique index', async () => {
-    const space = namespace();
-    const old = await openWith(space, { people });
+    const ns = namespace();
+    const old = await openWith(ns, { people });
     await old.people.insertMany([...names, { name: 'f1 again' }]);
-    await expect(openWith(space, { people: second })).rejects.toThrow('Nothing was changed.');
+    await expect(openWith(ns, { people: peopleV2 })).rejects.toThrow('Nothing was changed.');
     const strict = table({ id: serial(), age: integer() }, { version: 2 });
-    await expect(openWith(space, { people: strict })).rejects.toThrow('people.age is missing.');
+    await expect(openWith(ns, { people: strict })).rejects.toThrow('people.age is missing.');
     expect(await old.people.insert({ name: 'x' })).toMatchObject({ name: 'x' });
     expect(await old.people.find().count()).toBe(232);
-    await expectWhole(url(), space, { people });
+    await expectConsistentIndexes(url(), ns, { people });
   });
 
   test('stays consistent if the program crashes at any point of the migration', async () => {
-    const died = new E2dbError('etcd', 'the program has died');
+    const crash = new E2dbError('etcd', 'the program has died');
     for (let last = 3; last < 30; last += 1) {
-      const space = namespace();
-      const old = await openWith(space, { people });
+      const ns = namespace();
+      const old = await openWith(ns, { people });
       await old.people.insertMany(names.slice(0, 120));
       let count = 0;
-      const store = tampered(url(), async (_, next) => {
+      const store = interceptedStore(url(), async (_, next) => {
         count += 1;
-        if (count > last) throw died;
+        if (count > last) throw crash;
         return next();
       });
-      const dying = { ...store, revokeLease: () => Promise.reject(died) };
-      const options = { namespace: space, tables: { people: second } };
-      const end = await openWithStore(dying, options).then(
+      const crashingStore = { ...store, revokeLease: () => Promise.reject(crash) };
+      const options = { namespace: ns, tables: { people: peopleV2 } };
+      const end = await openWithStore(crashingStore, options).then(
         (db) => db.close(),
-        (problem) => problem,
+        (error) => error,
       );
-      await endAllLeases();
+      await revokeAllLeases();
       if (end === undefined) {
         expect(last).toBeGreaterThan(8);
         return;
       }
       if (last % 2 === 0) await old.people.insert({ name: 'after all' }).catch(() => undefined);
-      const db = await openWith(space, { people: second });
+      const db = await openWith(ns, { people: peopleV2 });
       expect(await db.people.find().count()).toBeGreaterThanOrEqual(120);
-      await expectWhole(url(), space, { people: second });
+      await expectConsistentIndexes(url(), ns, { people: peopleV2 });
     }
     throw new Error('the migration never came to its end');
   });
 
   test('migrates large rows, and continues serial IDs after the highest key', async () => {
-    const space = namespace();
+    const ns = namespace();
     const named = table({ id: integer().primary(), name: text() });
-    const old = await openWith(space, { files: named });
+    const old = await openWith(ns, { files: named });
     const name = 'x'.repeat(20_000);
     await old.files.insertMany(Array.from({ length: 120 }, (_, at) => ({ id: 2 * at, name })));
     const counted = table({ id: serial(), name: text() }, { version: 2 });
-    const db = await openWith(space, { files: counted });
+    const db = await openWith(ns, { files: counted });
     expect(await db.files.find().count()).toBe(120);
     expect((await db.files.insert({ name: 'x' })).id).toBe(239);
   });
 
   test('does not look empty to reads that were in flight', async () => {
-    const space = namespace();
+    const ns = namespace();
     const held: (() => void)[] = [];
     let isHeld = false;
-    const store = tampered(url(), async (_, next) => {
+    const store = interceptedStore(url(), async (_, next) => {
       if (isHeld) await new Promise<void>((done) => held.push(done));
       return next();
     });
-    const old = await openWithStore(store, { namespace: space, tables: { people } });
+    const old = await openWithStore(store, { namespace: ns, tables: { people } });
     onTestFinished(() => old.close());
     await old.people.insert({ name: 'Ada' });
     isHeld = true;
     const late = old.people.get(1).catch(({ code }) => code);
     isHeld = false;
-    await openWith(space, { people: second });
+    await openWith(ns, { people: peopleV2 });
     // This read makes the program reload the schema, so the delayed read finds it already loaded.
     await expect(old.people.get(1)).rejects.toMatchObject({ code: 'schema' });
-    for (const resumeIncompleteStatus of held) resumeIncompleteStatus();
+    for (const release of held) release();
     expect(await late).toBe('schema');
   });
 
-  async function endAllLeases(): Promise<void> {
+  async function revokeAllLeases(): Promise<void> {
     const client = new Etcd3({ hosts: url() });
     const { leases } = await client.leaseClient.leaseLeases();
     for (const { ID } of leases) await client.leaseClient.leaseRevoke({ ID });
@@ -161,26 +161,26 @@ describe('a table with a new schema version', () => {
 });
 
 test('a schema change without a new version is refused, and other tables are not affected', async () => {
-  const space = namespace();
-  const db = await openWith(space, { people });
+  const ns = namespace();
+  const db = await openWith(ns, { people });
   const changed = table({ id: serial(), name: text().index() });
-  await expect(openWith(space, { people: changed })).rejects.toThrow('Increase the version');
-  const other = await openWith(space, { orders: table({ id: serial(), of: integer() }) });
+  await expect(openWith(ns, { people: changed })).rejects.toThrow('Increase the version');
+  const other = await openWith(ns, { orders: table({ id: serial(), of: integer() }) });
   await other.orders.insert({ of: 1 });
   expect(await db.people.insert({ name: 'x' })).toEqual({ id: 1, name: 'x' });
   await other.drop('orders');
   expect(await db.people.find().count()).toBe(1);
-  const anew = await openWith(space, { orders: table({ id: serial(), of: text() }) });
-  expect(await anew.orders.insert({ of: 'x' })).toEqual({ id: 1, of: 'x' });
+  const recreated = await openWith(ns, { orders: table({ id: serial(), of: text() }) });
+  expect(await recreated.orders.insert({ of: 'x' })).toEqual({ id: 1, of: 'x' });
   await expect(other.orders.get(1)).rejects.toMatchObject({ code: 'schema' });
 });
 
 test.each(['the same', 'another'])(
   'a transaction fails when a table that it only reads is dropped by %s program',
   async (who) => {
-    const space = namespace();
+    const ns = namespace();
     const tables = { people, sums: table({ id: serial(), of: integer() }) };
-    const [db, other] = [await openWith(space, tables), await openWith(space, tables)];
+    const [db, other] = [await openWith(ns, tables), await openWith(ns, tables)];
     await db.people.insert({ name: 'x' });
     const work = db.tx(async (t) => {
       const of = await t.people.find().count();
@@ -206,8 +206,8 @@ test.each([
     () => table({ id: serial() }, { indexes: [['x' as 'id']] }),
     'does not exist',
   ],
-])('an invalid declaration is refused: %s', (_, declare, sentence) => {
-  expect(declare).toThrow(sentence);
+])('an invalid declaration is refused: %s', (_, declare, message) => {
+  expect(declare).toThrow(message);
 });
 
 test('reserved table names and unsafe namespaces are refused', async () => {

@@ -30,8 +30,8 @@ import { oneEtcd } from '../../support/one-etcd.ts';
 
 const { url, namespace } = oneEtcd();
 
-async function openWith<const T extends Tables>(tables: T, space = namespace()) {
-  const db = await open({ etcd: url(), namespace: space, tables });
+async function openWith<const T extends Tables>(tables: T, ns = namespace()) {
+  const db = await open({ etcd: url(), namespace: ns, tables });
   onTestFinished(() => db.close());
   return db;
 }
@@ -198,16 +198,16 @@ describe('bugs of the first e2db', () => {
 
   test('hundreds of rows are inserted, changed and deleted at once', async () => {
     const db = await openWith({ roles });
-    const given = Array.from({ length: 300 }, (_, at) => ({ ...user, name: `${at}` }));
-    await db.roles.insertMany(given);
+    const input = Array.from({ length: 300 }, (_, at) => ({ ...user, name: `${at}` }));
+    await db.roles.insertMany(input);
     expect(await db.roles.find({ description: 'user' }).update({ note: 'x' })).toBe(300);
     expect(await db.roles.find({ note: 'x' }).delete()).toBe(300);
     const note = 'x'.repeat(60_000);
-    const wide = given.slice(0, 60).map((role) => ({ ...role, note }));
+    const wide = input.slice(0, 60).map((role) => ({ ...role, note }));
     expect(await db.roles.insertMany(wide)).toHaveLength(60);
     expect(await db.roles.find().update({ note: `${note}y` })).toBe(60);
     expect(await db.roles.find().delete()).toBe(60);
-    const whole = db.tx((t) => t.roles.insertMany(given));
+    const whole = db.tx((t) => t.roles.insertMany(input));
     await expect(whole).rejects.toThrow('etcd allows at most 128');
     expect(await db.roles.find().count()).toBe(0);
     const long = { ...user, name: 'long', note: 'x'.repeat(2 ** 21) };
@@ -280,8 +280,8 @@ test('pagination continues after the previous page despite concurrent writes', a
 });
 
 test('namespaces are isolated, and a long result can be iterated', async () => {
-  const shelf = { roles };
-  const [one, other] = [await openWith(shelf), await openWith(shelf)];
+  const schema = { roles };
+  const [one, other] = [await openWith(schema), await openWith(schema)];
   await one.roles.insertMany(Array.from({ length: 900 }, (_, at) => ({ ...user, name: `${at}` })));
   let count = 0;
   for await (const { id } of one.roles.find()) {

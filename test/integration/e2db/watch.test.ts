@@ -2,7 +2,7 @@ import { Etcd3, type IOptions, Range } from 'etcd3';
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { integer, open, serial, table, text } from '../../../src/e2db/index.ts';
-import { healthy } from '../../support/etcd-launcher.ts';
+import { waitUntilEtcdHealthy } from '../../support/etcd-launcher.ts';
 import { oneEtcd } from '../../support/one-etcd.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -11,9 +11,9 @@ const { etcd, url, namespace } = oneEtcd();
 const people = table({ id: serial(), name: text().unique(), team: text().index(), age: integer() });
 const ada = { name: 'Ada', team: 'core', age: 36 };
 
-async function openPeople(space = namespace(), way: string | IOptions = url()) {
-  const options = { namespace: space, tables: { people }, patienceMs: 30_000 };
-  const db = await open({ etcd: way, ...options });
+async function openPeople(ns = namespace(), connection: string | IOptions = url()) {
+  const options = { namespace: ns, tables: { people }, patienceMs: 30_000 };
+  const db = await open({ etcd: connection, ...options });
   onTestFinished(() => db.close());
   return db;
 }
@@ -38,8 +38,8 @@ describe('a watch', () => {
     await expect.poll(() => results).toEqual([0, 1]);
     await db.people.update(1, { team: 'x' });
     await db.people.delete(2);
-    const isAll = () => seen.length >= 5 && results.length >= 3;
-    await waitUntil(isAll, { what: 'all changes are seen', withinMs: 5_000, everyMs: 5 });
+    const hasAllChanges = () => seen.length >= 5 && results.length >= 3;
+    await waitUntil(hasAllChanges, { what: 'all changes are seen', withinMs: 5_000, everyMs: 5 });
     expect(seen).toEqual(['reset', 'added', 'changed', 'removed', 'removed']);
     expect(results).toEqual([0, 1, 1]);
   });
@@ -58,14 +58,14 @@ describe('a watch', () => {
     onTestFinished(() => client.close());
     const last = later[2]?.revision ?? 0;
     await client.kv.compact({ revision: last });
-    const anew = await firstValueFrom(query.watch({ since }));
-    expect(anew).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
+    const afterCompaction = await firstValueFrom(query.watch({ since }));
+    expect(afterCompaction).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
     // The change is still in the history, but the row's previous value is compacted.
     const left = await firstValueFrom(db.people.find({ age: 1 }).watch({ since: last }));
     expect(left).toMatchObject({ type: 'reset', rows: [] });
     // An etcd restored from a backup may not have reached that revision.
-    const never = await firstValueFrom(query.watch({ since: last + 1_000_000 }));
-    expect(never).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
+    const fromFuture = await firstValueFrom(query.watch({ since: last + 1_000_000 }));
+    expect(fromFuture).toMatchObject({ type: 'reset', rows: [{ age: 2 }] });
   });
 
   test('repeats all changes of a transaction when resumed from one of them', async () => {
@@ -86,14 +86,14 @@ describe('a watch', () => {
   });
 
   test('resets when resumed from a revision with another schema version', async () => {
-    const space = namespace();
-    const old = await openPeople(space);
+    const ns = namespace();
+    const old = await openPeople(ns);
     await old.people.insert(ada);
     const { revision: since } = await firstValueFrom(old.people.find().watch());
     await old.people.delete(1);
     await old.people.insert({ ...ada, name: 'Bob' });
     const next = { people: table(people.columns, { version: 2 }) };
-    const db = await open({ etcd: url(), namespace: space, tables: next });
+    const db = await open({ etcd: url(), namespace: ns, tables: next });
     onTestFinished(() => db.close());
     const first = await firstValueFrom(db.people.find().watch({ since }));
     expect(first).toMatchObject({ type: 'reset', rows: [{ name: 'Bob' }] });
@@ -113,11 +113,11 @@ describe('a watch', () => {
     await etcd().kill();
     const insert = db.people.insert(ada);
     etcd().restart();
-    await healthy(etcd());
+    await waitUntilEtcdHealthy(etcd());
     await insert;
     await db.people.update(1, { age: 1 });
-    const isAll = () => seen.length === 3;
-    await waitUntil(isAll, { what: 'all changes are seen', withinMs: 20_000, everyMs: 20 });
+    const hasAllChanges = () => seen.length === 3;
+    await waitUntil(hasAllChanges, { what: 'all changes are seen', withinMs: 20_000, everyMs: 20 });
     expect(seen).toEqual(['reset', 'added', 'changed']);
   });
 
@@ -133,8 +133,8 @@ describe('a watch', () => {
     client.close();
     const hosts = url();
     const auth = { username: 'app', password: 'secret' };
-    const space = namespace();
-    const db = await openPeople(space, { hosts, auth });
+    const ns = namespace();
+    const db = await openPeople(ns, { hosts, auth });
     const seen: string[] = [];
     const watch = db.people.find().watch();
     const subscription = watch.subscribe({
@@ -142,24 +142,24 @@ describe('a watch', () => {
       error: ({ code }) => seen.push(code),
     });
     onTestFinished(() => subscription.unsubscribe());
-    const sees = (count: number) =>
+    const waitForEvents = (count: number) =>
       waitUntil(() => seen.length === count, { what: `${count} are seen`, withinMs: 20_000 });
-    await sees(1);
+    await waitForEvents(1);
     // etcd keeps auth tokens in memory, so a restart invalidates them.
     await restart();
-    await (await openPeople(space, { hosts, auth })).people.insert(ada);
-    await sees(2);
+    await (await openPeople(ns, { hosts, auth })).people.insert(ada);
+    await waitForEvents(2);
     const root = new Etcd3({ hosts, auth: { ...auth, username: 'root' } });
     await root.role('app').revoke({ permission: 'Readwrite', range });
     root.close();
     await restart();
-    await sees(3);
+    await waitForEvents(3);
     expect(seen).toEqual(['reset', 'added', 'etcd']);
   });
 
   async function restart(): Promise<void> {
     await etcd().kill();
     etcd().restart();
-    await healthy(etcd());
+    await waitUntilEtcdHealthy(etcd());
   }
 });

@@ -7,7 +7,7 @@ import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { firstExecutable } from '../../../src/etcd/binaries/probe-binaries.ts';
 
 /** Creates a temporary directory that `await using` removes. */
-export async function temporaryFolder(): Promise<{ path: string } & AsyncDisposable> {
+export async function temporaryDirectory(): Promise<{ path: string } & AsyncDisposable> {
   const path = await mkdtemp(join(tmpdir(), 'e2d-binaries-'));
   const dispose = () => rm(path, { recursive: true, force: true });
   return { path, [Symbol.asyncDispose]: dispose };
@@ -25,8 +25,8 @@ export interface FakeEtcd {
 export async function writeFakeEtcd(dir: string, fake: FakeEtcd): Promise<string> {
   await mkdir(dir, { recursive: true });
   const etcd = fake.behaviour ?? `echo 'etcd Version: ${fake.version}'`;
-  const programs = { etcd, etcdctl: 'exit 0', etcdutl: 'exit 0' };
-  for (const [name, script] of Object.entries(programs)) {
+  const binaries = { etcd, etcdctl: 'exit 0', etcdutl: 'exit 0' };
+  for (const [name, script] of Object.entries(binaries)) {
     if (fake.without?.includes(name)) continue;
     await writeFile(join(dir, name), `#!/bin/sh\n${script}\n`);
     await chmod(join(dir, name), 0o755);
@@ -47,12 +47,12 @@ export async function packFakeRelease(
 }
 
 /** Returns a PATH that contains only the named binaries of this machine. */
-export async function pathWith(dir: string, programs: readonly string[]): Promise<string> {
+export async function pathWith(dir: string, binaries: readonly string[]): Promise<string> {
   await mkdir(dir, { recursive: true });
-  for (const name of programs) {
-    const program = await firstExecutable(name, (process.env['PATH'] ?? '').split(delimiter));
-    if (program === null) throw new Error(`this test needs ${name}`);
-    await symlink(program, join(dir, name));
+  for (const name of binaries) {
+    const binary = await firstExecutable(name, (process.env['PATH'] ?? '').split(delimiter));
+    if (binary === null) throw new Error(`this test needs ${name}`);
+    await symlink(binary, join(dir, name));
   }
   return dir;
 }

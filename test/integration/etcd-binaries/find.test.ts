@@ -5,13 +5,13 @@ import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { findEtcd } from '../../../src/etcd/binaries/find.ts';
 import { listEtcd } from '../../../src/etcd/binaries/list.ts';
 import { locateEtcd } from '../../../src/etcd/binaries/locate.ts';
-import { type FakeEtcd, temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
+import { type FakeEtcd, temporaryDirectory, writeFakeEtcd } from './fake-etcd.ts';
 
 const signal = new AbortController().signal;
 
 /** A machine with a bin dir, a cache and a PATH. Each is empty until a test fills it. */
-async function machine() {
-  const temporary = await temporaryFolder();
+async function createMachine() {
+  const temporary = await temporaryDirectory();
   const at = (name: string) => join(temporary.path, name);
   const [binDir, cacheDir, onPath] = [at('bin-dir'), at('cache'), at('path')];
   return {
@@ -34,29 +34,29 @@ async function machine() {
 
 describe('the search for etcd', () => {
   test('tries the bin dir, then the cache, then PATH', async () => {
-    await using here = await machine();
-    await here.putOnPath({ version: '3.5.3' });
-    const first = await findEtcd(here.search);
+    await using fixture = await createMachine();
+    await fixture.putOnPath({ version: '3.5.3' });
+    const first = await findEtcd(fixture.search);
     expect(first.binaries).toMatchObject({ version: '3.5.3', origin: 'path', source: null });
-    await here.putInCache('3.5.2');
-    const second = await findEtcd(here.search);
+    await fixture.putInCache('3.5.2');
+    const second = await findEtcd(fixture.search);
     expect(second.binaries).toMatchObject({ version: '3.5.2', origin: 'cache' });
-    await here.putInBinDir({ version: '3.5.1' });
-    const third = await findEtcd({ ...here.search, binDir: here.binDir });
+    await fixture.putInBinDir({ version: '3.5.1' });
+    const third = await findEtcd({ ...fixture.search, binDir: fixture.binDir });
     expect(third.binaries).toMatchObject({ version: '3.5.1', origin: 'bin-dir' });
   });
 
   test('uses the bin dir and version from the environment', async () => {
-    await using here = await machine();
-    await here.putInBinDir({ version: '3.5.1' });
-    const env = { E2D_ETCD_BIN_DIR: here.binDir, E2D_ETCD_VERSION: '3.5' };
+    await using fixture = await createMachine();
+    await fixture.putInBinDir({ version: '3.5.1' });
+    const env = { E2D_ETCD_BIN_DIR: fixture.binDir, E2D_ETCD_VERSION: '3.5' };
     expect((await findEtcd({ env, signal })).binaries?.version).toBe('3.5.1');
   });
 
   test('finds nothing if no etcd is installed', async () => {
-    await using here = await machine();
-    const finding = await findEtcd(here.search);
-    expect(finding).toEqual({ binaries: null, passedOver: ['there is no etcd on PATH'] });
+    await using fixture = await createMachine();
+    const result = await findEtcd(fixture.search);
+    expect(result).toEqual({ binaries: null, passedOver: ['there is no etcd on PATH'] });
   });
 });
 
@@ -72,53 +72,53 @@ describe('a bin dir', () => {
       { version: '3.6' },
       'version 3.6 is required',
     ],
-  ] as const)('that %s is an error, with no fallback', async (_, fake, asked, reason) => {
-    await using here = await machine();
-    if (fake !== null) await here.putInBinDir(fake);
-    await here.putOnPath({ version: '3.6.9' });
-    const search = { ...here.search, ...asked, binDir: here.binDir };
+  ] as const)('that %s is an error, with no fallback', async (_, fake, requested, reason) => {
+    await using fixture = await createMachine();
+    if (fake !== null) await fixture.putInBinDir(fake);
+    await fixture.putOnPath({ version: '3.6.9' });
+    const search = { ...fixture.search, ...requested, binDir: fixture.binDir };
     await expect(findEtcd(search)).rejects.toMatchObject({
       code: 'E2D_ETCD_BIN_DIR',
-      message: expect.stringMatching(`^Cannot use --etcd-bin-dir ${here.binDir}: .*${reason}`),
+      message: expect.stringMatching(`^Cannot use --etcd-bin-dir ${fixture.binDir}: .*${reason}`),
     });
   });
 });
 
 describe('the cache', () => {
   test('provides the newest supported version', async () => {
-    await using here = await machine();
+    await using fixture = await createMachine();
     for (const version of ['3.4.34', '3.5.30', '3.6.2', '3.6.10', '3.7.0'] as const) {
-      await here.putInCache(version);
+      await fixture.putInCache(version);
     }
-    expect((await findEtcd(here.search)).binaries?.version).toBe('3.6.10');
+    expect((await findEtcd(fixture.search)).binaries?.version).toBe('3.6.10');
   });
 
   test('provides the pinned version, or the newest patch of a pinned minor version', async () => {
-    await using here = await machine();
-    for (const version of ['3.5.9', '3.5.30', '3.6.2'] as const) await here.putInCache(version);
+    await using fixture = await createMachine();
+    for (const version of ['3.5.9', '3.5.30', '3.6.2'] as const) await fixture.putInCache(version);
     const find = async (version: string) =>
-      (await findEtcd({ ...here.search, version })).binaries?.version;
+      (await findEtcd({ ...fixture.search, version })).binaries?.version;
     expect(await find('3.5.9')).toBe('3.5.9');
     expect(await find('3.5')).toBe('3.5.30');
     expect(await find('3.6.3')).toBeUndefined();
   });
 
   test('ignores incomplete installations', async () => {
-    await using here = await machine();
-    await writeFakeEtcd(join(here.cacheDir, '3.6.5'), { version: '3.6.5' });
-    await writeFakeEtcd(join(here.cacheDir, '.installing-x'), { version: '3.6.6' });
-    await here.putInCache('3.6.7', { without: ['etcdctl'] });
-    const copied = await here.putInCache('3.6.8');
+    await using fixture = await createMachine();
+    await writeFakeEtcd(join(fixture.cacheDir, '3.6.5'), { version: '3.6.5' });
+    await writeFakeEtcd(join(fixture.cacheDir, '.installing-x'), { version: '3.6.6' });
+    await fixture.putInCache('3.6.7', { without: ['etcdctl'] });
+    const copied = await fixture.putInCache('3.6.8');
     await writeFile(join(copied, 'manifest.json'), '{"version":"3.5.1","source":"x"}');
-    expect((await findEtcd(here.search)).binaries).toBeNull();
+    expect((await findEtcd(fixture.search)).binaries).toBeNull();
   });
 });
 
 describe('on PATH', () => {
   test('a version other than the pinned one is skipped', async () => {
-    await using here = await machine();
-    await here.putOnPath({ version: '3.5.9' });
-    const { binaries, passedOver } = await findEtcd({ ...here.search, version: '3.6' });
+    await using fixture = await createMachine();
+    await fixture.putOnPath({ version: '3.5.9' });
+    const { binaries, passedOver } = await findEtcd({ ...fixture.search, version: '3.6' });
     expect(binaries).toBeNull();
     expect(passedOver).toEqual([expect.stringMatching(/etcd on PATH is etcd 3\.5\.9$/)]);
   });
@@ -128,9 +128,9 @@ describe('on PATH', () => {
     [{ version: '3.5.9', without: ['etcdctl'] }, /etcdctl is missing$/],
     [{ version: '3.5.9', behaviour: 'echo hello' }, /did not print an etcd version$/],
   ] as const)('%o is skipped with a reason', async (fake, reason) => {
-    await using here = await machine();
-    await here.putOnPath(fake);
-    const { binaries, passedOver } = await findEtcd(here.search);
+    await using fixture = await createMachine();
+    await fixture.putOnPath(fake);
+    const { binaries, passedOver } = await findEtcd(fixture.search);
     expect(binaries).toBeNull();
     expect(passedOver).toEqual([expect.stringMatching(reason)]);
   });
@@ -144,9 +144,9 @@ describe('warnings', () => {
     ['3.7.0', [], [/newer than the versions that e2d is tested with/]],
     ['3.6.9', [], []],
   ] as const)('etcd %s without %j has %j', async (version, without, warnings) => {
-    await using here = await machine();
-    await here.putOnPath({ version, without });
-    const { binaries } = await findEtcd(here.search);
+    await using fixture = await createMachine();
+    await fixture.putOnPath({ version, without });
+    const { binaries } = await findEtcd(fixture.search);
     expect(binaries?.etcdutl === null).toBe((without as readonly string[]).includes('etcdutl'));
     expect(binaries?.warnings).toEqual(warnings.map((text) => expect.stringMatching(text)));
   });
@@ -158,20 +158,20 @@ test('an invalid E2D_ETCD_VERSION is a usage error', async () => {
 });
 
 test('an etcd that is found is not installed again', async () => {
-  await using here = await machine();
-  await here.putInCache('3.6.2');
+  await using fixture = await createMachine();
+  await fixture.putInCache('3.6.2');
   const onProgress = () => expect.unreachable('nothing is to be installed');
-  const located = await locateEtcd({ ...here.search, onProgress });
+  const located = await locateEtcd({ ...fixture.search, onProgress });
   expect(located.version).toBe('3.6.2');
 });
 
 test('the listing shows all locations in order, marks the selected one, and reports problems', async () => {
-  await using here = await machine();
-  await here.putInCache('3.5.30');
-  await here.putInCache('3.6.2');
-  await here.putOnPath({ version: '3.3.1' });
-  const binDir = await here.putInBinDir({ version: '3.5.1' });
-  const listing = await listEtcd({ ...here.search, binDir });
+  await using fixture = await createMachine();
+  await fixture.putInCache('3.5.30');
+  await fixture.putInCache('3.6.2');
+  await fixture.putOnPath({ version: '3.3.1' });
+  const binDir = await fixture.putInBinDir({ version: '3.5.1' });
+  const listing = await listEtcd({ ...fixture.search, binDir });
   expect(listing.found.map((one) => [one.version, one.origin, one.selected])).toEqual([
     ['3.5.1', 'bin-dir', true],
     ['3.6.2', 'cache', false],
@@ -179,7 +179,7 @@ test('the listing shows all locations in order, marks the selected one, and repo
   ]);
   expect(listing.problems).toEqual([expect.stringMatching(/3\.3\.1, which is too old$/)]);
   expect(listing.installable.length).toBeGreaterThan(20);
-  const broken = await listEtcd({ ...here.search, binDir: '/nowhere' });
+  const broken = await listEtcd({ ...fixture.search, binDir: '/nowhere' });
   expect(broken.problems[0]).toMatch(/^Cannot use --etcd-bin-dir \/nowhere: /);
   expect(broken.found.every(({ selected }) => !selected)).toBe(true);
 });

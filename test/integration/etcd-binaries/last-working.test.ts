@@ -5,12 +5,12 @@ import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { KeptCopies } from '../../../src/etcd/binaries/kept-copies.ts';
 import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
 import { checkPlan } from '../../../src/rolling-restart/preflight/node-preflight.ts';
-import { temporaryFolder, writeFakeEtcd } from './fake-etcd.ts';
+import { temporaryDirectory, writeFakeEtcd } from './fake-etcd.ts';
 
 const version = '3.5.30';
 
 /** Creates a node with data whose etcd was launched from --etcd-bin-dir, and has not answered. */
-async function launchedIn(stateDir: string) {
+async function createLaunchedNode(stateDir: string) {
   const [dataDir, cacheDir] = [join(stateDir, 'data'), join(stateDir, 'cache')];
   const binDir = await writeFakeEtcd(join(stateDir, 'bin'), { version });
   await mkdir(join(dataDir, 'member'), { recursive: true });
@@ -19,9 +19,9 @@ async function launchedIn(stateDir: string) {
   const newDaemon = () =>
     new EtcdSelector(config, { info: () => undefined, warn: () => undefined });
   const chosen = newDaemon();
-  const watching = new AbortController();
-  onTestFinished(() => watching.abort());
-  const { signal } = watching;
+  const controller = new AbortController();
+  onTestFinished(() => controller.abort());
+  const { signal } = controller;
   let isServing = false;
   await chosen.find(signal);
   await chosen.noteRunning({
@@ -43,8 +43,8 @@ async function launchedIn(stateDir: string) {
 }
 
 test('S27: a binary is kept before an upgrade only if it has answered', async ({ signal }) => {
-  await using folder = await temporaryFolder();
-  const { chosen, copies, serveAndFetch } = await launchedIn(folder.path);
+  await using tempDir = await temporaryDirectory();
+  const { chosen, copies, serveAndFetch } = await createLaunchedNode(tempDir.path);
   await chosen.fetch(version, signal);
   expect(await copies.list()).toEqual([]);
   await serveAndFetch();
@@ -52,8 +52,8 @@ test('S27: a binary is kept before an upgrade only if it has answered', async ({
 });
 
 test('S27: only a node with data falls back to a kept copy', async ({ signal }) => {
-  await using folder = await temporaryFolder();
-  const { config, binDir, newDaemon, serveAndFetch } = await launchedIn(folder.path);
+  await using tempDir = await temporaryDirectory();
+  const { config, binDir, newDaemon, serveAndFetch } = await createLaunchedNode(tempDir.path);
   await serveAndFetch();
   await rm(binDir, { recursive: true });
   expect(await newDaemon().find(signal)).toMatchObject({ version });
@@ -62,8 +62,8 @@ test('S27: only a node with data falls back to a kept copy', async ({ signal }) 
 });
 
 test('S27: the preflight warns if only the copy works, and changes nothing', async ({ signal }) => {
-  await using folder = await temporaryFolder();
-  const { chosen, config, binDir, serveAndFetch } = await launchedIn(folder.path);
+  await using tempDir = await temporaryDirectory();
+  const { chosen, config, binDir, serveAndFetch } = await createLaunchedNode(tempDir.path);
   await serveAndFetch();
   await rm(binDir, { recursive: true });
   const [first] = await checkPlan({ steps: [{ flags: {} }] }, { config, etcd: chosen }, signal);

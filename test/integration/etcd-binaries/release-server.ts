@@ -16,9 +16,9 @@ export async function serve(
 ): Promise<ReleaseServer> {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
-    const answer = answers[Math.min(requests.length, answers.length - 1)];
+    const respond = answers[Math.min(requests.length, answers.length - 1)];
     requests.push(request);
-    answer?.(response);
+    respond?.(response);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

@@ -10,15 +10,15 @@ import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
 import { writeFakeEtcd } from './fake-etcd.ts';
 
 /** A node with etcd 3.5.30 in its cache, on a machine that cannot install anything. */
-async function nodeOffline({ path = '', version = null as string | null }) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-upgrade-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+async function createOfflineNode({ path = '', version = null as string | null }) {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-upgrade-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   vi.stubEnv('E2D_ETCD_RELEASES_URL', 'http://127.0.0.1:1');
   vi.stubEnv('PATH', path);
   onTestFinished(() => void vi.unstubAllEnvs());
-  const [stateDir, dataDir] = [join(folder, 'state'), join(folder, 'data')];
-  const cacheDir = join(folder, 'cache');
+  const [stateDir, dataDir] = [join(directory, 'state'), join(directory, 'data')];
+  const cacheDir = join(directory, 'cache');
   const installed = await writeFakeEtcd(join(cacheDir, '3.5.30'), { version: '3.5.30' });
   const manifest = JSON.stringify({ version: '3.5.30', source: 'a test' });
   await writeFile(join(installed, manifestFile), manifest);
@@ -33,7 +33,7 @@ async function nodeOffline({ path = '', version = null as string | null }) {
 test('S23: the etcd binary is checked again each time it is needed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
-  const { chosen, cacheDir } = await nodeOffline({ path });
+  const { chosen, cacheDir } = await createOfflineNode({ path });
   const { signal } = new AbortController();
   await chosen.find(signal);
   expect(await chosen.programs(signal)).toMatchObject({ origin: 'cache', version: '3.5.30' });
@@ -51,7 +51,7 @@ test('S23: the etcd binary is checked again each time it is needed', async () =>
 });
 
 test('S23: a node that cannot get the upgrade version continues with its last etcd', async () => {
-  const { chosen } = await nodeOffline({ version: '3.6' });
+  const { chosen } = await createOfflineNode({ version: '3.6' });
   expect(await chosen.find(AbortSignal.timeout(60_000))).toEqual({
     version: '3.5.30',
     last: '3.5.30',
@@ -62,7 +62,7 @@ test('S23: a node that cannot get the upgrade version continues with its last et
 test('S23: a node whose etcd was adopted without a binary can join once one is installed', async () => {
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
-  const { chosen, cacheDir } = await nodeOffline({ path });
+  const { chosen, cacheDir } = await createOfflineNode({ path });
   const { signal } = new AbortController();
   await rm(cacheDir, { recursive: true });
   const cluster = { cluster: '3.5.0', members: [] };
@@ -79,7 +79,7 @@ test('S23: the version requested for the cluster overrides a new member’s own 
   const path = await mkdtemp(join(tmpdir(), 'e2d-path-'));
   onTestFinished(() => rm(path, { recursive: true }));
   await writeFakeEtcd(path, { version: '3.4.23' });
-  const { chosen } = await nodeOffline({ path, version: '3.4.23' });
+  const { chosen } = await createOfflineNode({ path, version: '3.4.23' });
   const { signal } = new AbortController();
   const cluster = { cluster: '3.5.0', members: [] };
   const sentence = expect.stringContaining('is too old to join it');

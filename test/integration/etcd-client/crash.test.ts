@@ -14,21 +14,21 @@ import { waitUntil } from '../../support/wait-until.ts';
 beforeAll(loadEtcd3);
 
 /** Forwards the first `calls` calls. After that nothing reaches etcd, as if the caller had died. */
-function dyingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
-  let left = calls;
-  const passOn = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => {
+function crashingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
+  let remaining = calls;
+  const forward = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => {
     return (...args: A): Promise<T> => {
-      left -= 1;
-      return left >= 0 ? call(...args) : Promise.reject(new EtcdFault('unavailable', 'died'));
+      remaining -= 1;
+      return remaining >= 0 ? call(...args) : Promise.reject(new EtcdFault('unavailable', 'died'));
     };
   };
   return {
     ...endpoint,
-    memberList: passOn(endpoint.memberList),
-    addLearner: passOn(endpoint.addLearner),
-    transact: passOn(endpoint.transact),
-    grantLease: passOn(endpoint.grantLease),
-    revokeLease: passOn(endpoint.revokeLease),
+    memberList: forward(endpoint.memberList),
+    addLearner: forward(endpoint.addLearner),
+    transact: forward(endpoint.transact),
+    grantLease: forward(endpoint.grantLease),
+    revokeLease: forward(endpoint.revokeLease),
   };
 }
 
@@ -54,10 +54,10 @@ test.concurrent.each(killPoints(crashPoints))(
         learnerLagMaxEntries: 100,
       };
       const deps = { endpoints, peers: () => [alivePeer(peerUrl)], requiredSize: 2, policy };
-      const dying = dyingAfter(calls, endpoint);
+      const crashing = crashingAfter(calls, endpoint);
       await changeMembership(add, {
         ...deps,
-        endpoint: dying,
+        endpoint: crashing,
         nodeName: 'dying',
         clock: systemClock,
       });

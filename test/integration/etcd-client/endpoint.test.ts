@@ -10,10 +10,10 @@ import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import {
   type EtcdCluster,
-  healthy,
   longDeadline,
   stableLeader,
   startEtcdCluster,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
 import { randomRuns } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -41,16 +41,16 @@ async function medianFailureMs(code: string, calls: readonly (() => Promise<unkn
  * Asks until the endpoint answers. Returns the sum of the pauses and expired deadlines in ms, which
  * leaves out the time for which this process was stalled.
  */
-async function msUntilAnswer(endpoint: EtcdEndpoint, options: CallOptions): Promise<number> {
+async function msUntilResponse(endpoint: EtcdEndpoint, options: CallOptions): Promise<number> {
   const everyMs = 20;
   let waitedMs = 0;
-  const answers = () =>
-    endpoint.status(options).catch((problem) => {
+  const tryStatus = () =>
+    endpoint.status(options).catch((error) => {
       waitedMs +=
-        everyMs + (plainErrorOf(problem).code === 'deadline' ? (options.timeoutMs ?? 0) : 0);
-      throw problem;
+        everyMs + (plainErrorOf(error).code === 'deadline' ? (options.timeoutMs ?? 0) : 0);
+      throw error;
     });
-  await waitUntil(answers, { what: 'it answers', withinMs: 20_000, everyMs });
+  await waitUntil(tryStatus, { what: 'it answers', withinMs: 20_000, everyMs });
   return waitedMs;
 }
 
@@ -99,8 +99,8 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     await endpoint.snapshot({ signal: reader.signal });
     expect(await endpoint.transfers()).toBe(1);
     reader.abort();
-    const isOver = async () => (await endpoint.transfers()) === 0;
-    await waitUntil(isOver, { what: 'the copy is abandoned', withinMs: 10_000 });
+    const isTransferDone = async () => (await endpoint.transfers()) === 0;
+    await waitUntil(isTransferDone, { what: 'the copy is abandoned', withinMs: 10_000 });
   });
 
   test('is contacted directly, ignoring proxy environment variables', async () => {
@@ -142,10 +142,10 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
   });
 
   test('reports a raised alarm in the status of other members too', async () => {
-    const vendor = new Etcd3({ hosts: cluster.member(0).clientUrl });
+    const rawClient = new Etcd3({ hosts: cluster.member(0).clientUrl });
     const { memberId } = await open(cluster.member(0).clientUrl).status();
     const memberID = BigInt(`0x${memberId}`).toString();
-    await vendor.maintenance.alarm({ action: 'Activate', alarm: 'Nospace', memberID });
+    await rawClient.maintenance.alarm({ action: 'Activate', alarm: 'Nospace', memberID });
     const last = open(cluster.member(size - 1).clientUrl);
     const alarms = await waitUntil(
       async () => {
@@ -156,8 +156,8 @@ describe.each([3, 1])('a healthy cluster of %i', (size) => {
     );
     expect(alarms).toEqual([{ memberId, kind: 'nospace' }]);
     await expect(last.put('/full', '1')).rejects.toMatchObject({ code: 'no-space' });
-    await vendor.maintenance.alarm({ action: 'Deactivate', alarm: 'Nospace', memberID });
-    vendor.close();
+    await rawClient.maintenance.alarm({ action: 'Deactivate', alarm: 'Nospace', memberID });
+    rawClient.close();
     expect((await open(cluster.member(0).clientUrl).status()).alarms).toEqual([]);
   });
 
@@ -207,8 +207,8 @@ describe('a cluster that loses members', () => {
     const attempts = Array.from({ length: 20 }, () => () => endpoint.status());
     expect(await medianFailureMs('unavailable', attempts)).toBeLessThan(1_000);
     member.restart();
-    await healthy(member);
-    expect(await msUntilAnswer(endpoint, longDeadline)).toBeLessThan(1_000);
+    await waitUntilEtcdHealthy(member);
+    expect(await msUntilResponse(endpoint, longDeadline)).toBeLessThan(1_000);
   });
 
   test('calls made while another call is being aborted succeed', async () => {
@@ -217,18 +217,20 @@ describe('a cluster that loses members', () => {
     for (let round = 0; round < randomRuns(10); round += 1) {
       await endpoint.status();
       await member.pause();
-      const ending = new AbortController();
-      const givenUp = endpoint.linearizableRead({ signal: ending.signal }).catch(plainErrorOf);
+      const controller = new AbortController();
+      const abortedCall = endpoint
+        .linearizableRead({ signal: controller.signal })
+        .catch(plainErrorOf);
       await pause(5);
-      ending.abort();
+      controller.abort();
       const asked: Promise<unknown>[] = [];
-      for (let turn = 0; turn < 30; turn += 1) {
+      for (let index = 0; index < 30; index += 1) {
         asked.push(endpoint.linearizableRead());
-        await (turn % 4 === 3 ? new Promise((next) => process.nextTick(next)) : null);
+        await (index % 4 === 3 ? new Promise((next) => process.nextTick(next)) : null);
       }
       member.resume();
       await Promise.all(asked);
-      expect(await givenUp).toMatchObject({ code: 'aborted' });
+      expect(await abortedCall).toMatchObject({ code: 'aborted' });
     }
   });
 
@@ -279,7 +281,7 @@ test('an endpoint is reached soon after a long period of packet loss ends', asyn
   const cluster = await startEtcdCluster(1);
   const member = cluster.member(0);
   await member.kill();
-  const wall = await blackhole(new URL(member.clientUrl));
+  const block = await blackhole(new URL(member.clientUrl));
   try {
     const endpoint = open(member.clientUrl);
     const partitionedAt = performance.now();
@@ -292,12 +294,12 @@ test('an endpoint is reached soon after a long period of packet loss ends', asyn
       },
       { what: 'the kernel has slowed down its attempts', withinMs: 20_000 },
     );
-    await wall.open();
+    await block.open();
     member.restart();
-    await healthy(member);
-    expect(await msUntilAnswer(endpoint, { timeoutMs: 500 })).toBeLessThan(3_000);
+    await waitUntilEtcdHealthy(member);
+    expect(await msUntilResponse(endpoint, { timeoutMs: 500 })).toBeLessThan(3_000);
   } finally {
-    await wall.open();
+    await block.open();
     await cluster.stop();
   }
 });
@@ -332,7 +334,7 @@ test('closing an endpoint aborts its pending calls', async () => {
     await cluster.member(0).pause();
     const call = endpoint.status({ timeoutMs: 20_000 }).then(
       () => 'answered',
-      (problem) => plainErrorOf(problem).code,
+      (error) => plainErrorOf(error).code,
     );
     endpoint.close();
     expect(await call).toBe('aborted');

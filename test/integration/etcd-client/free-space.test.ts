@@ -18,9 +18,9 @@ import { peer, policy } from '../../support/builders.ts';
 import {
   type EtcdCluster,
   emptyEtcdCluster,
-  healthy,
   initialClusterOf,
   longDeadline,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
 
 const quotaBytes = 16 * 1024 * 1024;
@@ -37,7 +37,7 @@ beforeAll(async () => {
   const member = await cluster.addBlank();
   const flags = ['--quota-backend-bytes', String(quotaBytes)];
   member.start('new', initialClusterOf(cluster.members), flags);
-  await healthy(member);
+  await waitUntilEtcdHealthy(member);
   endpoints = createEndpointPool(longDeadline);
   endpoint = endpoints.at(member.clientUrl);
   deps = {
@@ -60,15 +60,15 @@ afterAll(async () => {
 const value = 'x'.repeat(100_000);
 
 /** Overwrites `keys` different keys repeatedly until etcd runs out of space. */
-async function fill(keys: number, under = '/flood'): Promise<void> {
+async function fill(keys: number, keyPrefix = '/flood'): Promise<void> {
   const writeAll = async () => {
-    for (let at = 0; at < 1_000; at += 1) await endpoint.put(`${under}/${at % keys}`, value);
+    for (let at = 0; at < 1_000; at += 1) await endpoint.put(`${keyPrefix}/${at % keys}`, value);
   };
   await expect(writeAll()).rejects.toMatchObject({ code: 'no-space' });
 }
 
 /** Fills the free space with new keys, then tries to free space. */
-async function fillAnew(round: number): Promise<SpaceOutcome> {
+async function fillAndFreeSpace(round: number): Promise<SpaceOutcome> {
   await fill(1_000, `/flood/live${round}`);
   return freeSpace(deps);
 }
@@ -86,27 +86,27 @@ describe('a full database', () => {
 
   test('is reported as full if it holds only live data', async () => {
     // On a slow disk, large values leave gaps in the file, and these are reclaimed first.
-    let outcome = await fillAnew(1);
+    let outcome = await fillAndFreeSpace(1);
     for (let round = 2; outcome.kind === 'made' && round < 9; round += 1) {
-      outcome = await fillAnew(round);
+      outcome = await fillAndFreeSpace(round);
     }
     const prefix = expect.stringMatching(/^\/flood\//);
     expect(outcome).toMatchObject({ kind: 'full', quotaBytes, prefixes: [{ prefix }] });
   });
 
   test('S10: allows membership changes although the lock cannot be written', async () => {
-    const blank = await cluster.addBlank();
-    const add = { kind: 'addLearner', peerUrl: blank.peerUrl } as const;
+    const newMember = await cluster.addBlank();
+    const add = { kind: 'addLearner', peerUrl: newMember.peerUrl } as const;
     const added = await changeMembership(add, deps);
     if (added.kind !== 'done') throw new Error(JSON.stringify(added));
     const { memberId } = added;
     const second = { ...add, peerUrl: 'http://127.0.0.1:9' } as const;
     expect(await changeMembership(second, deps)).toMatchObject({ refusal: { rule: 'S13' } });
-    const gone = { kind: 'remove', memberId, ground: { kind: 'gone', heldMs: 1e6 } } as const;
-    expect(await changeMembership(gone, deps)).toMatchObject({ refusal: { rule: 'S14' } });
-    const { peerUrl } = blank;
-    const own = { ...gone, ground: { kind: 'sameAddress', peerUrl } } as const;
-    expect(await changeMembership(own, deps)).toMatchObject({ kind: 'done' });
+    const removeGone = { kind: 'remove', memberId, ground: { kind: 'gone', heldMs: 1e6 } } as const;
+    expect(await changeMembership(removeGone, deps)).toMatchObject({ refusal: { rule: 'S14' } });
+    const { peerUrl } = newMember;
+    const removeSameAddress = { ...removeGone, ground: { kind: 'sameAddress', peerUrl } } as const;
+    expect(await changeMembership(removeSameAddress, deps)).toMatchObject({ kind: 'done' });
   });
 
   test('returns the existing cluster record to a caller that tries to write one', async () => {

@@ -21,11 +21,11 @@ import {
   canSlowDisks,
   type EtcdCluster,
   type EtcdProcess,
-  healthy,
   initialClusterOf,
   longDeadline,
   stableLeader,
   startEtcdCluster,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
 import { randomRuns } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -97,7 +97,7 @@ async function memberIdOf(member: EtcdProcess): Promise<MemberId> {
   return found.id;
 }
 
-async function memberThatIs(role: string): Promise<EtcdProcess> {
+async function findMemberByRole(role: string): Promise<EtcdProcess> {
   for (const member of cluster.members) {
     const { leaderId, memberId } = await endpoints.at(member.clientUrl).status();
     if ((leaderId === memberId) === (role === 'leader')) return member;
@@ -109,7 +109,7 @@ async function memberThatIs(role: string): Promise<EtcdProcess> {
  * Waits until etcd accepts membership changes. It requires members to have been connected for
  * several seconds.
  */
-async function settled(): Promise<void> {
+async function waitUntilReconfigurable(): Promise<void> {
   const endpoint = endpoints.at(cluster.member(0).clientUrl);
   const probe = 'http://127.0.0.1:1';
   await waitUntil(
@@ -133,8 +133,8 @@ const slowDiskTest = canSlowDisks() ? test : test.skip;
 slowDiskTest('a dead member is removed through one whose disk is slow', async () => {
   // A slow disk needs longer etcd timeouts. With the defaults, the leader changes within a second.
   cluster = await startEtcdCluster(3, ['--unsafe-no-fsync=false', ...stableLeader]);
-  await settled();
-  const leader = await memberThatIs('leader');
+  await waitUntilReconfigurable();
+  const leader = await findMemberByRole('leader');
   const [slow = leader, lost = leader] = cluster.members.filter((member) => member !== leader);
   const memberId = await memberIdOf(lost);
   await lost.kill();
@@ -154,35 +154,35 @@ slowDiskTest('a dead member is removed through one whose disk is slow', async ()
 });
 
 describe('S23: for known bugs of this etcd version, e2d', () => {
-  const elsewhere = 'http://127.0.0.1:2';
-  const isKnown = async (operation: Operation) => {
+  const unusedPeerUrl = 'http://127.0.0.1:2';
+  const hasKnownBug = async (operation: Operation) => {
     const { version } = await endpoints.at(cluster.member(0).clientUrl).status();
     return blockedBy(operation, [version]) !== null;
   };
 
   beforeEach(async () => {
     cluster = await startEtcdCluster(3);
-    await settled();
+    await waitUntilReconfigurable();
   });
 
   test('explains why no member is added while another one is down', async () => {
     await cluster.member(2).kill();
     // The killed member may have been the leader.
-    await healthy(cluster.member(0));
-    const change = { kind: 'addLearner', peerUrl: elsewhere } as const;
+    await waitUntilEtcdHealthy(cluster.member(0));
+    const change = { kind: 'addLearner', peerUrl: unusedPeerUrl } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
-    if (!(await isKnown('membership'))) return expect(outcome).toMatchObject({ kind: 'done' });
+    if (!(await hasKnownBug('membership'))) return expect(outcome).toMatchObject({ kind: 'done' });
     const message = expect.stringMatching(/unhealthy cluster: m2 is unreachable, .*\(S23\)/);
     expect(outcome).toMatchObject({ kind: 'failed', fault: { message } });
   });
 
   test('refuses to change a learner’s address if that would list it as a voter', async () => {
     const endpoint = endpoints.at(cluster.member(0).clientUrl);
-    const { memberId } = await endpoint.addLearner([elsewhere]);
+    const { memberId } = await endpoint.addLearner([unusedPeerUrl]);
     const peerUrl = 'http://127.0.0.1:3';
     const change = { kind: 'move', memberId, peerUrl, isUnheard: false } as const;
     const outcome = await changeMembership(change, depsOf({ requiredSize: 5 }));
-    const isRefusedOrFailed = await isKnown('learner');
+    const isRefusedOrFailed = await hasKnownBug('learner');
     expect(outcome).toMatchObject(
       isRefusedOrFailed ? { kind: 'refused', refusal: { rule: 'S23' } } : { kind: 'done' },
     );
@@ -200,9 +200,9 @@ describe('growing from one member', () => {
   });
 
   test('adds a learner, which keeps quorum, and promotes it once it has caught up', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const deps = depsOf();
-    const added = await changeMembership({ kind: 'addLearner', peerUrl: blank.peerUrl }, deps);
+    const added = await changeMembership({ kind: 'addLearner', peerUrl: newMember.peerUrl }, deps);
     if (added.kind !== 'done') throw new Error(JSON.stringify(added));
     expect(added.members).toHaveLength(2);
     await expect(deps.endpoint.linearizableRead()).resolves.toBeUndefined();
@@ -214,7 +214,7 @@ describe('growing from one member', () => {
       refusal: { rule: 'S13' },
     });
 
-    blank.start('existing', initialClusterOf(cluster.members));
+    newMember.start('existing', initialClusterOf(cluster.members));
     const promoted = await waitUntil(
       async () => {
         const outcome = await changeMembership(promote, deps);
@@ -223,7 +223,7 @@ describe('growing from one member', () => {
       { what: 'the learner is promoted', withinMs: 20_000, everyMs: 50 },
     );
     expect(promoted.members.map(({ learner }) => learner)).toEqual([false, false]);
-    await healthy(blank);
+    await waitUntilEtcdHealthy(newMember);
   });
 
   test('a second learner is refused, and a member with that address too', async () => {
@@ -238,9 +238,9 @@ describe('growing from one member', () => {
   });
 
   test('a stale learner is removed, and does not count toward the removal limit', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const deps = depsOf();
-    const added = await changeMembership({ kind: 'addLearner', peerUrl: blank.peerUrl }, deps);
+    const added = await changeMembership({ kind: 'addLearner', peerUrl: newMember.peerUrl }, deps);
     if (added.kind !== 'done') throw new Error(JSON.stringify(added));
     const removal = (heldMs: number): MembershipChange => ({
       kind: 'remove',
@@ -256,9 +256,9 @@ describe('growing from one member', () => {
   });
 
   test('two concurrent changes never add two learners', async () => {
-    const blanks = [await cluster.addBlank(), await cluster.addBlank()];
+    const newMembers = [await cluster.addBlank(), await cluster.addBlank()];
     const outcomes = await Promise.all(
-      blanks.map(({ peerUrl, name }) =>
+      newMembers.map(({ peerUrl, name }) =>
         changeMembership({ kind: 'addLearner', peerUrl }, depsOf({ nodeName: name })),
       ),
     );
@@ -266,19 +266,19 @@ describe('growing from one member', () => {
     const busy = outcomes.findIndex(({ kind }) => kind === 'busy');
     expect(outcomes[busy]).toEqual({
       kind: 'busy',
-      holder: blanks[1 - busy]?.name,
+      holder: newMembers[1 - busy]?.name,
     });
     const { members } = await depsOf().endpoint.memberList();
     expect(members.filter(({ learner }) => learner)).toHaveLength(1);
   });
 
   test('the lock of a dead holder is released when its lease expires', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const deps = depsOf();
     const takenAt = performance.now();
     const dead = await acquireLock(deps.endpoint, { node: 'dead', change: 'x' }, {});
     if (dead.kind !== 'held') throw new Error('the lock was not free');
-    const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
+    const add: MembershipChange = { kind: 'addLearner', peerUrl: newMember.peerUrl };
     expect(await changeMembership(add, deps)).toEqual({
       kind: 'busy',
       holder: 'dead',
@@ -291,11 +291,11 @@ describe('growing from one member', () => {
   });
 
   test('when a client writes them back without a lease, a lock has no holder and a pause never expires', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const deps = depsOf();
     await deps.endpoint.put(lockKey, '{"node":"gone","change":"x"}');
     await deps.endpoint.put(pauseKey, '{"by":"ann@db1","why":"racks"}');
-    const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
+    const add: MembershipChange = { kind: 'addLearner', peerUrl: newMember.peerUrl };
     expect(await changeMembership(add, deps)).toMatchObject({ kind: 'refused', isPaused: true });
     expect(await desiredStateReader(deps.endpoint, () => 0)({})).toMatchObject({
       pause: { by: 'ann@db1', isEndless: true },
@@ -307,9 +307,9 @@ describe('growing from one member', () => {
   });
 
   test('a holder that has lost its lock changes nothing', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const { endpoint } = depsOf();
-    const overtaken: EtcdEndpoint = {
+    const racingEndpoint: EtcdEndpoint = {
       ...endpoint,
       async memberList(options) {
         const list = await endpoint.memberList(options);
@@ -317,8 +317,8 @@ describe('growing from one member', () => {
         return list;
       },
     };
-    const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
-    expect(await changeMembership(add, depsOf({ endpoint: overtaken }))).toMatchObject({
+    const add: MembershipChange = { kind: 'addLearner', peerUrl: newMember.peerUrl };
+    expect(await changeMembership(add, depsOf({ endpoint: racingEndpoint }))).toMatchObject({
       kind: 'failed',
       fault: { code: 'lock-lost' },
     });
@@ -326,7 +326,7 @@ describe('growing from one member', () => {
   });
 
   test('an aborted change releases the lock', async () => {
-    const blank = await cluster.addBlank();
+    const newMember = await cluster.addBlank();
     const abort = new AbortController();
     const { endpoint } = depsOf();
     const slow: EtcdEndpoint = {
@@ -336,7 +336,7 @@ describe('growing from one member', () => {
         return endpoint.memberList(options);
       },
     };
-    const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
+    const add: MembershipChange = { kind: 'addLearner', peerUrl: newMember.peerUrl };
     const deps = depsOf({ endpoint: slow, signal: abort.signal });
     expect(await changeMembership(add, deps)).toMatchObject({
       kind: 'failed',
@@ -347,8 +347,8 @@ describe('growing from one member', () => {
   });
 
   test('nothing changes without a majority in gossip', async () => {
-    const blank = await cluster.addBlank();
-    const add: MembershipChange = { kind: 'addLearner', peerUrl: blank.peerUrl };
+    const newMember = await cluster.addBlank();
+    const add: MembershipChange = { kind: 'addLearner', peerUrl: newMember.peerUrl };
     expect(await changeMembership(add, depsOf({ peers: () => [] }))).toMatchObject({
       kind: 'refused',
       refusal: { rule: 'S10' },
@@ -368,17 +368,17 @@ describe('growing from one member', () => {
   test('S22: a missing, invalid or foreign cluster record is replaced', async () => {
     const { endpoint } = depsOf();
     const record = { lineage: 'l-1', requiredSize: 3 };
-    const renew = (through = endpoint) =>
-      repairClusterRecord(through, record, ({ lineage }) => lineage !== 'l-1');
-    expect(await renew()).toEqual(record);
-    expect(await renew()).toBeNull();
+    const repair = (via = endpoint) =>
+      repairClusterRecord(via, record, ({ lineage }) => lineage !== 'l-1');
+    expect(await repair()).toEqual(record);
+    expect(await repair()).toBeNull();
     for (const other of ['{"lineage":"somebody-else"}', '{"lineage":"l-9","requiredSize":1}']) {
       await endpoint.put('/_e2d/cluster', other);
-      expect(await renew()).toEqual(record);
+      expect(await repair()).toEqual(record);
       expect(await readClusterRecord(endpoint)).toEqual(record);
     }
     await endpoint.put('/_e2d/cluster', 'nonsense');
-    const overtaken: EtcdEndpoint = {
+    const racingEndpoint: EtcdEndpoint = {
       ...endpoint,
       async get(key, options) {
         const pair = await endpoint.get(key, options);
@@ -386,7 +386,7 @@ describe('growing from one member', () => {
         return pair;
       },
     };
-    expect(await renew(overtaken)).toBeNull();
+    expect(await repair(racingEndpoint)).toBeNull();
     expect((await endpoint.get('/_e2d/cluster'))?.value).toBe('written since');
   });
 });
@@ -415,7 +415,7 @@ describe('three members', () => {
 
   test('concurrent changes through different endpoints are applied one at a time', async () => {
     cluster = await startEtcdCluster(3, stableLeader);
-    await settled();
+    await waitUntilReconfigurable();
     // Each member tracks the connection time separately, and checks for a duplicate URL only after
     // that time.
     for (const { clientUrl, peerUrl } of cluster.members) {
@@ -447,8 +447,8 @@ describe('three members', () => {
     'a %s that loses its disk is replaced and promoted',
     async (role) => {
       cluster = await startEtcdCluster(3);
-      await settled();
-      const lost = await memberThatIs(role);
+      await waitUntilReconfigurable();
+      const lost = await findMemberByRole(role);
       const survivor = cluster.members.find((member) => member !== lost) ?? lost;
       const oldId = await memberIdOf(lost);
       const { peerUrl } = lost;
@@ -482,7 +482,7 @@ describe('three members', () => {
       const promotedMs = Math.round(performance.now() - startedAt);
       console.log(`${role}: replaced after ${replacedMs} ms, promoted after ${promotedMs} ms`);
       expect(promoted.members.filter(({ learner }) => !learner)).toHaveLength(3);
-      await healthy(lost);
+      await waitUntilEtcdHealthy(lost);
     },
   );
 

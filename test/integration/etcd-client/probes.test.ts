@@ -22,18 +22,18 @@ import { probeClusters$, probeClustersOnce$ } from '../../../src/etcd/probes/sur
 import { identity } from '../../support/builders.ts';
 import {
   type EtcdCluster,
-  healthy,
   longDeadline,
   stableLeader,
   startEtcdCluster,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const timing = { ...longDeadline, scheduler: asyncScheduler, now: () => performance.now() };
 
 /** Returns the first probe that matches. The timeout only prevents a hang. */
-function firstThat<T>(probes$: Observable<T>, is: (probe: T) => boolean) {
-  return firstValueFrom(probes$.pipe(filter(is), timeout({ first: 120_000 })));
+function firstMatching<T>(probes$: Observable<T>, predicate: (probe: T) => boolean) {
+  return firstValueFrom(probes$.pipe(filter(predicate), timeout({ first: 120_000 })));
 }
 
 const seeker = identity('a');
@@ -60,10 +60,13 @@ describe('probing three members', () => {
     const probes$ = probeOwn$(endpoints.at(member.clientUrl), { ...timing, intervalMs: 200 }).pipe(
       share(),
     );
-    const keptAlive = probes$.subscribe();
+    const subscription = probes$.subscribe();
     try {
-      const well = await firstThat(probes$, ({ probe: { linearizable } }) => linearizable === 'ok');
-      expect(well.probe).toMatchObject({
+      const healthyProbe = await firstMatching(
+        probes$,
+        ({ probe: { linearizable } }) => linearizable === 'ok',
+      );
+      expect(healthyProbe.probe).toMatchObject({
         serializable: 'ok',
         alarms: [],
         status: { learner: false },
@@ -72,42 +75,45 @@ describe('probing three members', () => {
       const unavailable = { code: 'unavailable', message: expect.any(String) };
       // The next probe may have begun before the kill.
       const later$ = probes$.pipe(skip(1));
-      const down = await firstThat(later$, ({ probe: { linearizable } }) => linearizable !== 'ok');
+      const down = await firstMatching(
+        later$,
+        ({ probe: { linearizable } }) => linearizable !== 'ok',
+      );
       expect(down.probe).toMatchObject({ linearizable: unavailable, serializable: unavailable });
       member.restart();
-      await healthy(member);
+      await waitUntilEtcdHealthy(member);
       // Six probes span one second, unless the machine stalls.
-      await firstThat(probes$.pipe(take(6)), ({ probe }) => probe.linearizable === 'ok');
+      await firstMatching(probes$.pipe(take(6)), ({ probe }) => probe.linearizable === 'ok');
     } finally {
-      keptAlive.unsubscribe();
+      subscription.unsubscribe();
     }
   });
 
   test('a lost member is reported by ID, and is seen again when it returns', async () => {
-    const asked$ = new Subject<void>();
+    const trigger$ = new Subject<void>();
     const everyMs$ = new BehaviorSubject(60_000);
     const endpoint = endpoints.at(cluster.member(0).clientUrl);
-    const options = { ...timing, endpoint, endpoints, everyMs$, now$: asked$ };
+    const options = { ...timing, endpoint, endpoints, everyMs$, now$: trigger$ };
     const probes$ = probeMembers$(options).pipe(share());
-    const keptAlive = probes$.subscribe();
+    const subscription = probes$.subscribe();
     try {
       const lost = cluster.member(2);
       const { memberId } = await endpoints.at(lost.clientUrl).status();
-      const known = firstThat(probes$, ({ statuses }) => Object.keys(statuses).length === 3);
-      asked$.next();
+      const known = firstMatching(probes$, ({ statuses }) => Object.keys(statuses).length === 3);
+      trigger$.next();
       expect(await known).toMatchObject({ members: { members: { length: 3 } }, faults: {} });
 
       await lost.kill();
-      const missed = firstThat(probes$, ({ faults }) => memberId in faults);
-      asked$.next();
+      const missed = firstMatching(probes$, ({ faults }) => memberId in faults);
+      trigger$.next();
       expect((await missed).faults[memberId]).toMatchObject({ code: 'unavailable' });
 
       everyMs$.next(200);
       lost.restart();
-      await healthy(lost);
-      await firstThat(probes$.pipe(take(8)), ({ statuses }) => memberId in statuses);
+      await waitUntilEtcdHealthy(lost);
+      await firstMatching(probes$.pipe(take(8)), ({ statuses }) => memberId in statuses);
     } finally {
-      keptAlive.unsubscribe();
+      subscription.unsubscribe();
     }
   });
 
@@ -119,7 +125,10 @@ describe('probing three members', () => {
       const endpoint = endpoints.at(cluster.member(0).clientUrl);
       const options = { ...timing, timeoutMs: 500, endpoint, endpoints, everyMs$: of(200) };
       const probes$ = probeMembers$(options);
-      const probe = await firstThat(probes$, ({ statuses }) => Object.keys(statuses).length === 2);
+      const probe = await firstMatching(
+        probes$,
+        ({ statuses }) => Object.keys(statuses).length === 2,
+      );
       expect(probe.faults[memberId]).toMatchObject({ code: 'deadline' });
     } finally {
       paused.resume();
@@ -142,7 +151,7 @@ describe('probing three members', () => {
     const options = { targets$, pauseMs: 60_000, scheduler: asyncScheduler, survey$ };
     const answers$ = probeClusters$(options).pipe(share());
     const kinds = firstValueFrom(answers$.pipe(map(({ kind }) => kind)));
-    const answered = firstThat(answers$, ({ kind }) => kind === 'answers');
+    const answered = firstMatching(answers$, ({ kind }) => kind === 'answers');
     expect(await kinds).toBe('silent');
     const { clientUrl } = cluster.member(1);
     targets$.next(targets('http://127.0.0.1:1', clientUrl));

@@ -3,10 +3,10 @@ import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts'
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import {
   type EtcdCluster,
-  healthy,
   longDeadline,
   stableLeader,
   startEtcdCluster,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
 
 let cluster: EtcdCluster;
@@ -17,7 +17,7 @@ beforeAll(async () => {
   endpoints.push(
     ...cluster.members.map(({ clientUrl }) => createEtcdEndpoint(clientUrl, longDeadline)),
   );
-  await Promise.all(cluster.members.map((one) => healthy(one)));
+  await Promise.all(cluster.members.map((one) => waitUntilEtcdHealthy(one)));
 });
 
 afterAll(async () => {
@@ -27,23 +27,23 @@ afterAll(async () => {
 
 describe('the Raft progress report', () => {
   test('is available only from the leader, and covers every member', async () => {
-    const answers = await Promise.allSettled(
+    const results = await Promise.allSettled(
       endpoints.map((one) => one.raftProgress(longDeadline)),
     );
-    const told = answers.filter((answer) => answer.status === 'fulfilled');
-    expect(told).toHaveLength(1);
+    const fulfilled = results.filter((result) => result.status === 'fulfilled');
+    expect(fulfilled).toHaveLength(1);
     const { members } = await (endpoints[0] as EtcdEndpoint).memberList();
-    const progress = told[0]?.value;
+    const progress = fulfilled[0]?.value;
     expect(Object.keys(progress?.match ?? {}).sort()).toEqual(members.map(({ id }) => id).sort());
     expect(progress?.commit).toBeGreaterThan(0);
-    for (const answer of answers) {
-      if (answer.status === 'rejected') expect(answer.reason).toMatchObject({ code: 'not-leader' });
+    for (const result of results) {
+      if (result.status === 'rejected') expect(result.reason).toMatchObject({ code: 'not-leader' });
     }
   });
 
   test('fails as unavailable when nothing is listening', async () => {
-    const nobody = createEtcdEndpoint('http://127.0.0.1:9');
-    await expect(nobody.raftProgress()).rejects.toMatchObject({ code: 'unavailable' });
-    nobody.close();
+    const unreachable = createEtcdEndpoint('http://127.0.0.1:9');
+    await expect(unreachable.raftProgress()).rejects.toMatchObject({ code: 'unavailable' });
+    unreachable.close();
   });
 });

@@ -22,8 +22,8 @@ import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/
 const restored = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
 const record = { lineage: 'l2', requiredSize: 3 };
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
-const outside = ['/_e2', '/_e2c~', '/_e2e', '/_e', 'a', '/app/_e2d'];
-const volatile = ['/_e2d', '/_e2d/x', '/_e2dz', '/_e2d/clustera', lockKey, restoreRequestKey];
+const foreignKeys = ['/_e2', '/_e2c~', '/_e2e', '/_e', 'a', '/app/_e2d'];
+const e2dKeys = ['/_e2d', '/_e2d/x', '/_e2dz', '/_e2d/clustera', lockKey, restoreRequestKey];
 
 let cluster: EtcdCluster;
 let endpoints: EndpointPool;
@@ -46,11 +46,11 @@ beforeEach(async () => {
     conditions: [],
     success: [{ kind: 'delete', key: '\0', end: '\0' }],
   });
-  for (const key of [...outside, ...volatile]) await endpoint.put(key, key);
+  for (const key of [...foreignKeys, ...e2dKeys]) await endpoint.put(key, key);
 });
 
 /** The old record has a size of one member. */
-const renewed = { ...record, formerSizes: [1], parent };
+const expectedRecord = { ...record, formerSizes: [1], parent };
 
 const valueAt = async (key: string) => (await endpoint.get(key))?.value ?? null;
 
@@ -62,15 +62,15 @@ describe('the record of a restored cluster (S5)', () => {
   test('replaces an old record of another size, and names it as its parent', async () => {
     await putOldRecord();
     const written = await writeRestoredRecord(endpoint, { record, restored });
-    expect(written).toEqual(renewed);
+    expect(written).toEqual(expectedRecord);
     expect(await readClusterRecord(endpoint)).toEqual(written);
   });
 
   test('deletes all keys with e2d’s prefix and no others', async () => {
     await putOldRecord();
     await writeRestoredRecord(endpoint, { record, restored });
-    expect(await Promise.all(volatile.map(valueAt))).toEqual(volatile.map(() => null));
-    expect(await Promise.all(outside.map(valueAt))).toEqual(outside);
+    expect(await Promise.all(e2dKeys.map(valueAt))).toEqual(e2dKeys.map(() => null));
+    expect(await Promise.all(foreignKeys.map(valueAt))).toEqual(foreignKeys);
   });
 
   test('is written together with the marker of the restored snapshot', async () => {
@@ -112,25 +112,25 @@ describe('the record of a restored cluster (S5)', () => {
     const settings = { flags: { 'max-txn-ops': '9' }, restarts: { a1: 3 } };
     const wantedSettings = { flags: { 'max-txn-ops': '5' } };
     await putOldRecord({ lineage: 'l1', requiredSize: 1, wantedSize: 3, settings, wantedSettings });
-    const order = { by: 'ann@db1', at: '2026-01-01T00:00:00Z', what: 'from 1 to 3 members' };
-    await endpoint.put(requestsKey, JSON.stringify([{ ...order, outcome: 'under way' }]));
+    const request = { by: 'ann@db1', at: '2026-01-01T00:00:00Z', what: 'from 1 to 3 members' };
+    await endpoint.put(requestsKey, JSON.stringify([{ ...request, outcome: 'under way' }]));
     const written = await writeRestoredRecord(endpoint, { record, restored });
     // The etcd version may have changed. An etcd that rejects these flags continues without them.
     expect(written).toMatchObject({ wantedSettings: { flags: settings.flags } });
     expect(written).not.toHaveProperty('settings');
     const { orders } = await readClusterRequests(endpoint, { timeoutMs: 1_000 });
-    expect(orders).toEqual([{ ...order, outcome: 'forgotten' }]);
+    expect(orders).toEqual([{ ...request, outcome: 'forgotten' }]);
   });
 
   test('is written only once by concurrent callers', async () => {
     await putOldRecord();
-    const ask = () => writeRestoredRecord(endpoint, { record, restored });
-    const answers = await Promise.all([ask(), ask(), ask()]);
-    expect(answers).toEqual(answers.map(() => renewed));
+    const write = () => writeRestoredRecord(endpoint, { record, restored });
+    const results = await Promise.all([write(), write(), write()]);
+    expect(results).toEqual(results.map(() => expectedRecord));
     const pair = await endpoint.get(clusterRecordKey);
     expect(pair?.createRevision).not.toBe(pair?.modRevision);
     await endpoint.put('/_e2d/x', 'of the new cluster');
-    expect(await ask()).toEqual(renewed);
+    expect(await write()).toEqual(expectedRecord);
     expect(await valueAt('/_e2d/x')).toBe('of the new cluster');
     expect((await endpoint.get(clusterRecordKey))?.modRevision).toBe(pair?.modRevision);
   });

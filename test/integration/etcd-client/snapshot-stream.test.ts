@@ -5,9 +5,9 @@ import type { SnapshotStream } from '../../../src/etcd/client/endpoint.ts';
 import { dialHttp2 } from '../../../src/etcd/client/grpc-over-http2.ts';
 import { openSnapshot } from '../../../src/etcd/client/snapshot-stream.ts';
 import {
-  beginAnswer,
   snapshotMessage,
   startGrpcServer,
+  startResponse,
 } from '../../support/grpc-snapshot-server.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -23,8 +23,8 @@ afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0)) await cleanUp();
 });
 
-async function serve(answer: (call: ServerHttp2Stream) => void | Promise<void>) {
-  const server = await startGrpcServer(answer);
+async function serve(handler: (call: ServerHttp2Stream) => void | Promise<void>) {
+  const server = await startGrpcServer(handler);
   cleanUps.push(server.close);
   return server;
 }
@@ -44,7 +44,7 @@ const trailer = snapshotMessage({ blob: hash, remaining: 0 });
 describe('a snapshot stream', () => {
   test('reports the size first, delivers every byte, and closes its connection', async () => {
     const server = await serve((call) => {
-      const end = beginAnswer(call);
+      const end = startResponse(call);
       for (const message of [first, second, trailer]) call.write(message);
       end();
     });
@@ -61,7 +61,7 @@ describe('a snapshot stream', () => {
     ['with more bytes than it announced', [first, second, trailer, trailer], 'unexpected-answer'],
   ])('fails when it ends %s, although etcd reports success', async (_, messages, code) => {
     const server = await serve((call) => {
-      const end = beginAnswer(call);
+      const end = startResponse(call);
       for (const message of messages) call.write(message);
       end();
     });
@@ -71,14 +71,14 @@ describe('a snapshot stream', () => {
 
   test('fails with the status in etcd’s trailers, or in a trailers-only response', async () => {
     const late = await serve((call) => {
-      const end = beginAnswer(call);
+      const end = startResponse(call);
       call.write(first);
       end(14, 'etcdserver: no leader');
     });
     const stream = await openSnapshot(late.url, { signal });
-    const problem = await bytesOf(stream).catch((error: unknown) => error);
-    expect(problem).toMatchObject({ code: 'no-leader' });
-    expect(String(problem)).toContain(`${late.url}: etcdserver: no leader`);
+    const failure = await bytesOf(stream).catch((error: unknown) => error);
+    expect(failure).toMatchObject({ code: 'no-leader' });
+    expect(String(failure)).toContain(`${late.url}: etcdserver: no leader`);
     const refusing = await serve((call) =>
       call.respond({ ':status': 200, 'grpc-status': '7' }, { endStream: true }),
     );
@@ -88,13 +88,13 @@ describe('a snapshot stream', () => {
 
   test('fails when the connection breaks or cannot be established', async () => {
     const server = await serve((call) => {
-      beginAnswer(call);
+      startResponse(call);
       call.write(first, () => call.session?.destroy());
     });
     const broken = openSnapshot(server.url, { signal }).then(bytesOf);
     await expect(broken).rejects.toMatchObject({ code: 'unavailable' });
-    const nobody = openSnapshot('http://127.0.0.1:9', { signal });
-    await expect(nobody).rejects.toMatchObject({ code: 'unavailable' });
+    const unreachable = openSnapshot('http://127.0.0.1:9', { signal });
+    await expect(unreachable).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   test('can be aborted just as its connection is established', async () => {
@@ -107,11 +107,11 @@ describe('a snapshot stream', () => {
   }, 60_000);
 
   test('times out when etcd stalls, before or after the first message', async () => {
-    const unresponsive = await serve((call) => void beginAnswer(call));
+    const unresponsive = await serve((call) => void startResponse(call));
     const opened = openSnapshot(unresponsive.url, { signal, silenceMs: 100 });
     await expect(opened).rejects.toMatchObject({ code: 'deadline' });
     const stalling = await serve((call) => {
-      beginAnswer(call);
+      startResponse(call);
       call.write(first);
     });
     const stream = await openSnapshot(stalling.url, { signal, silenceMs });
@@ -120,7 +120,7 @@ describe('a snapshot stream', () => {
 
   test('closes when its signal aborts or the reader stops', async () => {
     const server = await serve((call) => {
-      beginAnswer(call);
+      startResponse(call);
       for (let count = 0; count < 40; count += 1) call.write(first);
     });
     const cancelled = new AbortController();
@@ -143,7 +143,7 @@ describe('a snapshot stream', () => {
     const count = 1_024;
     let sentBytes = 0;
     const server = await serve(async (call) => {
-      const end = beginAnswer(call);
+      const end = startResponse(call);
       for (let left = count - 1; left >= 0; left -= 1) {
         const message = snapshotMessage({ blob, remaining: left * blob.length });
         await new Promise((resolve) => call.write(message, resolve));
@@ -155,16 +155,16 @@ describe('a snapshot stream', () => {
     const stream = await openSnapshot(server.url, { signal, silenceMs });
     const chunks = stream.chunks[Symbol.asyncIterator]();
     let readBytes = (await chunks.next()).value?.length ?? 0;
-    const mostAhead = 16 * 1024 * 1024;
-    const stands = async () => {
+    const maxBufferedBytes = 16 * 1024 * 1024;
+    const isStalled = async () => {
       const before = sentBytes;
       await new Promise((resolve) => setTimeout(resolve, 500));
       return before === sentBytes;
     };
-    await waitUntil(stands, { what: 'etcd waits', withinMs: 10_000, everyMs: 5 });
+    await waitUntil(isStalled, { what: 'etcd waits', withinMs: 10_000, everyMs: 5 });
     // A slow reader must not be mistaken for a stalled etcd.
     await new Promise((resolve) => setTimeout(resolve, silenceMs));
-    expect(sentBytes - readBytes).toBeLessThan(mostAhead);
+    expect(sentBytes - readBytes).toBeLessThan(maxBufferedBytes);
     expect(sentBytes).toBeLessThan(count * blob.length);
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
       readBytes += next.value.length;

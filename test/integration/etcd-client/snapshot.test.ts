@@ -22,15 +22,15 @@ beforeAll(async () => {
   const member = await cluster.addBlank('https');
   member.start('new', initialClusterOf(cluster.members), ['--auto-tls']);
   const certificate = join(member.dataDir, 'fixtures', 'client', 'cert.pem');
-  const made = { what: 'etcd has created its certificate', withinMs: 20_000 };
+  const certificateWait = { what: 'etcd has created its certificate', withinMs: 20_000 };
   ca = await waitUntil(async () => {
     // etcd creates the file before it writes the certificate.
     const content = await readFile(certificate);
     return content.includes('END CERTIFICATE') && content;
-  }, made);
+  }, certificateWait);
   endpoint = createEtcdEndpoint(member.clientUrl, { ...longDeadline, tls: { ca } });
-  const answers = { what: 'etcd answers over TLS', withinMs: 20_000 };
-  await waitUntil(() => endpoint.linearizableRead().then(() => true), answers);
+  const readyWait = { what: 'etcd answers over TLS', withinMs: 20_000 };
+  await waitUntil(() => endpoint.linearizableRead().then(() => true), readyWait);
 });
 
 afterAll(async () => {
@@ -47,11 +47,11 @@ test('a small database arrives completely over TLS, followed by its hash', async
 });
 
 test('a client that does not trust the CA gets neither snapshot nor hash', async () => {
-  const stranger = createEtcdEndpoint(cluster.member(0).clientUrl);
+  const untrusting = createEtcdEndpoint(cluster.member(0).clientUrl);
   const refused = { name: 'EtcdFault', code: 'unavailable' };
-  await expect(stranger.snapshot({ signal })).rejects.toMatchObject(refused);
-  await expect(stranger.hashKv(1)).rejects.toMatchObject(refused);
-  stranger.close();
+  await expect(untrusting.snapshot({ signal })).rejects.toMatchObject(refused);
+  await expect(untrusting.hashKv(1)).rejects.toMatchObject(refused);
+  untrusting.close();
 });
 
 test('the hash covers the requested revision, and changes with the keys', async () => {

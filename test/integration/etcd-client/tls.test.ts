@@ -22,11 +22,11 @@ beforeAll(async () => {
   member.start('new', initialClusterOf(cluster.members), ['--auto-tls']);
   const certificate = join(member.dataDir, 'fixtures', 'client', 'cert.pem');
   // etcd creates the file before it writes the certificate.
-  const readWhole = async () => {
+  const readCompleteCert = async () => {
     const content = await readFile(certificate);
     return content.includes('END CERTIFICATE') && content;
   };
-  ca = await waitUntil(readWhole, {
+  ca = await waitUntil(readCompleteCert, {
     what: 'etcd has created its certificate',
     withinMs: 20_000,
   });
@@ -34,34 +34,34 @@ beforeAll(async () => {
 
 afterAll(() => cluster.stop());
 
-async function answerOver(url: string, options: ConnectionOptions): Promise<string> {
+async function tryRead(url: string, options: ConnectionOptions): Promise<string> {
   const endpoint = createEtcdEndpoint(url, { ...longDeadline, ...options });
   return endpoint
     .linearizableRead()
     .then(
       () => 'ok',
-      (problem) => plainErrorOf(problem).code,
+      (error) => plainErrorOf(error).code,
     )
     .finally(() => endpoint.close());
 }
 
 test('a TLS endpoint is reachable only for a client that trusts its CA', async () => {
   const { clientUrl } = cluster.member(0);
-  await waitUntil(async () => (await answerOver(clientUrl, { tls: { ca } })) === 'ok', {
+  await waitUntil(async () => (await tryRead(clientUrl, { tls: { ca } })) === 'ok', {
     what: 'etcd answers over TLS',
     withinMs: 20_000,
   });
-  expect(await answerOver(clientUrl, {})).toBe('unavailable');
-  expect(await answerOver(clientUrl.replace('https:', 'http:'), {})).toBe('unavailable');
+  expect(await tryRead(clientUrl, {})).toBe('unavailable');
+  expect(await tryRead(clientUrl.replace('https:', 'http:'), {})).toBe('unavailable');
 });
 
 test('an existing endpoint uses renewed TLS files on its next call', async () => {
   const { clientUrl } = cluster.member(0);
-  let shown: EndpointTls = { ca: Buffer.from('') };
-  const endpoint = createEtcdEndpoint(clientUrl, { ...longDeadline, tls: () => shown });
+  let tlsFiles: EndpointTls = { ca: Buffer.from('') };
+  const endpoint = createEtcdEndpoint(clientUrl, { ...longDeadline, tls: () => tlsFiles });
   const read = () => endpoint.linearizableRead().then(() => 'ok', String);
   expect(await read()).not.toBe('ok');
-  shown = { ca };
+  tlsFiles = { ca };
   expect(await read()).toBe('ok');
   endpoint.close();
 });

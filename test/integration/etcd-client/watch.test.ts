@@ -22,20 +22,20 @@ afterAll(async () => {
 });
 
 /** Reads watch responses up to the member's revision at the time of the call. */
-async function watchedFrom(from: number): Promise<readonly WatchResponse[]> {
+async function collectResponses(from: number): Promise<readonly WatchResponse[]> {
   const { revision: last } = await endpoint.status();
-  const answers: WatchResponse[] = [];
-  const ending = new AbortController();
-  const call = { from, signal: ending.signal };
-  for await (const answer of await endpoint.watch(call)) {
+  const responses: WatchResponse[] = [];
+  const controller = new AbortController();
+  const call = { from, signal: controller.signal };
+  for await (const response of await endpoint.watch(call)) {
     // The response's buffers are valid only until the next response.
-    answers.push(structuredClone(answer));
-    if (answer.events.at(-1)?.revision === last && !answer.isPartial) break;
+    responses.push(structuredClone(response));
+    if (response.events.at(-1)?.revision === last && !response.isPartial) break;
   }
-  return answers;
+  return responses;
 }
 
-const shown = ({ revision, event }: WatchedEvent) => ({
+const decodeEvent = ({ revision, event }: WatchedEvent) => ({
   ...event,
   revision,
   key: Buffer.from(event.key).toString(),
@@ -51,10 +51,10 @@ test('a watch delivers all events in order, with the fields that a restore needs
   await lease.put('b').value('');
   await client.delete().key('a');
   const leaseId = await lease.grant();
-  const answers = await watchedFrom(from);
-  expect(answers[0]).toEqual({ revision: from + 3, events: [], isPartial: false });
+  const responses = await collectResponses(from);
+  expect(responses[0]).toEqual({ revision: from + 3, events: [], isPartial: false });
   const put = { kind: 'put', key: 'a', createRevision: from } as const;
-  expect(answers.flatMap(({ events }) => events).map(shown)).toEqual([
+  expect(responses.flatMap(({ events }) => events).map(decodeEvent)).toEqual([
     { ...put, revision: from, value: '1', version: 1 },
     { ...put, revision: from + 1, value: '2', version: 2 },
     {
@@ -77,10 +77,10 @@ test('a long response is decoded in parts while it arrives', async () => {
   const value = 'x'.repeat(1_400_000);
   for (const key of ['c1', 'c2', 'c3']) await client.put(key).value(value);
   const { revision } = await endpoint.status();
-  const answers = await watchedFrom(revision - 2);
-  expect(new Set(answers.map((answer) => answer.revision))).toEqual(new Set([revision]));
-  expect(answers.map(({ isPartial }) => isPartial)).toContain(true);
-  expect(answers.flatMap(({ events }) => events.map((one) => one.revision))).toEqual([
+  const responses = await collectResponses(revision - 2);
+  expect(new Set(responses.map((response) => response.revision))).toEqual(new Set([revision]));
+  expect(responses.map(({ isPartial }) => isPartial)).toContain(true);
+  expect(responses.flatMap(({ events }) => events.map((one) => one.revision))).toEqual([
     revision - 2,
     revision - 1,
     revision,
@@ -102,11 +102,11 @@ test('a watch continues after a long response', async () => {
 test('a watch fails on a compacted revision, and ends when its caller aborts', async () => {
   const { revision } = await endpoint.status();
   await endpoint.compact(revision);
-  await expect(watchedFrom(revision - 1)).rejects.toMatchObject({ code: 'compacted' });
-  const ending = new AbortController();
-  const answers = await endpoint.watch({ from: revision + 1, signal: ending.signal });
+  await expect(collectResponses(revision - 1)).rejects.toMatchObject({ code: 'compacted' });
+  const controller = new AbortController();
+  const responses = await endpoint.watch({ from: revision + 1, signal: controller.signal });
   const ended = (async () => {
-    for await (const _ of answers) ending.abort();
+    for await (const _ of responses) controller.abort();
   })();
   await expect(ended).rejects.toMatchObject({ code: 'aborted' });
 });

@@ -6,10 +6,10 @@ import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
 import { inspectDataDir } from '../../../src/etcd/data-dir/own-data.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
 import { killPoints } from '../../support/samples.ts';
-import { launchOptions, Place, serving } from './real-etcd.ts';
+import { EtcdSandbox, launchOptions, waitUntilServing } from './real-etcd.ts';
 
 /** The kill times in ms after launch. They are dense while etcd creates its files. */
-const momentsMs = Array.from({ length: 24 }, (_, index) => 4 + index * 9);
+const killDelaysMs = Array.from({ length: 24 }, (_, index) => 4 + index * 9);
 
 function filesOf(dataDir: string): string {
   try {
@@ -22,30 +22,31 @@ function filesOf(dataDir: string): string {
 test('etcd killed at any point of its first start leaves a recognizable state and can start again', async () => {
   const seen = new Map<string, string>();
   // A kill at 0 ms comes before the first write, even on a fast machine.
-  for (const momentMs of [0, ...killPoints(momentsMs)]) {
-    const place = new Place();
+  for (const delayMs of [0, ...killPoints(killDelaysMs)]) {
+    const sandbox = new EtcdSandbox();
     try {
-      const options = await launchOptions(place);
+      const options = await launchOptions(sandbox);
       const etcd = await launchEtcd(options);
-      await pause(momentMs);
+      await pause(delayMs);
       process.kill(etcd.pid, 'SIGKILL');
       await etcd.exited;
-      const survey = await inspectDataDir(place.dataDir);
-      const state = `${survey.data.kind}${survey.abandonedStart ? ' (abandoned)' : ''}`;
-      const files = filesOf(place.dataDir);
-      expect(survey.data.kind, `${momentMs} ms: ${files} ${JSON.stringify(survey)}`).not.toBe(
-        'unreadable',
-      );
+      const inspection = await inspectDataDir(sandbox.dataDir);
+      const state = `${inspection.data.kind}${inspection.abandonedStart ? ' (abandoned)' : ''}`;
+      const files = filesOf(sandbox.dataDir);
+      expect(
+        inspection.data.kind,
+        `${delayMs} ms: ${files} ${JSON.stringify(inspection)}`,
+      ).not.toBe('unreadable');
       // One restart for each combination of state and files is enough.
       if (seen.has(`${state} ${files}`)) continue;
-      seen.set(`${state} ${files}`, `${momentMs} ms`);
-      if (survey.abandonedStart) await moveAside(place.dataDir, 'never-started', new Date());
+      seen.set(`${state} ${files}`, `${delayMs} ms`);
+      if (inspection.abandonedStart) await moveAside(sandbox.dataDir, 'never-started', new Date());
       const again = await launchEtcd(options);
-      await serving(options.clientUrl);
-      expect((await inspectDataDir(place.dataDir)).data.kind).toBe('readable');
+      await waitUntilServing(options.clientUrl);
+      expect((await inspectDataDir(sandbox.dataDir)).data.kind).toBe('readable');
       await again.stop({ graceMs: 20_000 });
     } finally {
-      await place.clear();
+      await sandbox.clear();
     }
   }
   const states = [...seen.keys()];

@@ -8,51 +8,51 @@ import { pidFilePath, readPidFile } from '../../../src/etcd/process/pid-file.ts'
 import type { RunningEtcd } from '../../../src/etcd/process/running-etcd.ts';
 import { isRunning, killAndWait } from '../../../src/playground/processes.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { get, launchOptions, Place, putAndGet, serving } from './real-etcd.ts';
+import { EtcdSandbox, get, launchOptions, putAndGet, waitUntilServing } from './real-etcd.ts';
 
-let place: Place;
+let sandbox: EtcdSandbox;
 const launchers: ChildProcess[] = [];
 
 beforeEach(() => {
-  place = new Place();
+  sandbox = new EtcdSandbox();
 });
 afterEach(async () => {
   for (const launcher of launchers.splice(0)) launcher.kill('SIGKILL');
-  await place.clear();
+  await sandbox.clear();
 });
 
 /** Launches etcd from a separate process, as e2d does. */
-async function launchElsewhere(options: LaunchOptions): Promise<number> {
+async function launchFromChildProcess(options: LaunchOptions): Promise<number> {
   const launcher = spawn(
     process.execPath,
     ['--import', 'tsx', join(import.meta.dirname, 'launcher.ts'), JSON.stringify(options)],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
   launchers.push(launcher);
-  const said = await new Promise<string>((done) => {
+  const output = await new Promise<string>((done) => {
     launcher.stdout?.once('data', (chunk: Buffer) => done(chunk.toString()));
   });
-  expect(Number(said)).toBeGreaterThan(1);
+  expect(Number(output)).toBeGreaterThan(1);
   return launcher.pid ?? 0;
 }
 
-async function adopted(options: LaunchOptions): Promise<RunningEtcd> {
+async function expectAdopted(options: LaunchOptions): Promise<RunningEtcd> {
   const adoption = await adoptEtcd(options);
   if (adoption.kind !== 'adopted') throw new Error(`${adoption.kind}: ${adoption.reason}`);
   return adoption.etcd;
 }
 
 test('etcd keeps serving after kill -9 of its launcher, and the next one adopts and stops it', async () => {
-  const options = await launchOptions(place);
-  const launcherPid = await launchElsewhere(options);
-  await serving(options.clientUrl);
+  const options = await launchOptions(sandbox);
+  const launcherPid = await launchFromChildProcess(options);
+  await waitUntilServing(options.clientUrl);
   expect(putAndGet(options.clientUrl, 'key', 'before')).toBe('before');
   await killAndWait(launcherPid);
   expect(putAndGet(options.clientUrl, 'key', 'after')).toBe('after');
 
-  const etcd = await adopted(options);
+  const etcd = await expectAdopted(options);
   expect(etcd.adopted).toBe(true);
-  expect(place.etcdPids()).toEqual([etcd.pid]);
+  expect(sandbox.etcdPids()).toEqual([etcd.pid]);
   // etcd leads its own session, so the session ID (field 6 of stat) equals its process ID.
   const stat = readFileSync(`/proc/${etcd.pid}/stat`, 'utf8');
   expect(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[3]).toBe(String(etcd.pid));
@@ -60,29 +60,29 @@ test('etcd keeps serving after kill -9 of its launcher, and the next one adopts 
   const exit = await etcd.stop({ graceMs: 20_000 });
   expect(exit).toMatchObject({ code: null, requested: true, reason: { kind: 'stopped' } });
   expect(isRunning(etcd.pid)).toBe(false);
-  expect(await readPidFile(place.stateDir)).toBeNull();
+  expect(await readPidFile(sandbox.stateDir)).toBeNull();
   expect(await adoptEtcd(options)).toMatchObject({ kind: 'not-running' });
 });
 
 test('the death of an adopted etcd is detected', async () => {
-  const options = await launchOptions(place);
-  const launcherPid = await launchElsewhere(options);
-  await serving(options.clientUrl);
+  const options = await launchOptions(sandbox);
+  const launcherPid = await launchFromChildProcess(options);
+  await waitUntilServing(options.clientUrl);
   await killAndWait(launcherPid);
-  const etcd = await adopted(options);
+  const etcd = await expectAdopted(options);
   process.kill(etcd.pid, 'SIGKILL');
   expect((await etcd.exited).reason.kind).toBe('killed');
 });
 
 test('an etcd without a pid file is found and adopted', async () => {
-  const options = await launchOptions(place);
-  await killAndWait(await launchElsewhere(options));
-  await serving(options.clientUrl);
-  const written = await readPidFile(place.stateDir);
-  rmSync(pidFilePath(place.stateDir));
-  const etcd = await adopted(options);
+  const options = await launchOptions(sandbox);
+  await killAndWait(await launchFromChildProcess(options));
+  await waitUntilServing(options.clientUrl);
+  const written = await readPidFile(sandbox.stateDir);
+  rmSync(pidFilePath(sandbox.stateDir));
+  const etcd = await expectAdopted(options);
   expect(written).toMatchObject({ pid: etcd.pid, startTime: etcd.record.startTime });
-  expect(await readPidFile(place.stateDir)).toMatchObject({
+  expect(await readPidFile(sandbox.stateDir)).toMatchObject({
     pid: etcd.pid,
     clientUrl: options.clientUrl,
   });
@@ -90,11 +90,11 @@ test('an etcd without a pid file is found and adopted', async () => {
 });
 
 test('a released etcd keeps running and can be adopted again', async () => {
-  const options = await launchOptions(place);
+  const options = await launchOptions(sandbox);
   const first = await launchEtcd(options);
-  await serving(options.clientUrl);
+  await waitUntilServing(options.clientUrl);
   first.release();
-  const second = await adopted(options);
+  const second = await expectAdopted(options);
   expect(second.pid).toBe(first.pid);
   expect(get(options.clientUrl, 'ready')).toBe('yes');
   expect((await second.stop({ graceMs: 20_000 })).reason.kind).toBe('stopped');
@@ -103,16 +103,16 @@ test('a released etcd keeps running and can be adopted again', async () => {
 describe('adoption', () => {
   async function withPidFile(change: (record: Record<string, unknown>) => void): Promise<void> {
     const record: Record<string, unknown> = JSON.parse(
-      readFileSync(pidFilePath(place.stateDir), 'utf8'),
+      readFileSync(pidFilePath(sandbox.stateDir), 'utf8'),
     );
     change(record);
-    writeFileSync(pidFilePath(place.stateDir), JSON.stringify(record));
+    writeFileSync(pidFilePath(sandbox.stateDir), JSON.stringify(record));
   }
 
   test('ignores a process ID that another program has reused, or that is from another boot', async () => {
-    const options = await launchOptions(place);
+    const options = await launchOptions(sandbox);
     const etcd = await launchEtcd(options);
-    await serving(options.clientUrl);
+    await waitUntilServing(options.clientUrl);
     const startTime = etcd.record.startTime;
     await killAndWait(etcd.pid);
     await etcd.exited;
@@ -120,7 +120,7 @@ describe('adoption', () => {
     // differs.
     for (const wrong of [{ startTime }, { bootId: 'another-boot' }]) {
       const record = { ...etcd.record, pid: process.pid, ...wrong };
-      writeFileSync(pidFilePath(place.stateDir), JSON.stringify(record));
+      writeFileSync(pidFilePath(sandbox.stateDir), JSON.stringify(record));
       expect(await adoptEtcd(options)).toMatchObject({
         kind: 'not-running',
         reason: `the recorded process ${process.pid} has exited`,
@@ -130,9 +130,9 @@ describe('adoption', () => {
   });
 
   test('reports a conflict for an etcd with another name on our data directory, and leaves it running', async () => {
-    const options = await launchOptions(place);
+    const options = await launchOptions(sandbox);
     const etcd = await launchEtcd(options);
-    await serving(options.clientUrl);
+    await waitUntilServing(options.clientUrl);
     const adoption = await adoptEtcd({ ...options, name: 'n2' });
     expect(adoption).toMatchObject({ kind: 'conflict', pid: etcd.pid });
     expect(adoption.kind === 'conflict' && adoption.reason).toMatch(
@@ -143,59 +143,59 @@ describe('adoption', () => {
   });
 
   test('reports a conflict for an etcd on our data directory that e2d did not launch', async () => {
-    const options = await launchOptions(place);
-    const stranger = spawn(options.exe, options.args, { stdio: 'ignore' });
-    await serving(options.clientUrl);
-    expect(await adoptEtcd(options)).toMatchObject({ kind: 'conflict', pid: stranger.pid });
-    stranger.kill('SIGKILL');
+    const options = await launchOptions(sandbox);
+    const foreignEtcd = spawn(options.exe, options.args, { stdio: 'ignore' });
+    await waitUntilServing(options.clientUrl);
+    expect(await adoptEtcd(options)).toMatchObject({ kind: 'conflict', pid: foreignEtcd.pid });
+    foreignEtcd.kill('SIGKILL');
   });
 
   test('ignores an etcd on another data directory', async () => {
-    const options = await launchOptions(place);
+    const options = await launchOptions(sandbox);
     const etcd = await launchEtcd(options);
-    await serving(options.clientUrl);
-    const other = { ...options, dataDir: join(place.dir, 'other') };
+    await waitUntilServing(options.clientUrl);
+    const other = { ...options, dataDir: join(sandbox.dir, 'other') };
     expect(await adoptEtcd(other)).toMatchObject({ kind: 'not-running' });
     await etcd.stop({ graceMs: 20_000 });
   });
 
   test('corrects a wrong start time in the pid file from the process itself', async () => {
-    const options = await launchOptions(place);
+    const options = await launchOptions(sandbox);
     const etcd = await launchEtcd(options);
-    await serving(options.clientUrl);
+    await waitUntilServing(options.clientUrl);
     etcd.release();
     await withPidFile((record) => {
       record['startTime'] = '1';
     });
-    const second = await adopted(options);
+    const second = await expectAdopted(options);
     expect(second.record.startTime).toBe(etcd.record.startTime);
     await second.stop({ graceMs: 20_000 });
   });
 
   test('finds nothing if etcd is stopped and the pid file is corrupt', async () => {
-    const options = await launchOptions(place);
+    const options = await launchOptions(sandbox);
     const etcd = await launchEtcd(options);
     await etcd.stop({ graceMs: 20_000 });
-    writeFileSync(pidFilePath(place.stateDir), '{"pid": ');
+    writeFileSync(pidFilePath(sandbox.stateDir), '{"pid": ');
     expect(await adoptEtcd(options)).toMatchObject({ kind: 'not-running' });
   });
 });
 
 test('directories and files are accessible only to their owner', async () => {
-  const options = await launchOptions(place);
+  const options = await launchOptions(sandbox);
   const etcd = await launchEtcd(options);
-  await serving(options.clientUrl);
-  expect(statSync(place.dataDir).mode & 0o777).toBe(0o700);
-  expect(statSync(place.stateDir).mode & 0o777).toBe(0o700);
-  expect(statSync(pidFilePath(place.stateDir)).mode & 0o777).toBe(0o600);
-  expect(statSync(join(place.stateDir, 'etcd.log')).mode & 0o777).toBe(0o600);
+  await waitUntilServing(options.clientUrl);
+  expect(statSync(sandbox.dataDir).mode & 0o777).toBe(0o700);
+  expect(statSync(sandbox.stateDir).mode & 0o777).toBe(0o700);
+  expect(statSync(pidFilePath(sandbox.stateDir)).mode & 0o777).toBe(0o600);
+  expect(statSync(join(sandbox.stateDir, 'etcd.log')).mode & 0o777).toBe(0o600);
   await etcd.stop({ graceMs: 20_000 });
 });
 
 test('a paused etcd ignores SIGTERM and gets SIGKILL after the grace period', async () => {
-  const options = await launchOptions(place);
+  const options = await launchOptions(sandbox);
   const etcd = await launchEtcd(options);
-  await serving(options.clientUrl);
+  await waitUntilServing(options.clientUrl);
   process.kill(etcd.pid, 'SIGSTOP');
   const startedAt = performance.now();
   const exit = await etcd.stop({ graceMs: 500 });
@@ -205,9 +205,9 @@ test('a paused etcd ignores SIGTERM and gets SIGKILL after the grace period', as
 });
 
 test('the hurry signal skips the grace period', async () => {
-  const options = await launchOptions(place);
+  const options = await launchOptions(sandbox);
   const etcd = await launchEtcd(options);
-  await serving(options.clientUrl);
+  await waitUntilServing(options.clientUrl);
   process.kill(etcd.pid, 'SIGSTOP');
   const hurry = new AbortController();
   const stopping = etcd.stop({ graceMs: 120_000, hurry: hurry.signal });

@@ -22,7 +22,7 @@ function versionOf(output: string): EtcdVersion {
 }
 
 /** A temporary directory for one test. `clear` kills every etcd whose data is in it. */
-export class Place {
+export class EtcdSandbox {
   readonly dir = mkdtempSync(join(tmpdir(), 'e2d-process-'));
   readonly dataDir = join(this.dir, 'data');
   readonly stateDir = join(this.dataDir, 'e2d');
@@ -50,16 +50,19 @@ export interface Overrides {
 }
 
 /** Returns the launch options of a single-member cluster on free ports. */
-export async function launchOptions(place: Place, over: Overrides = {}): Promise<LaunchOptions> {
-  const name = over.name ?? 'n1';
-  const peerUrl = `http://127.0.0.1:${over.peerPort ?? (await freePort())}`;
-  const clientUrl = `http://127.0.0.1:${over.clientPort ?? (await freePort())}`;
+export async function launchOptions(
+  sandbox: EtcdSandbox,
+  overrides: Overrides = {},
+): Promise<LaunchOptions> {
+  const name = overrides.name ?? 'n1';
+  const peerUrl = `http://127.0.0.1:${overrides.peerPort ?? (await freePort())}`;
+  const clientUrl = `http://127.0.0.1:${overrides.clientPort ?? (await freePort())}`;
   return {
-    exe: over.exe ?? etcdExe,
+    exe: overrides.exe ?? etcdExe,
     version: etcdVersion,
     args: etcdArguments({
       name,
-      dataDir: place.dataDir,
+      dataDir: sandbox.dataDir,
       listenPeerUrls: [peerUrl],
       advertisePeerUrls: [peerUrl],
       listenClientUrls: [clientUrl],
@@ -70,12 +73,12 @@ export async function launchOptions(place: Place, over: Overrides = {}): Promise
         clusterToken: 'etcd-process-test',
       },
       etcdVersion,
-      ...(over.extraArgs === undefined ? {} : { extraArgs: over.extraArgs }),
+      ...(overrides.extraArgs === undefined ? {} : { extraArgs: overrides.extraArgs }),
     }),
     environment: etcdEnvironment(process.env),
     name,
-    dataDir: place.dataDir,
-    stateDir: place.stateDir,
+    dataDir: sandbox.dataDir,
+    stateDir: sandbox.stateDir,
     clientUrl,
   };
 }
@@ -91,16 +94,16 @@ export function get(clientUrl: string, key: string): string {
 }
 
 function etcdctl(clientUrl: string, args: readonly string[]): string {
-  const ran = spawnSync(
+  const result = spawnSync(
     join(binDir ?? '', 'etcdctl'),
     [`--endpoints=${clientUrl}`, '--dial-timeout=20s', '--command-timeout=20s', ...args],
     { encoding: 'utf8', env: { ...process.env, ETCDCTL_API: '3' } },
   );
-  if (ran.status !== 0) throw new Error(ran.stderr);
-  return ran.stdout;
+  if (result.status !== 0) throw new Error(result.stderr);
+  return result.stdout;
 }
 
-export async function serving(clientUrl: string): Promise<void> {
+export async function waitUntilServing(clientUrl: string): Promise<void> {
   await waitUntil(() => putAndGet(clientUrl, 'ready', 'yes') === 'yes', {
     what: `etcd serves at ${clientUrl}`,
     withinMs: 30_000,

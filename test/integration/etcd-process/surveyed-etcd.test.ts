@@ -11,21 +11,21 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { identity } from '../../support/builders.ts';
 import { freePort } from '../../support/free-port.ts';
 import { load } from '../../unit/config/machine.ts';
-import { etcdExe, etcdVersion, Place } from './real-etcd.ts';
+import { EtcdSandbox, etcdExe, etcdVersion } from './real-etcd.ts';
 
-let place: Place;
+let sandbox: EtcdSandbox;
 beforeEach(() => {
-  place = new Place();
-  vi.stubEnv('STATE_DIRECTORY', join(place.dir, 'machine'));
+  sandbox = new EtcdSandbox();
+  vi.stubEnv('STATE_DIRECTORY', join(sandbox.dir, 'machine'));
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
-  await place.clear();
+  await sandbox.clear();
 });
 
-async function hostWith(flags: Readonly<Record<string, string>> = {}) {
-  const own = { 'data-dir': place.dataDir, 'etcd-bin-dir': etcdExe.replace(/\/etcd$/, '') };
-  const config = await load({ flags: { ...own, ...flags } });
+async function createHost(flags: Readonly<Record<string, string>> = {}) {
+  const baseFlags = { 'data-dir': sandbox.dataDir, 'etcd-bin-dir': etcdExe.replace(/\/etcd$/, '') };
+  const config = await load({ flags: { ...baseFlags, ...flags } });
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   const log = createLog({ level: 'fatal', format: 'json' });
   const endpoints = {} as EndpointPool;
@@ -35,7 +35,7 @@ async function hostWith(flags: Readonly<Record<string, string>> = {}) {
 }
 
 test('S23: each check of the host reports the installed and the last used etcd version', async () => {
-  const { config, host } = await hostWith();
+  const { config, host } = await createHost();
   expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: null });
   await writeLastEtcd(config.stateDir, '3.5.16');
   expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: '3.5.16' });
@@ -43,7 +43,7 @@ test('S23: each check of the host reports the installed and the last used etcd v
 
 test('S23: data without a version record is assumed to have its cluster version', async () => {
   const [client, peer] = [await freePort(), await freePort()];
-  const { config, host } = await hostWith({
+  const { config, host } = await createHost({
     host: '127.0.0.1',
     'client-addr': `:${client}`,
     'peer-addr': `:${peer}`,
@@ -52,19 +52,19 @@ test('S23: data without a version record is assumed to have its cluster version'
   const launch = { clusterState: 'new', initialCluster, clusterToken: 't1' } as const;
   await host.launchEtcd(launch, 'n1', new AbortController().signal);
   for (const name of ['last-etcd.json', 'etcd.pid']) rmSync(join(config.stateDir, name));
-  const ofMinor = etcdVersion.replace(/\d+$/, '0');
-  await expect.poll(async () => (await host.surveyData()).etcd?.last).toBe(ofMinor);
+  const minorVersion = etcdVersion.replace(/\d+$/, '0');
+  await expect.poll(async () => (await host.surveyData()).etcd?.last).toBe(minorVersion);
 });
 
 test('a stop waits for a cancelled launch, even if other effects ran in between', async () => {
   const [client, peer] = [await freePort(), await freePort()];
-  const { config, host } = await hostWith({
+  const { config, host } = await createHost({
     host: '127.0.0.1',
     'client-addr': `:${client}`,
     'peer-addr': `:${peer}`,
   });
-  const known = { host, config, gossip: null, underWay: null, etcd: null };
-  const effects = createEffects(known as unknown as NodeResources);
+  const resources = { host, config, gossip: null, underWay: null, etcd: null };
+  const effects = createEffects(resources as unknown as NodeResources);
   const { signal } = new AbortController();
   const reason = { rule: 'S9', sentence: 'a test' } as const;
   const initialCluster = `n1=${config.urls.peerAdvertise}`;
@@ -73,18 +73,18 @@ test('a stop waits for a cancelled launch, even if other effects ran in between'
   await effects.writeIdentity({ identity: identity('n1'), reason }, signal);
   await effects.stopEtcd({ graceMs: 5_000, reason }, signal);
   expect((await launched).pid).toBeGreaterThan(0);
-  expect(place.etcdPids()).toEqual([]);
+  expect(sandbox.etcdPids()).toEqual([]);
 });
 
 test('an etcd from a cancelled launch does not count as foreign, and the next launch replaces it', async () => {
   const [client, peer] = [await freePort(), await freePort()];
-  const { config, host } = await hostWith({
+  const { config, host } = await createHost({
     host: '127.0.0.1',
     'client-addr': `:${client}`,
     'peer-addr': `:${peer}`,
   });
-  const known = { host, config, gossip: null, underWay: null, etcd: null };
-  const { launchEtcd } = createEffects(known as unknown as NodeResources);
+  const resources = { host, config, gossip: null, underWay: null, etcd: null };
+  const { launchEtcd } = createEffects(resources as unknown as NodeResources);
   const initialCluster = `n1=${config.urls.peerAdvertise}`;
   const launch = { clusterState: 'new', initialCluster, clusterToken: 't1' } as const;
   const start = (premise: 'data' | 'no-data') =>
@@ -99,5 +99,5 @@ test('an etcd from a cancelled launch does not count as foreign, and the next la
   expect((await host.surveyData()).occupied).toBeUndefined();
   const second = await start('data');
   expect(second.pid).not.toBe(first.pid);
-  expect(place.etcdPids()).toEqual([second.pid]);
+  expect(sandbox.etcdPids()).toEqual([second.pid]);
 });

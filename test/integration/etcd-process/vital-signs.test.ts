@@ -16,7 +16,7 @@ test('a process stopped by SIGSTOP is distinguished from a running one', async (
   });
 });
 
-async function listening(server: Server): Promise<string> {
+async function listen(server: Server): Promise<string> {
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   onTestFinished(() => void server.close());
   const address = server.address();
@@ -25,17 +25,17 @@ async function listening(server: Server): Promise<string> {
 
 test('a response or a reset shows that etcd is alive, but an accepted connection alone does not', async () => {
   const answering = createServer((socket) => socket.end('HTTP/1.0 200 OK\r\n\r\n'));
-  const hangingUp = createServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
+  const resetting = createServer((socket) => socket.once('data', () => socket.resetAndDestroy()));
   const defragmenting = createServer((socket) =>
     socket.once(
       'data',
-      (asked) => String(asked).startsWith('GET / ') && socket.end('HTTP/1.0 404'),
+      (request) => String(request).startsWith('GET / ') && socket.end('HTTP/1.0 404'),
     ),
   );
   const unresponsive = createServer((socket) => onTestFinished(() => void socket.destroy()));
-  expect(await respondsAt(await listening(answering), 60_000)).toBe(true);
-  expect(await respondsAt(await listening(hangingUp), 60_000)).toBe(true);
-  expect(await respondsAt(await listening(defragmenting), 60_000)).toBe(true);
-  expect(await respondsAt(await listening(unresponsive), 200)).toBe(false);
+  expect(await respondsAt(await listen(answering), 60_000)).toBe(true);
+  expect(await respondsAt(await listen(resetting), 60_000)).toBe(true);
+  expect(await respondsAt(await listen(defragmenting), 60_000)).toBe(true);
+  expect(await respondsAt(await listen(unresponsive), 200)).toBe(false);
   expect(await respondsAt('http://127.0.0.1:1', 2_000)).toBeNull();
 });

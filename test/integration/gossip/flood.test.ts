@@ -1,24 +1,24 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Flood, FloodedPool, type PoolHealth } from '../../support/flooded-pool.ts';
 
-const watchMs = 5_000;
+const measureMs = 5_000;
 let pool: FloodedPool | undefined;
 
 afterEach(() => pool?.stop());
 
-async function watch(flood: Flood): Promise<PoolHealth> {
+async function measure(flood: Flood): Promise<PoolHealth> {
   await pool?.stop();
   pool = new FloodedPool();
   await pool.start();
-  return pool.watch(flood, watchMs);
+  return pool.watch(flood, measureMs);
 }
 
 /** Other programs may compete for the CPU, so the best of three measurements counts. */
-async function watchUntil(flood: Flood, isWell: (health: PoolHealth) => boolean) {
+async function measureUntil(flood: Flood, isHealthy: (health: PoolHealth) => boolean) {
   const seen: PoolHealth[] = [];
-  for (let look = 0; look < 3; look += 1) {
-    seen.push(await watch(flood));
-    if (seen.some(isWell)) break;
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    seen.push(await measure(flood));
+    if (seen.some(isHealthy)) break;
   }
   return seen;
 }
@@ -31,7 +31,7 @@ describe('a full-speed flood without the gossip key', () => {
     { flood: 'streams', leastFlood: 500, answered: 0.95 },
   ])('of $flood causes no suspicion, and members still get responses', async (kind) => {
     const { flood, leastFlood, answered } = kind;
-    const seen = await watchUntil(
+    const seen = await measureUntil(
       flood,
       (health) =>
         health.flooded > leastFlood &&

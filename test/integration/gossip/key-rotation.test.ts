@@ -21,10 +21,10 @@ const settings = {
   mergeMaxDelayMs: 500,
 };
 /** Key files are polled this many times faster than in production. */
-const hurry = 50;
+const speedup = 50;
 const scheduler = schedulerOn({
-  nowMs: () => performance.now() * hurry,
-  setTimeout: (run: () => void, ms: number) => setTimeout(run, ms / hurry),
+  nowMs: () => performance.now() * speedup,
+  setTimeout: (run: () => void, ms: number) => setTimeout(run, ms / speedup),
   clearTimeout: (timer: unknown) => clearTimeout(timer as NodeJS.Timeout),
 });
 const log = { info: () => {}, warn: () => {} } as never;
@@ -40,12 +40,12 @@ interface KeyedNode {
 }
 
 const [oldKey, newKey] = [randomBytes(32), randomBytes(32)];
-let folder = '';
+let directory = '';
 let nodes: KeyedNode[] = [];
 let block: LoopbackBlock;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-rotation-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-rotation-'));
   block = new LoopbackBlock();
   nodes = [];
 });
@@ -55,18 +55,18 @@ afterEach(async () => {
     following.unsubscribe();
     await gossip.stop();
   }
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
-async function put(file: string, keys: readonly Buffer[]): Promise<void> {
+async function writeKeyFile(file: string, keys: readonly Buffer[]): Promise<void> {
   const text = keys.map((key) => `${key.toString('base64')}\n`).join('');
   await writeFile(`${file}.new`, text, { mode: 0o600 });
   await rename(`${file}.new`, file);
 }
 
-async function start(own: readonly Buffer[]): Promise<KeyedNode> {
-  const file = join(folder, `key-${nodes.length}`);
-  await put(file, own);
+async function start(initialKeys: readonly Buffer[]): Promise<KeyedNode> {
+  const file = join(directory, `key-${nodes.length}`);
+  await writeKeyFile(file, initialKeys);
   const config = { gossipKeyFile: file, caKeyFile: null, requiredSize: 3 } as const;
   const keys = await GossipKeys.open(config, { scheduler, log });
   if (keys === null) throw new Error('there is a file');
@@ -87,7 +87,7 @@ async function start(own: readonly Buffer[]): Promise<KeyedNode> {
   return node;
 }
 
-async function formed(): Promise<void> {
+async function startThreeNodes(): Promise<void> {
   for (let index = 0; index < 3; index += 1) await start([oldKey]);
   await waitUntil(() => nodes.every((node) => node.gossip.view().members.size === 3), {
     what: 'all nodes know each other',
@@ -96,8 +96,8 @@ async function formed(): Promise<void> {
   });
 }
 
-async function give(node: KeyedNode, keys: readonly Buffer[]): Promise<void> {
-  await put(node.file, keys);
+async function setKeys(node: KeyedNode, keys: readonly Buffer[]): Promise<void> {
+  await writeKeyFile(node.file, keys);
   await waitUntil(
     () => {
       const held = node.keys.keyring.keys.map((key) => key.export().toString('hex'));
@@ -107,7 +107,7 @@ async function give(node: KeyedNode, keys: readonly Buffer[]): Promise<void> {
   );
 }
 
-const allIsWell = () => {
+const expectNoProblems = () => {
   for (const { problems, events } of nodes) {
     expect(problems).toEqual([]);
     expect(events.filter((type) => type !== 'joined' && type !== 'updated')).toEqual([]);
@@ -116,11 +116,11 @@ const allIsWell = () => {
 
 describe('the gossip keys of three nodes', () => {
   test('rotate without a failed probe: add the new key, make it primary, remove the old one', async () => {
-    await formed();
+    await startThreeNodes();
     for (const keys of [[oldKey, newKey], [newKey, oldKey], [newKey]]) {
       for (const node of nodes) {
-        await give(node, keys);
-        await staysTrue(allIsWell, { forMs: 700, everyMs: 50 });
+        await setKeys(node, keys);
+        await staysTrue(expectNoProblems, { forMs: 700, everyMs: 50 });
       }
     }
     // A node that has only the new key can now join.
@@ -130,23 +130,27 @@ describe('the gossip keys of three nodes', () => {
       withinMs: 10_000,
       everyMs: 5,
     });
-    allIsWell();
+    expectNoProblems();
   });
 
   test('are reported as wrong on both sides if a rotation step is skipped', async () => {
-    await formed();
+    await startThreeNodes();
     const [first, second] = nodes as [KeyedNode, KeyedNode, KeyedNode];
-    await give(first, [newKey]);
-    const wrong = ({ problems }: KeyedNode) => problems.filter(({ code }) => code === 'wrongKey');
-    await waitUntil(() => wrong(first).length > 0 && wrong(second).length > 0, {
-      what: 'both nodes report it',
-      withinMs: 10_000,
-      everyMs: 5,
-    });
+    await setKeys(first, [newKey]);
+    const wrongKeyProblems = ({ problems }: KeyedNode) =>
+      problems.filter(({ code }) => code === 'wrongKey');
+    await waitUntil(
+      () => wrongKeyProblems(first).length > 0 && wrongKeyProblems(second).length > 0,
+      {
+        what: 'both nodes report it',
+        withinMs: 10_000,
+        everyMs: 5,
+      },
+    );
     // On loopback, every stream comes from 127.0.0.1, but a packet has its node's address.
     const fromFirst = ({ subject }: { subject: string }) =>
       [first.address.split(':')[0], '127.0.0.1'].includes(subject);
-    for (const { subject, message } of wrong(second)) {
+    for (const { subject, message } of wrongKeyProblems(second)) {
       expect(fromFirst({ subject })).toBe(true);
       expect(message).toContain('uses a different gossip key');
     }

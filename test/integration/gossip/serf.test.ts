@@ -18,22 +18,26 @@ const serfVersions = { min: 2, max: 5, current: 5 };
 const cleanups: (() => Promise<unknown>)[] = [];
 
 afterEach(async () => {
-  await Promise.all(cleanups.splice(0).map((end) => end()));
+  await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
 });
 
-async function agent(options: SerfAgentOptions): Promise<SerfAgent> {
+async function startAgent(options: SerfAgentOptions): Promise<SerfAgent> {
   const started = await SerfAgent.start(options);
   cleanups.push(() => started.kill());
   return started;
 }
 
-interface Ours {
+interface LocalNode {
   readonly gossip: Gossip;
   readonly events: GossipEvent[];
   readonly addr: string;
 }
 
-async function ours(addr: string, bootstrap: string, keyring?: Keyring): Promise<Ours> {
+async function startLocalNode(
+  addr: string,
+  bootstrap: string,
+  keyring?: Keyring,
+): Promise<LocalNode> {
   const gossip = createGossip({
     name: 'ours',
     bind: { addr, port: SERF_PORT },
@@ -49,7 +53,7 @@ async function ours(addr: string, bootstrap: string, keyring?: Keyring): Promise
   return { gossip, events, addr };
 }
 
-async function waitForState({ gossip }: Ours, name: string, state: string, withinMs = 20_000) {
+async function waitForState({ gossip }: LocalNode, name: string, state: string, withinMs = 20_000) {
   await waitUntil(() => gossip.view().members.get(name)?.state === state, {
     what: `our node sees ${name} ${state}`,
     withinMs,
@@ -70,9 +74,14 @@ describe.each([
   test('each side sees the other join with its metadata, and leave', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr] = [block.next(), block.next()];
-    const first = await agent({ name: 'serf1', addr: firstAddr, tags: { dc: 'x' }, ...serfKey });
-    const node = await ours(block.next(), firstAddr, keyring());
-    const second = await agent({
+    const first = await startAgent({
+      name: 'serf1',
+      addr: firstAddr,
+      tags: { dc: 'x' },
+      ...serfKey,
+    });
+    const node = await startLocalNode(block.next(), firstAddr, keyring());
+    const second = await startAgent({
       name: 'serf2',
       addr: secondAddr,
       join: `${firstAddr}:${SERF_PORT}`,
@@ -86,15 +95,15 @@ describe.each([
     const tags = node.gossip.view().members.get('serf1')?.meta;
     expect(tags?.[0]).toBe(0xff);
     expect(Buffer.from(tags ?? []).toString('latin1')).toContain('dc');
-    const sees = (role: string) => (members: readonly { name: string; tags: object }[]) =>
+    const hasRole = (role: string) => (members: readonly { name: string; tags: object }[]) =>
       members.some(
         ({ name, tags: seen }) => name === 'ours' && 'role' in seen && seen.role === role,
       );
-    await second.waitFor(sees('first'), 'our metadata is there');
+    await second.waitFor(hasRole('first'), 'our metadata is there');
 
     node.gossip.setMetadata(new TextEncoder().encode('second'));
-    await first.waitFor(sees('second'), 'our new metadata is there', 2000);
-    await second.waitFor(sees('second'), 'our new metadata is there', 2000);
+    await first.waitFor(hasRole('second'), 'our new metadata is there', 2000);
+    await second.waitFor(hasRole('second'), 'our new metadata is there', 2000);
 
     await second.leave();
     await waitForState(node, 'serf2', 'left');
@@ -107,10 +116,10 @@ describe.each([
   test('each side detects that the other was killed, and sees it return', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, secondAddr, ourAddr] = [block.next(), block.next(), block.next()];
-    const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });
+    const first = await startAgent({ name: 'serf1', addr: firstAddr, ...serfKey });
     const join = `${firstAddr}:${SERF_PORT}`;
-    const second = await agent({ name: 'serf2', addr: secondAddr, join, ...serfKey });
-    const node = await ours(ourAddr, firstAddr, keyring());
+    const second = await startAgent({ name: 'serf2', addr: secondAddr, join, ...serfKey });
+    const node = await startLocalNode(ourAddr, firstAddr, keyring());
     await second.waitForStatus('ours', 'alive');
     await waitForState(node, 'serf2', 'alive');
 
@@ -126,20 +135,20 @@ describe.each([
     expect(runningMs).toBeLessThan(10_000);
     expect(node.events.map(({ type }) => type)).toContain('suspected');
 
-    await agent({ name: 'serf2', addr: secondAddr, join, ...serfKey });
+    await startAgent({ name: 'serf2', addr: secondAddr, join, ...serfKey });
     await waitForState(node, 'serf2', 'alive');
 
     await node.gossip.stop();
     await first.waitForStatus('ours', 'failed');
-    await ours(ourAddr, firstAddr, keyring());
+    await startLocalNode(ourAddr, firstAddr, keyring());
     await first.waitForStatus('ours', 'alive', 5000);
   });
 
   test('a paused agent refutes its suspicion, and so does our node', async () => {
     const block = new LoopbackBlock();
     const [firstAddr, ourAddr] = [block.next(), block.next()];
-    const first = await agent({ name: 'serf1', addr: firstAddr, ...serfKey });
-    const node = await ours(ourAddr, firstAddr, keyring());
+    const first = await startAgent({ name: 'serf1', addr: firstAddr, ...serfKey });
+    const node = await startLocalNode(ourAddr, firstAddr, keyring());
     await first.waitForStatus('ours', 'alive');
     await waitForState(node, 'serf1', 'alive');
     const before = node.gossip.view().members.get('serf1')?.incarnation ?? 0;
@@ -153,9 +162,9 @@ describe.each([
 
     // Send serf a false suspicion about our node, which must learn of it and refute it.
     const { incarnation } = node.gossip.view().self;
-    const accusation = { type: 'suspect', node: 'ours', from: 'nobody', incarnation } as const;
+    const suspicion = { type: 'suspect', node: 'ours', from: 'nobody', incarnation } as const;
     await sendDatagram(
-      encodePacket([accusation], { keyring: keyring() }),
+      encodePacket([suspicion], { keyring: keyring() }),
       { addr: firstAddr, port: SERF_PORT },
       block.next(),
     );
@@ -173,7 +182,7 @@ describe('an incompatible serf pool', () => {
   test('a wrong key is reported once, and neither side admits the other', async () => {
     const block = new LoopbackBlock();
     const firstAddr = block.next();
-    const first = await agent({
+    const first = await startAgent({
       name: 'serf1',
       addr: firstAddr,
       key: randomBytes(32).toString('base64'),
@@ -202,7 +211,7 @@ describe('an incompatible serf pool', () => {
   test('wrong protocol versions are refused with the reason', async () => {
     const block = new LoopbackBlock();
     const firstAddr = block.next();
-    const first = await agent({ name: 'serf1', addr: firstAddr });
+    const first = await startAgent({ name: 'serf1', addr: firstAddr });
     const gossip = createGossip({
       name: 'ours',
       bind: { addr: block.next(), port: SERF_PORT },

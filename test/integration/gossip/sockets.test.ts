@@ -89,15 +89,15 @@ class TappedTransport extends SocketTransport {
 
 test('replaying the encrypted packets of a dead node does not revive it', async () => {
   const block = new LoopbackBlock();
-  const begin = async (name: string, bootstrap?: readonly string[]) => {
+  const startTapped = async (name: string, bootstrap?: readonly string[]) => {
     const bind = { addr: block.next(), port: 0 };
     const tap = new TappedTransport(bind);
     const keyring = new Keyring([new Uint8Array(32).fill(7)]);
     const config = { name, bind, keyring, settings: { ...FAST, gossipToTheDeadTimeMs: 100 } };
     return { tap, bind, ...(await start({ ...config, bootstrap }, { transport: tap })) };
   };
-  const first = await begin('n1');
-  const second = await begin('n2', [first.address]);
+  const first = await startTapped('n1');
+  const second = await startTapped('n2', [first.address]);
   await waitForAlive([first, second], 2);
   second.gossip.setMetadata(Uint8Array.of(2));
   await waitUntil(() => first.gossip.view().members.get('n2')?.meta[0] === 2, {
@@ -179,7 +179,11 @@ describe.each([
 
   test('accept only nodes with the same --gossip-label', async () => {
     const block = new LoopbackBlock();
-    const begin = async (name: string, cluster: string | null, bootstrap?: readonly string[]) => {
+    const startTapped = async (
+      name: string,
+      cluster: string | null,
+      bootstrap?: readonly string[],
+    ) => {
       const flags = cluster === null ? {} : { 'gossip-label': cluster };
       const { label } = poolConfig(await load({ flags }), name);
       const bind = { addr: block.next(), port: 0 };
@@ -187,20 +191,27 @@ describe.each([
       const config = { name, bind, label, bootstrap, keyring: keyring() };
       return { tap, bind, ...(await start(config, { transport: tap })) };
     };
-    const first = await begin('x1', 'x');
-    const strangers = [await begin('y1', 'y', [first.address])];
-    strangers.push(await begin('y2', 'y', [first.address, strangers[0]!.address]));
-    strangers.push(await begin('z1', null, [first.address]));
-    const second = await begin('x2', 'x', [first.address]);
+    const first = await startTapped('x1', 'x');
+    const foreignNodes = [await startTapped('y1', 'y', [first.address])];
+    foreignNodes.push(await startTapped('y2', 'y', [first.address, foreignNodes[0]!.address]));
+    foreignNodes.push(await startTapped('z1', null, [first.address]));
+    const second = await startTapped('x2', 'x', [first.address]);
     await waitForAlive([first, second], 2);
-    await waitForAlive(strangers.slice(0, 2), 2);
-    const isTold = () => first.gossip.activeProblems().some(({ code }) => code === 'otherPool');
-    await waitUntil(isTold, { what: 'x1 has rejected a foreign node', withinMs: 5000, everyMs: 5 });
-    for (const { gossip } of strangers) {
+    await waitForAlive(foreignNodes.slice(0, 2), 2);
+    const hasRejectedForeignNode = () =>
+      first.gossip.activeProblems().some(({ code }) => code === 'otherPool');
+    await waitUntil(hasRejectedForeignNode, {
+      what: 'x1 has rejected a foreign node',
+      withinMs: 5000,
+      everyMs: 5,
+    });
+    for (const { gossip } of foreignNodes) {
       await expect.poll(() => gossip.unresponsiveAddresses()).toContain(first.address);
     }
     const before = first.tap.received;
-    const packets = strangers.flatMap(({ tap, bind }) => tap.sent.map((one) => ({ ...one, bind })));
+    const packets = foreignNodes.flatMap(({ tap, bind }) =>
+      tap.sent.map((one) => ({ ...one, bind })),
+    );
     const to = { addr: first.bind.addr, port: first.port };
     for (const { bytes, bind } of packets) await sendDatagram(bytes, to, bind.addr);
     await waitUntil(() => first.tap.received >= before + packets.length, {
@@ -209,7 +220,7 @@ describe.each([
     });
     expect(packets.length).toBeGreaterThan(0);
     expect([...first.gossip.view().members.keys()]).toEqual(['x1', 'x2']);
-    expect([...strangers[2]!.gossip.view().members.keys()]).toEqual(['z1']);
+    expect([...foreignNodes[2]!.gossip.view().members.keys()]).toEqual(['z1']);
   });
 
   test('answer a push/pull message of 500 kB', async () => {
@@ -226,11 +237,11 @@ describe.each([
       label: undefined,
       problems: new Problems(systemClock, () => undefined),
     });
-    const answer = await new Promise((onAnswer, reject) => {
+    const response = await new Promise((onAnswer, reject) => {
       const onFailure = (reason: string) => reject(new Error(reason));
       client.request({ to: { addr, port }, message, timeoutMs: 5000, onAnswer, onFailure });
     });
-    expect(answer).toMatchObject({ type: 'pushPull', nodes: [{ name: 'n1' }] });
+    expect(response).toMatchObject({ type: 'pushPull', nodes: [{ name: 'n1' }] });
   });
 });
 

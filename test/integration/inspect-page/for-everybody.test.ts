@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
 import { findContrastProblems } from './contrast.ts';
 import { pauseTimers } from './open-page.ts';
-import { pageOfNodes } from './page-of-nodes.ts';
+import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
-const { nodeAt, open } = pageOfNodes(async () => [
+const { nodeAt, open } = usePageFixture(async () => [
   (await ScriptedNode.start()).prepare().becomeHealthy(),
 ]);
 
 test('every control is reachable with the Tab key and shows a focus outline', async () => {
   const page = await open();
-  const wanted = Number(
+  const controlCount = Number(
     await page.evaluate(`document.querySelectorAll(
       'button:enabled, select, input:enabled, [tabindex="0"]').length -
       document.querySelectorAll('#node').length`),
   );
   const reached = new Set<string>();
-  for (let count = 0; count < wanted; count += 1) {
+  for (let count = 0; count < controlCount; count += 1) {
     await page.keyboard.press('Tab');
     const [path, outline] = (await page.evaluate(`(() => {
       const one = document.activeElement;
@@ -27,7 +27,7 @@ test('every control is reachable with the Tab key and shows a focus outline', as
     reached.add(path);
     expect(outline, path).toBe('solid');
   }
-  expect([...reached].filter((path) => !path.startsWith('BODY'))).toHaveLength(wanted);
+  expect([...reached].filter((path) => !path.startsWith('BODY'))).toHaveLength(controlCount);
 });
 
 test('the history can be navigated with the keyboard alone', async () => {
@@ -46,7 +46,7 @@ test('the history can be navigated with the keyboard alone', async () => {
 
 test('has landmarks, headings and accessible names for its controls', async () => {
   const page = await open();
-  const spoken = await page.locator('body').ariaSnapshot();
+  const ariaSnapshot = await page.locator('body').ariaSnapshot();
   for (const part of [
     /- banner:/,
     /- main:/,
@@ -64,14 +64,14 @@ test('has landmarks, headings and accessible names for its controls', async () =
     /rowheader "b"/,
     /columnheader "Health"/,
   ]) {
-    expect(spoken).toMatch(part);
+    expect(ariaSnapshot).toMatch(part);
   }
   const levels = await page
     .locator('h1, h2, h3')
-    .evaluateAll((ones) => ones.map(({ tagName }) => Number(tagName.slice(1))));
+    .evaluateAll((elements) => elements.map(({ tagName }) => Number(tagName.slice(1))));
   expect(levels.filter((level, index) => level > (levels[index - 1] ?? 0) + 1)).toEqual([]);
-  const nameless = await page.locator('button, select, input').evaluateAll((ones) =>
-    ones
+  const nameless = await page.locator('button, select, input').evaluateAll((elements) =>
+    elements
       .filter((one) => {
         const { labels } = one as unknown as { labels?: { length: number } };
         const named = one.getAttribute('aria-label') ?? one.textContent?.trim() ?? '';
@@ -111,9 +111,9 @@ test('highlights the active state in colour', async () => {
   const page = await open();
   const box = page.locator('figure[data-picture="node"] g.node.active');
   // Colours fade in, so the screenshot must show the end of the animation.
-  const drawn = (await box.screenshot({ animations: 'disabled' })).toString('base64');
+  const screenshot = (await box.screenshot({ animations: 'disabled' })).toString('base64');
   const share = await page.evaluate(`(async () => {
-    const bytes = Uint8Array.from(atob('${drawn}'), (letter) => letter.charCodeAt(0));
+    const bytes = Uint8Array.from(atob('${screenshot}'), (letter) => letter.charCodeAt(0));
     const bitmap = await createImageBitmap(new Blob([bytes]));
     const canvas = new OffscreenCanvas(bitmap.width, bitmap.height).getContext('2d');
     canvas.drawImage(bitmap, 0, 0);

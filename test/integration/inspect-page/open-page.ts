@@ -20,7 +20,7 @@ export async function launchBrowser(): Promise<Browser | { readonly reason: stri
 }
 
 /** An `e2d inspect --web` server that runs in this process. */
-export interface Served {
+export interface PageServer {
   /** The URL of the page, for a browser that has logged in. */
   readonly url: string;
   /** The single-use login URL. */
@@ -34,7 +34,7 @@ export async function serve(
   ask: FetchReport,
   port = 0,
   sources: Pick<Inspection, 'askCertificates' | 'readRanges'> = {},
-): Promise<Served> {
+): Promise<PageServer> {
   const interrupted = new AbortController();
   let told = '';
   let exit: Promise<number> = Promise.resolve(-1);
@@ -68,7 +68,7 @@ export async function serve(
 }
 
 /** An open page and the problems recorded in it. */
-export interface Opened {
+export interface OpenedPage {
   readonly page: Page;
   /** Console messages, page errors, and requests to other origins. */
   readonly complaints: readonly string[];
@@ -77,9 +77,9 @@ export interface Opened {
 
 export async function openPage(
   browser: Browser,
-  { url, entrance }: Pick<Served, 'url' | 'entrance'>,
+  { url, entrance }: Pick<PageServer, 'url' | 'entrance'>,
   options: BrowserContextOptions = {},
-): Promise<Opened> {
+): Promise<OpenedPage> {
   const context = await browser.newContext({ viewport: { width: 1400, height: 900 }, ...options });
   // This only stops a hang. Alongside two busy clusters, loading the page can take 15 seconds.
   context.setDefaultTimeout(90_000);

@@ -1,6 +1,6 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { launchBrowser, type Opened, openPage, type Served, serve } from './open-page.ts';
+import { launchBrowser, type OpenedPage, openPage, type PageServer, serve } from './open-page.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 
 const at = (time: string) => Date.parse(`2026-01-02T${time}Z`);
@@ -17,56 +17,56 @@ const rangesWithGap = [
 ];
 
 /** The state of one test: its nodes, and the first node's page once it is opened. */
-interface Staged {
+interface TestState {
   nodes: readonly ScriptedNode[];
-  served: Served | null;
-  opened: Opened | null;
+  served: PageServer | null;
+  opened: OpenedPage | null;
 }
 
 /**
  * Gives each test its own nodes and serves the page of the first one. All tests of a file share one
  * browser, and are skipped if no browser is available.
  */
-export function pageOfNodes(start: () => Promise<readonly ScriptedNode[]>) {
+export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   let browser: Browser | null = null;
-  let noBrowser = '';
-  let staged: Staged = { nodes: [], served: null, opened: null };
+  let skipReason = '';
+  let state: TestState = { nodes: [], served: null, opened: null };
 
   beforeAll(async () => {
     const launched = await launchBrowser();
-    if ('reason' in launched) noBrowser = launched.reason;
+    if ('reason' in launched) skipReason = launched.reason;
     else browser = launched;
   });
   afterAll(() => browser?.close());
 
   beforeEach(async (context) => {
-    staged = { nodes: [], served: null, opened: null };
-    if (browser === null) return context.skip(noBrowser);
-    staged.nodes = await start();
-    staged.served = await serve(nodeAt(0).ask, 0, {
+    state = { nodes: [], served: null, opened: null };
+    if (browser === null) return context.skip(skipReason);
+    state.nodes = await start();
+    state.served = await serve(nodeAt(0).ask, 0, {
       readRanges: async () => rangesWithGap,
       askCertificates: async () => [certificate],
     });
   });
   afterEach(async () => {
-    await staged.opened?.close();
-    await staged.served?.end();
-    for (const node of staged.nodes) await node.stop();
+    await state.opened?.close();
+    await state.served?.end();
+    for (const node of state.nodes) await node.stop();
   });
 
   function nodeAt(index: number): ScriptedNode {
-    const node = staged.nodes[index];
+    const node = state.nodes[index];
     if (node === undefined) throw new Error(`this test has no node ${index}`);
     return node;
   }
-  function opened(): Opened {
-    if (staged.opened === null) throw new Error('the page is not open yet');
-    return staged.opened;
+  function opened(): OpenedPage {
+    if (state.opened === null) throw new Error('the page is not open yet');
+    return state.opened;
   }
   async function open(options: BrowserContextOptions = {}): Promise<Page> {
-    if (browser === null || staged.served === null) throw new Error('there is no browser');
-    staged.opened = await openPage(browser, staged.served, options);
-    const { page } = staged.opened;
+    if (browser === null || state.served === null) throw new Error('there is no browser');
+    state.opened = await openPage(browser, state.served, options);
+    const { page } = state.opened;
     await page.getByText('Live', { exact: true }).waitFor();
     return page;
   }

@@ -1,28 +1,28 @@
 import { request } from 'node:http';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Served, serve } from './open-page.ts';
+import { type PageServer, serve } from './open-page.ts';
 
-const opened: Served[] = [];
+const servers: PageServer[] = [];
 afterEach(async () => {
-  for (const one of opened.splice(0)) await one.end();
+  for (const one of servers.splice(0)) await one.end();
 });
 
-const silent = () => Promise.reject(new Error('nobody answers'));
+const unreachableNode = () => Promise.reject(new Error('nobody answers'));
 
-async function start(port = 0): Promise<Served> {
-  const served = await serve(silent, port);
-  opened.push(served);
+async function start(port = 0): Promise<PageServer> {
+  const served = await serve(unreachableNode, port);
+  servers.push(served);
   return served;
 }
 
 /** Starts a server and logs in through its single-use URL. */
-async function visit(): Promise<Visit> {
+async function startAndLogIn(): Promise<Session> {
   const served = await start();
-  const answer = await get(served.entrance);
-  expect(answer).toMatchObject({ status: 303, headers: { location: '/' } });
-  const [set = ''] = answer.headers['set-cookie'] ?? [];
-  expect(set).toMatch(/; HttpOnly; SameSite=Lax; Path=\/$/);
-  const Cookie = set.split(';', 1)[0] ?? '';
+  const result = await get(served.entrance);
+  expect(result).toMatchObject({ status: 303, headers: { location: '/' } });
+  const [setCookie = ''] = result.headers['set-cookie'] ?? [];
+  expect(setCookie).toMatch(/; HttpOnly; SameSite=Lax; Path=\/$/);
+  const Cookie = setCookie.split(';', 1)[0] ?? '';
   return {
     ...served,
     Cookie,
@@ -31,12 +31,12 @@ async function visit(): Promise<Visit> {
   };
 }
 
-interface Visit extends Served {
+interface Session extends PageServer {
   readonly Cookie: string;
-  look(path: string, headers?: Record<string, string>): Promise<Answer>;
+  look(path: string, headers?: Record<string, string>): Promise<HttpResponse>;
 }
 
-interface Answer {
+interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: string;
@@ -46,7 +46,7 @@ function get(
   url: string | URL,
   options: { method?: string; headers?: Record<string, string> } = {},
 ) {
-  return new Promise<Answer>((resolve, reject) => {
+  return new Promise<HttpResponse>((resolve, reject) => {
     request(url, options, (response) => {
       let body = '';
       response.setEncoding('utf8');
@@ -72,7 +72,7 @@ describe('the page server', () => {
   });
 
   test('serves the page, chart and diagrams with a strict content security policy', async () => {
-    const { look } = await visit();
+    const { look } = await startAndLogIn();
     const page = await look('/');
     expect(page.status).toBe(200);
     const policy = String(page.headers['content-security-policy']);
@@ -92,7 +92,7 @@ describe('the page server', () => {
   });
 
   test('refuses foreign Host headers, POST requests and unknown paths', async () => {
-    const { Cookie, look, url } = await visit();
+    const { Cookie, look, url } = await startAndLogIn();
     const { host, port } = new URL(url);
     const status = async (headers: Record<string, string>) => (await look('/', headers)).status;
     expect(await status({ Host: 'evil.example' })).toBe(403);
@@ -109,7 +109,7 @@ describe('the page server', () => {
 
   test('admits only the first browser that uses the login URL', async () => {
     const { url, entrance } = await start();
-    const outside = [
+    const protectedPaths = [
       '',
       'live',
       'chart.json',
@@ -118,10 +118,10 @@ describe('the page server', () => {
       'enter/x',
       `enter/${'x'.repeat(32)}`,
     ];
-    for (const path of outside) {
-      const answer = await get(url + path);
-      expect(answer).toMatchObject({ status: 403, body: expect.stringContaining('e2d printed') });
-      expect(answer.headers['set-cookie']).toBeUndefined();
+    for (const path of protectedPaths) {
+      const result = await get(url + path);
+      expect(result).toMatchObject({ status: 403, body: expect.stringContaining('e2d printed') });
+      expect(result.headers['set-cookie']).toBeUndefined();
     }
     expect((await get(entrance, { headers: { Host: 'evil.example' } })).status).toBe(403);
     const first = await get(entrance);
@@ -138,7 +138,7 @@ describe('the page server', () => {
   test('reports a port that is in use', async () => {
     const { url } = await start();
     const port = Number(new URL(url).port);
-    await expect(serve(silent, port)).rejects.toMatchObject({
+    await expect(serve(unreachableNode, port)).rejects.toMatchObject({
       code: 'E2D_PORT_TAKEN',
       exit: 1,
       message: `Port ${port} on 127.0.0.1 is already in use.`,
@@ -147,7 +147,7 @@ describe('the page server', () => {
   });
 
   test('streams an error while the node is unreachable, and stops despite open streams', async () => {
-    const served = await visit();
+    const served = await startAndLogIn();
     const { Cookie } = served;
     const ended = new Promise<string>((resolve, reject) => {
       request(`${served.url}live`, { headers: { Cookie } }, (response) => {

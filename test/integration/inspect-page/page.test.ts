@@ -1,14 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { pauseTimers, readText } from './open-page.ts';
-import { pageOfNodes } from './page-of-nodes.ts';
+import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
-const { nodeAt, open, opened } = pageOfNodes(async () => [(await ScriptedNode.start()).prepare()]);
+const { nodeAt, open, opened } = usePageFixture(async () => [
+  (await ScriptedNode.start()).prepare(),
+]);
 
 const text = (id: string) => readText(opened().page, `#${id}`);
-const activeIn = (picture: string, inside = picture) =>
+const activeIn = (diagram: string, inside = diagram) =>
   opened()
-    .page.locator(`figure[data-picture="${picture}"] g.active[data-state^="${inside}."]`)
+    .page.locator(`figure[data-picture="${diagram}"] g.active[data-state^="${inside}."]`)
     .evaluateAll((groups) => groups.map((group) => group.getAttribute('data-state')));
 
 describe('the live node', () => {
@@ -28,14 +30,14 @@ describe('the live node', () => {
 
   test('lets the user select a single chart, including an inactive one', async () => {
     const page = await open();
-    const shown = () =>
+    const visibleDiagrams = () =>
       page
         .locator('figure:visible')
         .evaluateAll((all) => all.map((one) => one.getAttribute('data-picture')));
-    expect(await shown()).toEqual(expect.arrayContaining(['node', 'member', 'backup']));
-    expect(await shown()).not.toContain('join');
+    expect(await visibleDiagrams()).toEqual(expect.arrayContaining(['node', 'member', 'backup']));
+    expect(await visibleDiagrams()).not.toContain('join');
     await page.getByRole('combobox', { name: 'Diagram' }).selectOption({ label: 'join' });
-    expect(await shown()).toEqual(['join']);
+    expect(await visibleDiagrams()).toEqual(['join']);
   });
 
   test('highlights and announces each transition', async () => {
@@ -125,11 +127,11 @@ describe('the live node', () => {
         reason: { kind: 'port-taken', sentence: 'port 2380 is taken' },
       });
     await open();
-    const left = async () =>
+    const secondsLeft = async () =>
       Number(/hang timeout[\s\S]*in ([\d.]+) s/.exec(await text('timers'))?.[1]);
-    const before = await left();
+    const before = await secondsLeft();
     expect(before).toBeGreaterThan(1);
-    await expect.poll(left).toBeLessThan(before);
+    await expect.poll(secondsLeft).toBeLessThan(before);
   });
 
   test('is shown as unreachable and then recovers', async () => {
@@ -149,20 +151,20 @@ describe('the recent history', () => {
   test('can be browsed with the slider, and left with "Back to live"', async () => {
     nodeAt(0).becomeHealthy();
     const page = await open();
-    const line = page.getByRole('slider', { name: 'Timeline' });
-    const newest = Number(await line.inputValue());
+    const slider = page.getByRole('slider', { name: 'Timeline' });
+    const newest = Number(await slider.inputValue());
     expect(newest).toBeGreaterThan(2);
-    await line.focus();
+    await slider.focus();
     await page.keyboard.press('Home');
     await page.getByText('Past step').waitFor();
     expect(await activeIn('node')).toEqual(['node.preparing']);
-    expect(await line.getAttribute('aria-valuetext')).toMatch(/start · step 1 of \d+.*preparing/);
+    expect(await slider.getAttribute('aria-valuetext')).toMatch(/start · step 1 of \d+.*preparing/);
     await page.keyboard.press('ArrowRight');
     await expect
       .poll(() => activeIn('member', 'member.active.etcd'))
       .toEqual(['member.active.etcd.launching']);
     nodeAt(0).loseQuorum();
-    await expect.poll(async () => Number(await line.getAttribute('max'))).toBeGreaterThan(newest);
+    await expect.poll(async () => Number(await slider.getAttribute('max'))).toBeGreaterThan(newest);
     expect(await page.getByText('Past step').isVisible()).toBe(true);
     await page.getByRole('button', { name: 'Back to live' }).click();
     await page.getByText('Live', { exact: true }).waitFor();

@@ -3,10 +3,10 @@ import { gzipSync } from 'node:zlib';
 import { beforeEach, expect, test } from 'vitest';
 import { encodeBundle } from '../../../src/cli/bundle/write-bundle.ts';
 import { readText } from './open-page.ts';
-import { pageOfNodes } from './page-of-nodes.ts';
+import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
 
-const { nodeAt, open, opened } = pageOfNodes(async () => {
+const { nodeAt, open, opened } = usePageFixture(async () => {
   const nodes = [await ScriptedNode.start('a'), await ScriptedNode.start('b')];
   for (const node of nodes) node.prepare().becomeHealthy();
   nodes[1]?.loseQuorum();
@@ -16,17 +16,17 @@ beforeEach(async () => {
   await open();
 });
 
-interface Dropped {
+interface DroppedFile {
   readonly name: string;
   readonly content: Buffer;
 }
 
 /** Simulates dragging files from the desktop onto the page. */
-async function drop(...files: readonly Dropped[]): Promise<void> {
-  const given = files.map(({ name, content }) => ({ name, base64: content.toString('base64') }));
+async function drop(...files: readonly DroppedFile[]): Promise<void> {
+  const encoded = files.map(({ name, content }) => ({ name, base64: content.toString('base64') }));
   const dataTransfer = await opened().page.evaluateHandle(`(() => {
     const carried = new DataTransfer();
-    for (const { name, base64 } of ${JSON.stringify(given)}) {
+    for (const { name, base64 } of ${JSON.stringify(encoded)}) {
       const bytes = Uint8Array.from(atob(base64), (letter) => letter.charCodeAt(0));
       carried.items.add(new File([bytes], name));
     }
@@ -37,7 +37,7 @@ async function drop(...files: readonly Dropped[]): Promise<void> {
   await opened().page.dispatchEvent('body', 'drop', { dataTransfer });
 }
 
-async function logOf(index: number): Promise<Dropped> {
+async function logOf(index: number): Promise<DroppedFile> {
   return { name: `log${index}.jsonl`, content: await readFile(nodeAt(index).logFile) };
 }
 
@@ -97,15 +97,15 @@ test('logs of several nodes form one timeline that can be filtered by node', asy
   ];
   await page.locator('#files').setInputFiles(files);
   await page.getByText('Recorded log', { exact: true }).waitFor();
-  const line = page.getByRole('slider', { name: 'Timeline' });
-  const all = Number(await line.getAttribute('max'));
+  const slider = page.getByRole('slider', { name: 'Timeline' });
+  const all = Number(await slider.getAttribute('max'));
   const times = await page
     .locator('#steps time')
     .evaluateAll((ones) => ones.map((one) => one.getAttribute('datetime') ?? ''));
   expect(times).toEqual([...times].sort().reverse());
   expect(await text('#steps')).toMatch(/a · [\s\S]*b · |b · [\s\S]*a · /);
   await page.getByLabel('Node', { exact: true }).selectOption('a');
-  expect(Number(await line.getAttribute('max'))).toBeLessThan(all);
+  expect(Number(await slider.getAttribute('max'))).toBeLessThan(all);
   expect(await text('h1')).toBe('e2d a');
 });
 
@@ -126,9 +126,9 @@ test.each([
   ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an e2d event log/],
   ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
   ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
-])('files %s are refused with a clear message', async (_, name, content, sentence) => {
+])('files %s are refused with a clear message', async (_, name, content, message) => {
   await drop({ name, content: Buffer.from(content) });
-  await opened().page.getByRole('alert').getByText(sentence).waitFor();
+  await opened().page.getByRole('alert').getByText(message).waitFor();
   expect(await text('#source')).toBe('Live');
   await opened().page.getByRole('button', { name: 'Dismiss' }).click();
   expect((await text('#problem')).trim()).toBe('');

@@ -13,7 +13,7 @@ import { ownChartHash } from '../../../src/node/chart-hash.ts';
 import { Inspection } from '../../../src/node/reports/inspect.ts';
 import { statusReport } from '../../../src/node/reports/status.ts';
 import { member, peer, settings, status, statuses } from '../../support/builders.ts';
-import { healthyProbe, looked, prepared } from '../../support/chart-run.ts';
+import { healthyProbe, hostCheckReply, prepared } from '../../support/chart-run.ts';
 
 /** Runs the real chart with a real control socket and event log. The test supplies each event. */
 export class ScriptedNode {
@@ -38,10 +38,10 @@ export class ScriptedNode {
   private constructor(name: string, folder: string) {
     this.folder = folder;
     this.#name = name;
-    const own = settings(name);
+    const nodeSettings = settings(name);
     this.#journal = openJournal({
       folder: join(folder, 'events'),
-      settings: own,
+      settings: nodeSettings,
       config: {},
       node: name,
       charts: { node: ownChartHash() },
@@ -50,8 +50,8 @@ export class ScriptedNode {
       onTrouble: () => undefined,
       onRecovered: () => undefined,
     });
-    this.#step = firstStep(own);
-    this.#note(firstEvent);
+    this.#step = firstStep(nodeSettings);
+    this.#record(firstEvent);
   }
 
   /** The path of the event log. */
@@ -61,11 +61,11 @@ export class ScriptedNode {
 
   readonly ask: FetchReport = async ({ since, ...options }) => {
     const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
-    const answer = await askNode(join(this.folder, 'e2d.sock'), request, {
+    const response = await askNode(join(this.folder, 'e2d.sock'), request, {
       timeoutMs: 2000,
       ...options,
     });
-    return answer as Awaited<ReturnType<FetchReport>>;
+    return response as Awaited<ReturnType<FetchReport>>;
   };
 
   /** Starts serving the control socket. */
@@ -103,8 +103,8 @@ export class ScriptedNode {
 
   send(event: AnyEventObject): this {
     this.#step = nextStep(this.#step.snapshot, event);
-    this.#note(event);
-    const seen = looked(this.#step);
+    this.#record(event);
+    const seen = hostCheckReply(this.#step);
     return seen === null ? this : this.send(seen);
   }
 
@@ -174,7 +174,7 @@ export class ScriptedNode {
     await rm(this.folder, { recursive: true });
   }
 
-  #note(event: AnyEventObject): void {
+  #record(event: AnyEventObject): void {
     this.#seq += 1;
     const entry = { ...this.#step, seq: this.#seq, atMs: systemClock.nowMs(), event };
     this.#journal.record(entry);

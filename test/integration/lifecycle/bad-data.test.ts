@@ -20,11 +20,11 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
   }
 
   /** Overwrites etcd's WAL and database with garbage. */
-  async function spoil(node: TestNode): Promise<void> {
+  async function corruptData(node: TestNode): Promise<void> {
     const member = join(node.dataDir, 'member');
-    for (const folder of ['wal', 'snap']) {
-      for (const file of await readdir(join(member, folder))) {
-        await writeFile(join(member, folder, file), 'this is no etcd file\n'.repeat(1_000));
+    for (const directory of ['wal', 'snap']) {
+      for (const file of await readdir(join(member, directory))) {
+        await writeFile(join(member, directory, file), 'this is no etcd file\n'.repeat(1_000));
       }
     }
   }
@@ -35,7 +35,7 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
     await cluster.startHealthy();
     await node.isSettled();
     await node.killBoth();
-    await spoil(node);
+    await corruptData(node);
     node.start();
     const report = await node.isInState(/awaitingOperator/);
     expect(report.waitingFor?.sentence).toMatch(/data|unreadable/);
@@ -53,7 +53,7 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
     const node = await cluster.leader();
     await node.isSettled();
     await node.killBoth();
-    await spoil(node);
+    await corruptData(node);
     node.start();
     const view = await expectNothingLost(cluster, witnesses);
     const kept = view.members.filter((one) => before.members.some(({ id }) => id === one.id));
@@ -104,26 +104,26 @@ describe('corrupt or foreign data directories, and foreign peers', () => {
   });
 
   test('a peer from another cluster changes the membership of neither cluster', async () => {
-    const ours = create({ size: 3, flags: ['--health-check-timeout', '5s'] });
-    const before = await ours.startHealthy();
-    const witnesses = { writer: ours.writer(), recorder: ours.recorder() };
-    const theirs = create({ size: 1 });
-    const theirsBefore = await theirs.startHealthy();
-    const seeds = ours.nodes.map((one) => `${one.host}:7980`).join(',');
-    const stranger = theirs.node(0);
-    await stranger.isSettled();
-    const theirWitnesses = { writer: theirs.writer(), recorder: theirs.recorder() };
-    await Promise.all([witnesses, theirWitnesses].map(({ recorder }) => recorder.hasLooked()));
-    await stranger.killE2d();
-    stranger.start('--bootstrap-addrs', seeds);
+    const ownCluster = create({ size: 3, flags: ['--health-check-timeout', '5s'] });
+    const before = await ownCluster.startHealthy();
+    const witnesses = { writer: ownCluster.writer(), recorder: ownCluster.recorder() };
+    const otherCluster = create({ size: 1 });
+    const otherBefore = await otherCluster.startHealthy();
+    const seeds = ownCluster.nodes.map((one) => `${one.host}:7980`).join(',');
+    const foreignNode = otherCluster.node(0);
+    await foreignNode.isSettled();
+    const otherWitnesses = { writer: otherCluster.writer(), recorder: otherCluster.recorder() };
+    await Promise.all([witnesses, otherWitnesses].map(({ recorder }) => recorder.hasLooked()));
+    await foreignNode.killE2d();
+    foreignNode.start('--bootstrap-addrs', seeds);
     await staysTrue(
       () => {
         expectNoMembershipChange(before, witnesses.recorder);
-        expectNoMembershipChange(theirsBefore, theirWitnesses.recorder);
+        expectNoMembershipChange(otherBefore, otherWitnesses.recorder);
       },
       { forMs: 10_000 },
     );
-    expect((await expectNothingLost(ours, witnesses)).members).toEqual(before.members);
-    expect(stranger.etcdPids).toHaveLength(1);
+    expect((await expectNothingLost(ownCluster, witnesses)).members).toEqual(before.members);
+    expect(foreignNode.etcdPids).toHaveLength(1);
   });
 });

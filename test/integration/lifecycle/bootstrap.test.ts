@@ -29,8 +29,8 @@ describe('bootstrap', () => {
     first.start();
     await first.isInState(/deciding/);
     await first.stop();
-    const folderOf = ({ dataDir }: TestNode) => dirname(dataDir);
-    for (const copy of copies) cpSync(folderOf(first), folderOf(copy), { recursive: true });
+    const directoryOf = ({ dataDir }: TestNode) => dirname(dataDir);
+    for (const copy of copies) cpSync(directoryOf(first), directoryOf(copy), { recursive: true });
     cluster.start();
     await expectOneCluster();
   });

@@ -55,16 +55,19 @@ describe('a node whose flags differ from what its data directory records', () =>
   test('accepts another client address', async () => {
     node.start('--client-addr', `${node.host}:22379`);
     await node.isSettled();
-    const isSeen = async () => {
+    const isHealthyAtNewAddress = async () => {
       const [own] = (await node.report()).members;
       return own?.clientUrl === `http://${node.host}:22379` && own.health === 'healthy';
     };
-    await waitUntil(isSeen, { what: 'the member is healthy at its new address', withinMs: 20_000 });
+    await waitUntil(isHealthyAtNewAddress, {
+      what: 'the member is healthy at its new address',
+      withinMs: 20_000,
+    });
   });
 });
 
 describe('a node that was first started with a peer address that no machine has', () => {
-  async function comesHome(cluster: TestCluster): Promise<void> {
+  async function startWithWrongThenRightAddress(cluster: TestCluster): Promise<void> {
     const [node, ...others] = cluster.nodes;
     for (const other of others) other.start();
     node?.start('--peer-addr', '203.0.113.7:2380');
@@ -78,9 +81,9 @@ describe('a node that was first started with a peer address that no machine has'
   }
 
   test('forms a single-member cluster once the address is corrected', async () => {
-    const alone = new TestCluster({ size: 1 });
-    onTestFinished(() => alone.destroy());
-    await comesHome(alone);
+    const single = new TestCluster({ size: 1 });
+    onTestFinished(() => single.destroy());
+    await startWithWrongThenRightAddress(single);
   });
 
   test('joins a cluster of three once the address is corrected', async () => {
@@ -90,6 +93,6 @@ describe('a node that was first started with a peer address that no machine has'
     onTestFinished(() => network.destroy());
     const three = new TestCluster({ size: 3, places: network.places });
     onTestFinished(() => three.destroy());
-    await comesHome(three);
+    await startWithWrongThenRightAddress(three);
   });
 });

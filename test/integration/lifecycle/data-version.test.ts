@@ -15,22 +15,25 @@ test('S23: data keeps the newer version until both its cluster and storage versi
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const node = cluster.node(0);
-  const isOwn = async () => {
+  const hasCurrentStorageVersion = async () => {
     const { storage } = await readVersions(`http://${node.endpoint}`, undefined);
     return storage === '3.6.0';
   };
-  await waitUntil(isOwn, { what: 'the storage version is 3.6', withinMs: 30_000 });
+  await waitUntil(hasCurrentStorageVersion, {
+    what: 'the storage version is 3.6',
+    withinMs: 30_000,
+  });
   await node.stop();
   const file = join(node.dataDir, 'member', 'snap', 'db');
   /**
    * Recreates the state between two downgrade steps. bbolt stores a value directly after its key.
    */
-  const lower = async (key: string) => {
+  const downgradeKey = async (key: string) => {
     const text = await readFile(file, 'latin1');
     await writeFile(file, text.replaceAll(`${key}3.6.0`, `${key}3.5.0`), 'latin1');
     return readDataVersion(node.dataDir);
   };
   expect(await readDataVersion(node.dataDir)).toBe('3.6.0');
-  expect(await lower('clusterVersion')).toBe('3.6.0');
-  expect(await lower('storageVersion')).toBe('3.5.0');
+  expect(await downgradeKey('clusterVersion')).toBe('3.6.0');
+  expect(await downgradeKey('storageVersion')).toBe('3.5.0');
 });

@@ -44,15 +44,20 @@ test('if the leader’s e2d is dead, another node takes the snapshots and the ot
 
 test('if the leader cannot reach the backup store, another node takes the snapshots and warns', async () => {
   const leader = await cluster.leader();
-  const deputy = cluster.nodes.find((node) => node !== leader) ?? leader;
+  const otherNode = cluster.nodes.find((node) => node !== leader) ?? leader;
   await leader.killE2d();
-  const nobody = ['--s3-endpoint', `http://${leader.host}:1`, '--s3-region', 'eu-central-1'];
-  leader.start('--snapshot-backup-url', 's3://backups/etcd', ...nobody);
+  const unreachableStore = [
+    '--s3-endpoint',
+    `http://${leader.host}:1`,
+    '--s3-region',
+    'eu-central-1',
+  ];
+  leader.start('--snapshot-backup-url', 's3://backups/etcd', ...unreachableStore);
   await leader.isSettled();
   const revision = await leader.gateway.put('/app/meanwhile', 'the way is broken', 5_000);
   await store.shelf.hasSnapshot(revision);
   await expect
-    .poll(async () => (await deputy.report()).warnings.join())
+    .poll(async () => (await otherNode.report()).warnings.join())
     .toContain(`snapshots on ${leader.name} are failing`);
   expect(await cluster.leader()).toBe(leader);
   await leader.killE2d();
@@ -66,8 +71,8 @@ test('a hung etcd is killed and restarted with all its data', async () => {
   const before = await cluster.node(0).gateway.put('/app/hang', 'seen', 5_000);
   signal(etcdPid, 'SIGSTOP');
   const leader = await cluster.leader();
-  const awaited = new RegExp(`(start|wait for( etcd on)?) ${node.name}`);
-  await waitUntil(async () => awaited.test((await leader.report()).next), {
+  const advicePattern = new RegExp(`(start|wait for( etcd on)?) ${node.name}`);
+  await waitUntil(async () => advicePattern.test((await leader.report()).next), {
     what: `${leader.name} reports the unresponsive member`,
     withinMs: 10_000,
   });

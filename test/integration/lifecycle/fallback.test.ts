@@ -36,9 +36,9 @@ async function installFaulty(dir: string, version: string, node: TestNode, scrip
   await writeFile(join(dir, 'etcd'), `${lines.join('\n')}\n`, { mode: 0o755 });
 }
 
-const panics = 'echo "panic: the CPU is too old" >&2; exit 2';
+const panicScript = 'echo "panic: the CPU is too old" >&2; exit 2';
 
-function warns(node: TestNode, pattern: RegExp): Promise<string> {
+function waitForWarning(node: TestNode, pattern: RegExp): Promise<string> {
   return waitUntil(async () => (await node.report()).warnings.find((one) => pattern.test(one)), {
     what: `status warns of ${pattern}`,
     withinMs: 90_000,
@@ -46,7 +46,7 @@ function warns(node: TestNode, pattern: RegExp): Promise<string> {
   });
 }
 
-async function serves(node: TestNode, version: string): Promise<void> {
+async function expectServes(node: TestNode, version: string): Promise<void> {
   const isServing = async () => {
     await node.gateway.readLinearizably();
     return (await node.gateway.status()).version === version;
@@ -60,7 +60,7 @@ async function serves(node: TestNode, version: string): Promise<void> {
   expect(await node.gateway.list('/app/')).toMatchObject([{ value: 'kept' }]);
 }
 
-function request(node: TestNode, version: string, ...flags: readonly string[]) {
+function requestVersion(node: TestNode, version: string, ...flags: readonly string[]) {
   return node.run('cluster', 'set', '--etcd-version', version, '--yes', ...flags);
 }
 
@@ -74,7 +74,7 @@ describe('S27: a single member whose binary was overwritten', () => {
   const start = () => node.start('--etcd-bin-dir', binDir, '--etcd-cache-dir', cache);
 
   const withdraw = async () => {
-    expect(await request(node, '3.5.30')).toMatchObject({ code: 0 });
+    expect(await requestVersion(node, '3.5.30')).toMatchObject({ code: 0 });
     const isWithdrawn = async () => (await identityOf(node)).wantedSettings?.version !== '3.6.14';
     await waitUntil(isWithdrawn, {
       what: 'the node has recorded the withdrawal',
@@ -83,7 +83,7 @@ describe('S27: a single member whose binary was overwritten', () => {
     // A killed e2d leaves its restart lock behind, which would take 45 seconds to expire.
     const etcdctl = join(cacheDir, '3.5.30', 'etcdctl');
     await promisify(execFile)(etcdctl, ['--endpoints', node.endpoint, 'del', lockKey]);
-    const { code, stderr } = await request(node, '3.5.30', '--wait');
+    const { code, stderr } = await requestVersion(node, '3.5.30', '--wait');
     expect(code, stderr).toBe(0);
   };
 
@@ -96,7 +96,7 @@ describe('S27: a single member whose binary was overwritten', () => {
     await node.killE2d();
     await rm(cache, { recursive: true, force: true });
     await rm(join(node.dataDir, 'e2d', 'kept-etcd.json'), { force: true });
-    await installFaulty(binDir, '3.6.14', node, panics);
+    await installFaulty(binDir, '3.6.14', node, panicScript);
     start();
     await waitUntil(
       async () => (await readdir(join(node.dataDir, 'e2d'))).includes('kept-etcd.json'),
@@ -115,20 +115,20 @@ describe('S27: a single member whose binary was overwritten', () => {
 
   test('falls back to the kept copy after a crash, without any upgrade request', async () => {
     await node.killEtcd();
-    await warns(node, /fell back to its copy of etcd 3\.5\.30.*the CPU is too old/);
-    await serves(node, '3.5.30');
+    await waitForWarning(node, /fell back to its copy of etcd 3\.5\.30.*the CPU is too old/);
+    await expectServes(node, '3.5.30');
     expect(await readlink(`/proc/${node.etcdPid}/exe`)).toContain(join(cache, 'kept-etcd'));
   });
 
   test('falls back from a requested upgrade, and the next e2d leaves it running', async () => {
-    const { code, stderr } = await request(node, '3.6.14', '--wait');
+    const { code, stderr } = await requestVersion(node, '3.6.14', '--wait');
     expect(code, stderr).toBe(1);
     expect(stderr).toMatch(/etcd on n1 fell back .*the CPU is too old/);
-    await serves(node, '3.5.30');
+    await expectServes(node, '3.5.30');
     const pid = node.etcdPid;
     await node.killE2d();
     start();
-    const warning = await warns(node, /etcd on n1 fell back .*the CPU is too old/);
+    const warning = await waitForWarning(node, /etcd on n1 fell back .*the CPU is too old/);
     expect(warning).toContain('withdraw it with "e2d cluster set --etcd-version 3.5.30"');
     expect(node.etcdPid).toBe(pid);
   });
@@ -137,8 +137,9 @@ describe('S27: a single member whose binary was overwritten', () => {
     const pid = node.etcdPid;
     await withdraw();
     expect(node.etcdPid).toBe(pid);
-    const isQuiet = async () => !/etcd on n1 fell back/.test(`${(await node.report()).warnings}`);
-    await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 30_000 });
+    const isWarningGone = async () =>
+      !/etcd on n1 fell back/.test(`${(await node.report()).warnings}`);
+    await waitUntil(isWarningGone, { what: 'the warning is gone', withinMs: 30_000 });
   });
 
   test.for([
@@ -147,17 +148,17 @@ describe('S27: a single member whose binary was overwritten', () => {
     ['the new version has exited', /etcd\.exited/],
   ] as const)('runs the previous version if e2d is killed when %s', async ([, step]) => {
     killSwitch.arm(step);
-    const requested = await request(node, '3.6.14');
+    const requested = await requestVersion(node, '3.6.14');
     expect(requested.code, requested.stderr).toBe(0);
     await node.hasExited(90_000);
     start();
-    await serves(node, '3.5.30');
+    await expectServes(node, '3.5.30');
     await withdraw();
   });
 });
 
 /** Starts one member with its own cache, in which `next` runs `script`. */
-async function memberWithFaulty(
+async function startWithFaultyUpgrade(
   [version, next]: readonly [string, string],
   script: (node: TestNode) => string,
   flags: readonly string[] = [],
@@ -177,11 +178,11 @@ async function memberWithFaulty(
 }
 
 test('S27: etcd 3.4 is started again if 3.5 exits without touching the data', async () => {
-  const { node } = await memberWithFaulty(['3.4.23', '3.5.30'], () => panics);
-  const { code, stderr } = await request(node, '3.5.30', '--wait');
+  const { node } = await startWithFaultyUpgrade(['3.4.23', '3.5.30'], () => panicScript);
+  const { code, stderr } = await requestVersion(node, '3.5.30', '--wait');
   expect(code, stderr).toBe(1);
   expect(stderr).toContain('etcd on n1 fell back');
-  await serves(node, '3.4.23');
+  await expectServes(node, '3.4.23');
 });
 
 test('S27, S28: the restore that e2d suggests after the data was upgraded works', async () => {
@@ -196,18 +197,18 @@ test('S27, S28: the restore that e2d suggests after the data was upgraded works'
         grep -q '"storageVersion":"3.6.0"'; do sleep 0.2; done
       kill $!; wait
     fi
-    ${panics}`;
+    ${panicScript}`;
   const versions = ['3.5.30', '3.6.14'] as const;
-  const { cluster, node, start, revision } = await memberWithFaulty(
+  const { cluster, node, start, revision } = await startWithFaultyUpgrade(
     versions,
     upgradesOnce,
     shelf.flags,
   );
   const { id, lineage } = await shelf.hasSnapshot(revision, { cluster });
-  const { code, stderr } = await request(node, '3.6.14', '--wait');
+  const { code, stderr } = await requestVersion(node, '3.6.14', '--wait');
   expect(code, stderr).toBe(1);
   expect(stderr).toContain('Cannot start etcd 3.5.30, because the data was already upgraded');
-  const warning = await warns(node, /already upgraded/);
+  const warning = await waitForWarning(node, /already upgraded/);
   expect(warning).toMatch(/the CPU is too old.*"e2d reset".*"e2d restore SNAPSHOT"/);
   await node.stop();
   const confirmed = ['--yes', '--lineage', lineage];
@@ -217,5 +218,5 @@ test('S27, S28: the restore that e2d suggests after the data was upgraded works'
   await node.isInState(/awaitingOperator/, 60_000);
   const restored = await node.run('restore', id, ...confirmed, ...shelf.access);
   expect(restored.code, `${restored.stderr}${await node.explain()}`).toBe(0);
-  await serves(node, '3.5.30');
+  await expectServes(node, '3.5.30');
 });

@@ -17,35 +17,35 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-async function memberIds(asked: TestNode): Promise<readonly string[]> {
-  return (await asked.gateway.members({ linearizable: true })).members.map(({ id }) => id);
+async function memberIds(peer: TestNode): Promise<readonly string[]> {
+  return (await peer.gateway.members({ linearizable: true })).members.map(({ id }) => id);
 }
 
 test('S25: a node with --on-exit leave removes its member without disrupting writes', async () => {
-  const leaver = await cluster.leader();
-  const others = cluster.nodes.filter((node) => node !== leaver);
-  const [asked = leaver] = others;
+  const leavingNode = await cluster.leader();
+  const others = cluster.nodes.filter((node) => node !== leavingNode);
+  const [peer = leavingNode] = others;
   const from = performance.now();
-  expect(await leaver.stop()).toMatchObject({ code: 0 });
-  expect(await memberIds(asked)).toHaveLength(2);
+  expect(await leavingNode.stop()).toMatchObject({ code: 0 });
+  expect(await memberIds(peer)).toHaveLength(2);
   await cluster.isHealthy(others);
   expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
   // The node still has its old data. No operator removed it, so it rejoins as a new member.
-  leaver.start();
+  leavingNode.start();
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });
 
 test('a replaced member rejoins as a new member and has all acknowledged writes', async () => {
-  const [asked, replaced] = cluster.nodes as [TestNode, TestNode];
-  const before = await memberIds(asked);
+  const [peer, replaced] = cluster.nodes as [TestNode, TestNode];
+  const before = await memberIds(peer);
   const name = replaced.name;
-  const words = ['node', 'replace', name ?? '', '--yes', '--data-dir', asked.dataDir];
-  const order = await runE2d(...words);
-  expect(order, order.stderr).toMatchObject({ code: 0 });
+  const args = ['node', 'replace', name ?? '', '--yes', '--data-dir', peer.dataDir];
+  const result = await runE2d(...args);
+  expect(result, result.stderr).toMatchObject({ code: 0 });
   await waitUntil(
     async () => {
-      const now = await memberIds(asked);
+      const now = await memberIds(peer);
       return now.length === 3 && now.some((id) => !before.includes(id));
     },
     { what: 'a new member has joined', withinMs: 60_000, explain: () => cluster.explain() },

@@ -9,24 +9,25 @@ import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-lo
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Lists the directory and everything below it that group or others can access, as `640 <path>`. */
-function open(folder: string): readonly string[] {
+function listExposed(folder: string): readonly string[] {
   const { mode } = lstatSync(folder);
   return [
     ...((mode & 0o077) === 0 ? [] : [`${(mode & 0o777).toString(8)} ${folder}`]),
     ...readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
       const path = join(folder, entry.name);
-      if (entry.isDirectory()) return openUnlessGone(path);
-      const own = lstatSync(path, { throwIfNoEntry: false });
-      const isOpen = own !== undefined && !own.isSymbolicLink() && (own.mode & 0o077) !== 0;
-      return isOpen ? [`${(own.mode & 0o777).toString(8)} ${path}`] : [];
+      if (entry.isDirectory()) return listExposedIfExists(path);
+      const stats = lstatSync(path, { throwIfNoEntry: false });
+      const isExposed =
+        stats !== undefined && !stats.isSymbolicLink() && (stats.mode & 0o077) !== 0;
+      return isExposed ? [`${(stats.mode & 0o777).toString(8)} ${path}`] : [];
     }),
   ];
 }
 
 /** A running e2d renames or removes the temporary folder of each snapshot. */
-function openUnlessGone(folder: string): readonly string[] {
+function listExposedIfExists(folder: string): readonly string[] {
   try {
-    return open(folder);
+    return listExposed(folder);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
@@ -48,7 +49,7 @@ describe('files on disk are accessible only to their owner (S20)', () => {
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     const expectPrivate = () => {
-      expect([...open(node.dataDir), ...open(folder)]).toEqual([]);
+      expect([...listExposed(node.dataDir), ...listExposed(folder)]).toEqual([]);
     };
 
     await cluster.startHealthy();
@@ -59,8 +60,14 @@ describe('files on disk are accessible only to their owner (S20)', () => {
     expectPrivate();
 
     const newest = await shelf.hasSnapshot(0, { lineage });
-    const order = ['--yes', '--lineage', lineage, '--snapshot-backup-url', `file://${folder}`];
-    await goBack(node, newest.id, order);
+    const restoreFlags = [
+      '--yes',
+      '--lineage',
+      lineage,
+      '--snapshot-backup-url',
+      `file://${folder}`,
+    ];
+    await rollBack(node, newest.id, restoreFlags);
     expect(await node.movedAside()).toHaveLength(1);
     await node.stop();
     node.start();
@@ -70,16 +77,20 @@ describe('files on disk are accessible only to their owner (S20)', () => {
       withinMs: 10_000,
     });
     expectPrivate();
-    const there = readdirSync(join(node.dataDir, 'e2d'));
-    expect(there).toEqual(expect.arrayContaining(['e2d.sock', 'control.token', 'receipts']));
+    const stateFiles = readdirSync(join(node.dataDir, 'e2d'));
+    expect(stateFiles).toEqual(expect.arrayContaining(['e2d.sock', 'control.token', 'receipts']));
   });
 });
 
-async function goBack(node: TestNode, id: string, order: readonly string[]): Promise<void> {
+async function rollBack(
+  node: TestNode,
+  id: string,
+  restoreFlags: readonly string[],
+): Promise<void> {
   const { code, stdout, stderr } = await runE2d(
     'restore',
     id,
-    ...order,
+    ...restoreFlags,
     '--data-dir',
     node.dataDir,
   );

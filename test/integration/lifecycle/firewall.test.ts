@@ -33,8 +33,8 @@ test('S11: a voter is not removed if its client and gossip ports are blocked but
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const recorder = cluster.recorder();
   const leader = await cluster.leader();
-  const closed = await cluster.follower();
-  closePorts(closed, 2379, 7980);
+  const firewalled = await cluster.follower();
+  closePorts(firewalled, 2379, 7980);
   // e2d considers a removal only if a spare node is waiting.
   const [place] = network.places.slice(3);
   if (place !== undefined) cluster.addNode({ place }).start();
@@ -52,9 +52,9 @@ test('S11: a voter is not removed if its client and gossip ports are blocked but
 test('a lost disk is replaced while the leader’s client port is blocked', async () => {
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  const closed = await cluster.leader();
+  const firewalled = await cluster.leader();
   const lost = await cluster.follower();
-  closePorts(closed, 2379);
+  closePorts(firewalled, 2379);
   await lost.killBoth();
   await lost.loseDisk();
   lost.start();

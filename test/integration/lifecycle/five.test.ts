@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -11,7 +11,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 describe('five nodes', () => {
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
   let before: HealthyView;
 
   beforeAll(async () => {
@@ -40,14 +40,14 @@ describe('five nodes', () => {
     await writer.hasWritten(51);
     const leader = await cluster.leader();
     const others = cluster.nodes.filter((node) => node !== leader);
-    const [asked, back, another] = others as [TestNode, TestNode, TestNode];
-    await Promise.all([leader, back, another].map((node) => node.killBoth()));
-    await expect(asked.gateway.readLinearizably()).rejects.toThrow();
-    back.start();
+    const [survivor, returning, another] = others as [TestNode, TestNode, TestNode];
+    await Promise.all([leader, returning, another].map((node) => node.killBoth()));
+    await expect(survivor.gateway.readLinearizably()).rejects.toThrow();
+    returning.start();
     const what = 'there is quorum';
-    const read = () => asked.gateway.readLinearizably().then(() => true);
+    const read = () => survivor.gateway.readLinearizably().then(() => true);
     await waitUntil(read, { what, withinMs: 30_000, everyMs: 20 });
-    expect(await writer.assertAllAcknowledged(asked.gateway)).toBeGreaterThan(50);
+    expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThan(50);
     for (const node of [leader, another]) node.start();
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
@@ -63,20 +63,20 @@ describe('five nodes', () => {
 
   test('S22: a node started with -n 3 beside them does not join, and says why', async () => {
     const members = [...cluster.nodes];
-    const stranger = cluster.addNode({ size: 3, name: 'stranger' });
+    const wrongSizeNode = cluster.addNode({ size: 3, name: 'stranger' });
     onTestFinished(() => {
-      stranger.destroy();
+      wrongSizeNode.destroy();
       cluster.nodes.pop();
     });
-    stranger.start();
-    const waitingFor = async () => (await stranger.report()).waitingFor;
+    wrongSizeNode.start();
+    const waitingFor = async () => (await wrongSizeNode.report()).waitingFor;
     await expect.poll(waitingFor, { interval: 200 }).toMatchObject({
       rule: 'S22',
       sentence: expect.stringContaining('with -n 3, but the running cluster has size 5'),
       command: expect.stringContaining('Restart this node with -n 5'),
     });
-    expect(stranger.etcdPids).toEqual([]);
-    expect(await stranger.stop()).toEqual({ code: 0, signal: null });
+    expect(wrongSizeNode.etcdPids).toEqual([]);
+    expect(await wrongSizeNode.stop()).toEqual({ code: 0, signal: null });
     const view = await expectNothingLost(cluster, witnesses, members);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);

@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { EtcdProcess, healthy } from '../../support/etcd-launcher.ts';
+import { EtcdProcess, waitUntilEtcdHealthy } from '../../support/etcd-launcher.ts';
 
 const cluster = new TestCluster({ size: 1 });
 const node = cluster.node(0);
@@ -20,7 +20,7 @@ afterAll(async () => {
 
 test('S22: e2d reports another etcd on its address, waits for it to stop, and never writes to it', async () => {
   foreign.start('new', `default=${foreign.peerUrl}`);
-  await healthy(foreign);
+  await waitUntilEtcdHealthy(foreign);
   node.start();
   const { waitingFor } = await node.isInState(/awaitingOperator/);
   expect(waitingFor).toMatchObject({

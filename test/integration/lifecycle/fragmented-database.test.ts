@@ -26,18 +26,21 @@ test('S14: members are defragmented one at a time, the leader last, while a clie
     const leader = await cluster.leader();
     const etcd = clientOf(leader);
     // The pause keeps defragmentation from starting before all members are equally fragmented.
-    const order = { by: 'ann', why: 'a test', at: new Date(), lastsMs: 600_000 };
-    await beginPause(etcd, order, {});
+    const pauseRequest = { by: 'ann', why: 'a test', at: new Date(), lastsMs: 600_000 };
+    await beginPause(etcd, pauseRequest, {});
     await fragment(etcd, 160);
-    const isFree = async (node: TestNode) =>
+    const isCompacted = async (node: TestNode) =>
       ((await clientOf(node).status()).dbSizeInUseBytes ?? 0) < 20_000_000;
-    const areFree = async () => (await Promise.all(cluster.nodes.map(isFree))).every(Boolean);
-    await waitUntil(areFree, { what: 'every member has compacted', withinMs: 30_000 });
+    const areAllCompacted = async () =>
+      (await Promise.all(cluster.nodes.map(isCompacted))).every(Boolean);
+    await waitUntil(areAllCompacted, { what: 'every member has compacted', withinMs: 30_000 });
     await endPause(etcd, {});
     await leader.hasLogged(/database\.defragmented/, 60_000);
-    const told = leader.log.split('\n').filter((line) => line.includes('"news":"database.'));
-    expect(told[0]).toMatch(/"news":"database.fragmented".*Each is expected to be unavailable for/);
-    const done = [...(told[1] ?? '').matchAll(/(n\d) from (\d+)\S* MiB to (\d+)\S* MiB in /g)];
+    const logLines = leader.log.split('\n').filter((line) => line.includes('"news":"database.'));
+    expect(logLines[0]).toMatch(
+      /"news":"database.fragmented".*Each is expected to be unavailable for/,
+    );
+    const done = [...(logLines[1] ?? '').matchAll(/(n\d) from (\d+)\S* MiB to (\d+)\S* MiB in /g)];
     expect(done).toHaveLength(3);
     expect(done[2]?.[1]).toBe(leader.name);
     for (const [, , before, after] of done) {
@@ -73,7 +76,7 @@ describe('a database of 16 MiB', () => {
     await expect(writeAll()).rejects.toMatchObject({ code: 'no-space' });
   }
 
-  const takesWrites = () =>
+  const waitUntilWritable = () =>
     waitUntil(() => etcd.put('/after', 'x').catch(() => null), {
       what: 'etcd accepts writes again',
       withinMs: 30_000,
@@ -82,7 +85,7 @@ describe('a database of 16 MiB', () => {
 
   test('accepts writes again automatically when it is full of old revisions', async () => {
     await fill((written) => `/again/${written % 3}`);
-    await takesWrites();
+    await waitUntilWritable();
     await cluster.node(0).hasLogged(/database\.freed/, 10_000);
   });
 
@@ -101,6 +104,6 @@ describe('a database of 16 MiB', () => {
     );
     const all = { kind: 'delete', key: '/tenants/', end: '/tenants0' } as const;
     await etcd.transact({ conditions: [], success: [all] });
-    await takesWrites();
+    await waitUntilWritable();
   });
 });

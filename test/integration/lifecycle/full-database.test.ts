@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
-  hasLeft,
-  type Past,
   prepareRollbackHistory,
+  type RollbackHistory,
   requestRestoreWhenReady,
   rollbackRequestFor,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
 import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -15,20 +15,20 @@ const quota = (bytes: number) => `--etcd-extra-args=--quota-backend-bytes=${byte
 
 /** The tests run in order on one cluster. */
 describe('three nodes whose database is full of live data', () => {
-  let kept: FileTestStore;
+  let store: FileTestStore;
   let cluster: TestCluster;
-  let past: Past;
+  let history: RollbackHistory;
 
   beforeAll(async () => {
-    kept = fileTestStore();
-    cluster = new TestCluster({ size: 3, flags: [...kept.shelf.flags, quota(quotaBytes)] });
+    store = fileTestStore();
+    cluster = new TestCluster({ size: 3, flags: [...store.shelf.flags, quota(quotaBytes)] });
     await cluster.startHealthy();
-    past = await prepareRollbackHistory(cluster, kept.shelf);
+    history = await prepareRollbackHistory(cluster, store.shelf);
   });
 
   afterAll(async () => {
     await cluster.destroy();
-    kept.remove();
+    store.remove();
   });
 
   /** Writes new keys until e2d cannot free any more space. Returns the last revision. */
@@ -51,7 +51,7 @@ describe('three nodes whose database is full of live data', () => {
     );
   }
 
-  const takesWrites = () =>
+  const waitUntilWritable = () =>
     waitUntil(async () => (await cluster.node(0).gateway.put('/after', 'x', 5_000)) > 0, {
       what: 'etcd accepts writes again',
       withinMs: 30_000,
@@ -71,9 +71,9 @@ describe('three nodes whose database is full of live data', () => {
       withinMs: 60_000,
       everyMs: 20,
     });
-    const gone = await cluster.follower();
-    const rest = cluster.nodes.filter((node) => node !== gone);
-    await gone.killBoth();
+    const deadNode = await cluster.follower();
+    const rest = cluster.nodes.filter((node) => node !== deadNode);
+    await deadNode.killBoth();
     const { gateway } = await cluster.leader();
     const writeAll = async () => {
       for (;;) await gateway.put('/again', 'x'.repeat(200_000), 10_000);
@@ -86,7 +86,7 @@ describe('three nodes whose database is full of live data', () => {
     });
     for (const node of rest) await node.hasLogged(/database\.full.*database\.back/s, 10_000);
     await expect.poll(() => rest.map(({ log }) => log).join()).toContain('database.freed');
-    gone.start();
+    deadNode.start();
     await cluster.isHealthy();
   });
 
@@ -105,18 +105,18 @@ describe('three nodes whose database is full of live data', () => {
 
   test('S2: the cluster can be rolled back to before the flood', async () => {
     await flood();
-    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past));
-    await hasLeft(cluster, past.lineage);
-    await takesWrites();
+    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(history));
+    await waitForNewLineage(cluster, history.lineage);
+    await waitUntilWritable();
   });
 
   test('S5: a snapshot taken during the alarm is restored and accepts writes', async () => {
-    await kept.shelf.hasSnapshot(await flood());
+    await store.shelf.hasSnapshot(await flood());
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
     for (const node of cluster.nodes) node.start(quota(4 * quotaBytes));
     await cluster.isHealthy();
-    await takesWrites();
+    await waitUntilWritable();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   });
 });

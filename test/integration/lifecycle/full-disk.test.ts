@@ -32,7 +32,7 @@ rootTest(
     /** Writes until no block is free. */
     const fill = async () => {
       const file = createWriteStream(ballast);
-      const isFull = finished(file).catch((problem) => problem.code);
+      const isFull = finished(file).catch((error) => error.code);
       while (!file.destroyed) await new Promise((done) => file.write(Buffer.alloc(65_536), done));
       expect(await isFull).toBe('ENOSPC');
     };
@@ -60,54 +60,54 @@ rootTest(
 test.skipIf(process.getuid?.() !== 0)(
   'S2: the log index is recorded even on a full disk',
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-full-mark-'));
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-full-mark-'));
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', directory]);
     onTestFinished(() => {
-      execFileSync('umount', ['--lazy', folder]);
-      rmSync(folder, { recursive: true });
+      execFileSync('umount', ['--lazy', directory]);
+      rmSync(directory, { recursive: true });
     });
-    const place = { dataDir: '/nowhere/data', env: { STATE_DIRECTORY: folder } };
+    const location = { dataDir: '/nowhere/data', env: { STATE_DIRECTORY: directory } };
     const reached = (index: number) => ({ reach: { memberId: '3', clusterId: '5', index } });
-    await writeMachineMarker(place, reached(100_000));
-    expect(() => writeFileSync(join(folder, 'ballast'), Buffer.alloc(65_536))).toThrow(/ENOSPC/);
-    await writeMachineMarker(place, reached(9));
-    expect((await readMachineMarker(place))?.reach?.index).toBe(9);
-    await writeMachineMarker(place, reached(123_456));
-    expect((await readMachineMarker(place))?.reach?.index).toBe(123_456);
+    await writeMachineMarker(location, reached(100_000));
+    expect(() => writeFileSync(join(directory, 'ballast'), Buffer.alloc(65_536))).toThrow(/ENOSPC/);
+    await writeMachineMarker(location, reached(9));
+    expect((await readMachineMarker(location))?.reach?.index).toBe(9);
+    await writeMachineMarker(location, reached(123_456));
+    expect((await readMachineMarker(location))?.reach?.index).toBe(123_456);
   },
 );
 
 test.skipIf(process.getuid?.() !== 0)(
   'S2: the log index is recorded elsewhere if that disk is full or read-only',
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-closed-mark-'));
-    const [disk, deputy] = [join(folder, 'disk'), join(folder, 'deputy')];
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-closed-mark-'));
+    const [disk, fallbackDir] = [join(directory, 'disk'), join(directory, 'deputy')];
     mkdirSync(disk);
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', disk]);
     onTestFinished(() => {
       execFileSync('umount', ['--lazy', disk]);
-      rmSync(folder, { recursive: true });
+      rmSync(directory, { recursive: true });
     });
-    const place = {
+    const location = {
       dataDir: '/nowhere/data',
-      env: { STATE_DIRECTORY: disk, XDG_STATE_HOME: deputy },
+      env: { STATE_DIRECTORY: disk, XDG_STATE_HOME: fallbackDir },
     };
     const reached = async (index: number) => {
-      const path = await writeMachineMarker(place, {
+      const path = await writeMachineMarker(location, {
         reach: { memberId: '3', clusterId: '5', index },
       });
-      expect((await readMachineMarker(place))?.reach?.index).toBe(index);
+      expect((await readMachineMarker(location))?.reach?.index).toBe(index);
       return path;
     };
     const ballast = join(disk, 'ballast');
     expect(() => writeFileSync(ballast, Buffer.alloc(70_000))).toThrow(/ENOSPC/);
-    expect(await reached(7)).toContain(deputy);
+    expect(await reached(7)).toContain(fallbackDir);
     rmSync(ballast);
     expect(await reached(8)).toContain(disk);
     execFileSync('mount', ['-o', 'remount,ro', disk]);
-    expect(await reached(9)).toContain(deputy);
+    expect(await reached(9)).toContain(fallbackDir);
     execFileSync('mount', ['-o', 'remount,rw', disk]);
     expect(await reached(10)).toContain(disk);
-    expect(readdirSync(join(deputy, 'e2d'))).toEqual([]);
+    expect(readdirSync(join(fallbackDir, 'e2d'))).toEqual([]);
   },
 );

@@ -66,22 +66,22 @@ test('S6: a snapshot dated in the future does not cause others to be pruned', as
 });
 
 test('S8: a member whose data disappears while e2d runs does not bootstrap again', async () => {
-  const [whole, robbed, away] = cluster.nodes as [TestNode, TestNode, TestNode];
+  const [intact, wiped, lagging] = cluster.nodes as [TestNode, TestNode, TestNode];
   const witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
-  await away.killBoth();
+  await lagging.killBoth();
   await witnesses.writer.hasWritten(10);
-  await whole.killBoth();
-  await robbed.isInState(/quorum\.lost/);
-  const status = await callE2d('status', '--check', '--data-dir', robbed.dataDir);
+  await intact.killBoth();
+  await wiped.isInState(/quorum\.lost/);
+  const status = await callE2d('status', '--check', '--data-dir', wiped.dataDir);
   expect(status.exit, 'the loss of quorum ends the check with 3').toBe(3);
   expect(status.out).not.toContain('3 of 3');
 
-  await robbed.loseMemberFolder();
-  await robbed.killEtcd();
-  away.start();
-  await robbed.isInState(/surveying/);
-  expect(robbed.etcdPids).toEqual([]);
-  whole.start();
+  await wiped.loseMemberFolder();
+  await wiped.killEtcd();
+  lagging.start();
+  await wiped.isInState(/surveying/);
+  expect(wiped.etcdPids).toEqual([]);
+  intact.start();
   await expectNothingLost(cluster, witnesses);
   await witnesses.writer.stop();
 });

@@ -1,16 +1,16 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 describe('three nodes survive killed processes', () => {
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
   let before: HealthyView;
 
   beforeAll(async () => {

@@ -32,7 +32,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
   const mount = () => execFileSync('mount', ['--bind', disk, node.dataDir]);
   const unmount = () => execFileSync('umount', ['--lazy', node.dataDir]);
 
-  async function servesAgain(): Promise<void> {
+  async function expectServesAgain(): Promise<void> {
     await cluster.isHealthy();
     expect(await node.gateway.list('key')).toMatchObject([{ value: 'kept' }]);
     expect(await node.movedAside()).toEqual([]);
@@ -45,7 +45,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
     await node.killEtcd();
     await node.hasLogged(/read-only/i, 20_000);
     unmount();
-    await servesAgain();
+    await expectServesAgain();
     expect(node.e2dPid).toBe(e2dPid);
   });
 
@@ -56,7 +56,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
     await node.hasLogged(/A disk is missing/, 20_000);
     expect(readdirSync(node.dataDir)).toEqual([]);
     mount();
-    await servesAgain();
+    await expectServesAgain();
   });
 
   test('S1: also waits for the mount if the state directory is elsewhere', async () => {

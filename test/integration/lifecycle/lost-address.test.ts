@@ -3,17 +3,17 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 
-const told = '198.51.100.77';
-const natted = '203.0.113.9';
+const localAddress = '198.51.100.77';
+const natAddress = '203.0.113.9';
 
 /**
  * A script that answers each input line with the addresses that etcd needs but the machine lacks.
  */
-const asking = `
+const probeScript = `
   import { lackFinder } from './src/config/missing-address.ts';
   import { createInterface } from 'node:readline';
   const everywhere = { clientListen: ['http://0.0.0.0:2379'], peerListen: ['http://[::]:2380'] };
-  const finders = ['${told}', '${natted}'].map((ip) => lackFinder({
+  const finders = ['${localAddress}', '${natAddress}'].map((ip) => lackFinder({
     ...everywhere, clientAdvertise: 'http://' + ip + ':2379', peerAdvertise: 'http://' + ip + ':2380',
   }));
   for await (const _ of createInterface({ input: process.stdin })) {
@@ -27,21 +27,21 @@ test('S22: an etcd that listens on all interfaces still needs its advertised add
   ip('netns', 'add', namespace);
   onTestFinished(() => void ip('netns', 'del', namespace));
   ip('-n', namespace, 'link', 'set', 'lo', 'up');
-  ip('-n', namespace, 'addr', 'add', `${told}/32`, 'dev', 'lo');
+  ip('-n', namespace, 'addr', 'add', `${localAddress}/32`, 'dev', 'lo');
   const run = ['netns', 'exec', namespace, process.execPath, '--import', 'tsx'];
-  const node = spawn('ip', [...run, '--input-type=module', '--eval', asking], {
+  const node = spawn('ip', [...run, '--input-type=module', '--eval', probeScript], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   onTestFinished(async () => {
     node.stdin.end();
     await once(node, 'close');
   });
-  const answers = createInterface({ input: node.stdout })[Symbol.asyncIterator]();
-  const ask = async () => {
+  const lines = createInterface({ input: node.stdout })[Symbol.asyncIterator]();
+  const findMissing = async () => {
     node.stdin.write('\n');
-    return JSON.parse((await answers.next()).value ?? 'null');
+    return JSON.parse((await lines.next()).value ?? 'null');
   };
-  expect(await ask()).toEqual([null, null]);
-  ip('-n', namespace, 'addr', 'del', `${told}/32`, 'dev', 'lo');
-  expect(await ask(), 'behind NAT nothing is missing').toEqual([told, null]);
+  expect(await findMissing()).toEqual([null, null]);
+  ip('-n', namespace, 'addr', 'del', `${localAddress}/32`, 'dev', 'lo');
+  expect(await findMissing(), 'behind NAT nothing is missing').toEqual([localAddress, null]);
 });

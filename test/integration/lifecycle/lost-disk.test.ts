@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -15,7 +15,7 @@ const flags = ['--health-check-timeout', '5m', '--max-removals-per-hour', '100']
 
 describe('three nodes, one of which loses its disk and comes back at the same address', () => {
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
   let before: HealthyView;
 
   beforeAll(async () => {
@@ -37,10 +37,10 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
    */
   async function expectReplaced(lost: TestNode): Promise<void> {
     const view = await expectNothingLost(cluster, witnesses);
-    const others = (of: HealthyView) =>
-      of.members.filter((member) => !member.peerUrls.includes(lost.peerUrl));
+    const others = (healthyView: HealthyView) =>
+      healthyView.members.filter((member) => !member.peerUrls.includes(lost.peerUrl));
     expect(others(view)).toEqual(others(before));
-    const ids = (of: HealthyView) => of.members.map((member) => member.id);
+    const ids = (healthyView: HealthyView) => healthyView.members.map((member) => member.id);
     expect(ids(view)).not.toEqual(ids(before));
     const everSeen = new Set([...ids(before), ...ids(view)]);
     const unexpected = [...witnesses.recorder.memberIds].filter((id) => !everSeen.has(id));

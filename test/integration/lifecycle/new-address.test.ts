@@ -3,9 +3,9 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
@@ -15,7 +15,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 let cluster: TestCluster;
 let nodes: readonly TestNode[];
-let witnesses: Witnesses;
+let witnesses: ClusterMonitors;
 let before: HealthyView;
 
 beforeAll(async () => {
@@ -34,8 +34,8 @@ afterAll(() => cluster.destroy());
  * both share this machine.
  */
 function isCopied(missing: readonly string[]): (path: string) => boolean {
-  const left = ['e2d.lock', 'e2d.sock', ...missing];
-  return (path) => !left.includes(basename(path));
+  const excluded = ['e2d.lock', 'e2d.sock', ...missing];
+  return (path) => !excluded.includes(basename(path));
 }
 
 test.each([
@@ -54,12 +54,12 @@ test.each([
 });
 
 test('S22: a copy of the only member’s disk is not started until the original stops', async () => {
-  const alone = new TestCluster({ size: 1 });
-  onTestFinished(() => alone.destroy());
-  await alone.startHealthy();
-  const [original] = alone.nodes as [TestNode];
+  const single = new TestCluster({ size: 1 });
+  onTestFinished(() => single.destroy());
+  await single.startHealthy();
+  const [original] = single.nodes as [TestNode];
   await original.isSettled();
-  const copy = alone.addNode({ name: original.name });
+  const copy = single.addNode({ name: original.name });
   cpSync(original.dataDir, copy.dataDir, { recursive: true, filter: isCopied(['etcd.pid']) });
   copy.start();
   const { waitingFor } = await copy.isInState(/awaitingOperator/);
@@ -69,7 +69,7 @@ test('S22: a copy of the only member’s disk is not started until the original 
   });
   expect(copy.etcdPids).toEqual([]);
   await original.killBoth();
-  await alone.isHealthy([copy]);
+  await single.isHealthy([copy]);
 });
 
 test.each([
@@ -77,10 +77,10 @@ test.each([
   ['without it', true],
 ] as const)(
   'a member whose address has changed continues as the same member, %s',
-  async (_, isLost) => {
+  async (_, isStateDirLost) => {
     const [first, second, old] = nodes as [TestNode, TestNode, TestNode];
     await old.killBoth();
-    if (isLost) rmSync(join(old.dataDir, 'e2d'), { recursive: true });
+    if (isStateDirLost) rmSync(join(old.dataDir, 'e2d'), { recursive: true });
     await witnesses.writer.hasWritten(20);
     const moved = cluster.moved(old);
     moved.start();
@@ -135,11 +135,11 @@ test('members that all moved one at a time need no new bootstrap addresses', asy
   for (const node of nodes) node.start();
   await cluster.isHealthy(nodes);
   for (const node of nodes) {
-    const meetsOthers = async () => {
+    const seesBothPeers = async () => {
       const { peers } = await node.report();
       return peers.filter(({ liveness }) => liveness === 'alive').length === 2;
     };
-    await waitUntil(meetsOthers, {
+    await waitUntil(seesBothPeers, {
       what: `${node.name} sees both peers in gossip`,
       withinMs: 20_000,
     });
@@ -154,14 +154,15 @@ test('if all addresses changed, starting one node at its old address recovers th
   const flags = ['--bootstrap-addrs', places.map(({ host }) => `${host}:7980`).join()];
   const moved = nodes.map((node, index) => cluster.moved(node, { place: places[index]!, flags }));
   for (const node of moved) node.start();
-  const [atNew, ...others] = moved as [TestNode, TestNode, TestNode];
-  const isToldSo = async () => (await atNew.report()).waitingFor?.command?.includes(first.host);
-  await waitUntil(isToldSo, { what: 'the remedy names the old address', withinMs: 40_000 });
-  await atNew.stop();
+  const [movedFirst, ...others] = moved as [TestNode, TestNode, TestNode];
+  const namesOldAddress = async () =>
+    (await movedFirst.report()).waitingFor?.command?.includes(first.host);
+  await waitUntil(namesOldAddress, { what: 'the remedy names the old address', withinMs: 40_000 });
+  await movedFirst.stop();
   first.start(...flags);
   await cluster.isHealthy([first, ...others]);
   await first.stop();
-  atNew.start();
+  movedFirst.start();
   const { members } = await cluster.isHealthy(moved);
   expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
   for (const node of moved) await witnesses.writer.assertAllAcknowledged(node.gateway);

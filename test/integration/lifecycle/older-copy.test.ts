@@ -32,17 +32,17 @@ describe('a disk that was reverted to an older copy', () => {
     }
   }
 
-  async function putBack(node: TestNode): Promise<void> {
+  async function revertDisk(node: TestNode): Promise<void> {
     await rm(dataOf(node), { recursive: true });
     await cp(copyOf(node), dataOf(node), { recursive: true });
   }
 
-  const keptOn = async ({ gateway }: TestNode) => (await gateway.list('/kept/')).length;
+  const countKeys = async ({ gateway }: TestNode) => (await gateway.list('/kept/')).length;
 
   /**
    * Waits until e2d has recorded the log index. It cannot detect that a copy lacks later writes.
    */
-  async function hasRemembered(node: TestNode): Promise<void> {
+  async function waitForRecordedIndex(node: TestNode): Promise<void> {
     const { raftIndex } = await node.gateway.status();
     await node.hasRecorded('its log index', ({ reach }) => (reach?.index ?? 0) >= raftIndex);
   }
@@ -56,34 +56,34 @@ describe('a disk that was reverted to an older copy', () => {
   }
 
   test('S2: does not form a quorum with a member that missed the later writes', async () => {
-    const [old, whole, away] = [cluster.node(0), cluster.node(1), cluster.node(2)];
-    await copyDisks([old]);
-    await away.killBoth();
+    const [reverted, intact, lagging] = [cluster.node(0), cluster.node(1), cluster.node(2)];
+    await copyDisks([reverted]);
+    await lagging.killBoth();
     await write(0, 20);
-    await hasRemembered(old);
-    await Promise.all([old.killBoth(), whole.killBoth()]);
-    await putBack(old);
-    old.start();
-    away.start();
-    await old.isInState(/deciding/);
-    await old.hasLogged(/data is an older copy: its raft log ends at/, 20_000);
-    expect(old.etcdPids).toEqual([]);
-    whole.start();
+    await waitForRecordedIndex(reverted);
+    await Promise.all([reverted.killBoth(), intact.killBoth()]);
+    await revertDisk(reverted);
+    reverted.start();
+    lagging.start();
+    await reverted.isInState(/deciding/);
+    await reverted.hasLogged(/data is an older copy: its raft log ends at/, 20_000);
+    expect(reverted.etcdPids).toEqual([]);
+    intact.start();
     const { members } = await cluster.isHealthy();
     expect(members).toHaveLength(3);
-    for (const node of cluster.nodes) expect(await keptOn(node)).toBe(20);
-    expect(await old.movedAside()).toHaveLength(1);
+    for (const node of cluster.nodes) expect(await countKeys(node)).toBe(20);
+    expect(await reverted.movedAside()).toHaveLength(1);
   });
 
   test('S9: is used if the whole cluster was reverted', async () => {
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await copyDisks(cluster.nodes);
     await write(20, 40);
-    await Promise.all(cluster.nodes.map(hasRemembered));
+    await Promise.all(cluster.nodes.map(waitForRecordedIndex));
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    await Promise.all(cluster.nodes.map(putBack));
+    await Promise.all(cluster.nodes.map(revertDisk));
     cluster.start();
     await cluster.isHealthy();
-    expect(await keptOn(cluster.node(0))).toBe(20);
+    expect(await countKeys(cluster.node(0))).toBe(20);
   });
 });

@@ -5,13 +5,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
 import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { buildEarlierE2d, hasFirstReleaseCommit, laterE2d } from '../../support/other-e2d.ts';
+import { buildFirstRelease, hasFirstReleaseCommit, laterE2d } from '../../support/other-e2d.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
 type Program = TestNode['program'];
 
 /** Starts a cluster of three that runs another version of e2d. */
-async function clusterOf(other: Program): Promise<TestCluster> {
+async function startClusterWith(other: Program): Promise<TestCluster> {
   const flags = ['--health-check-timeout', '20s', stableLeader];
   const cluster = new TestCluster({ size: 3, flags });
   onTestFinished(() => cluster.destroy());
@@ -34,9 +34,9 @@ async function replaceE2d(node: TestNode, program: Program): Promise<void> {
 /**
  * Requests a size. That changes the cluster record, but no member because there is no spare node.
  */
-async function order(node: TestNode, size: number): Promise<void> {
-  const set = await node.run('cluster', 'set', '--size', String(size), '--yes');
-  expect(set, set.stderr).toMatchObject({ code: 0 });
+async function requestSize(node: TestNode, size: number): Promise<void> {
+  const result = await node.run('cluster', 'set', '--size', String(size), '--yes');
+  expect(result, result.stderr).toMatchObject({ code: 0 });
 }
 
 /** Replaces e2d on one node at a time, while etcd keeps running and a client writes. */
@@ -55,10 +55,10 @@ async function replaceAll(cluster: TestCluster, program: Program): Promise<void>
 }
 
 test('S16: e2d can be downgraded and upgraded again, and keeps the later version’s fields', async () => {
-  const cluster = await clusterOf(laterE2d);
-  await order(cluster.node(0), 5);
+  const cluster = await startClusterWith(laterE2d);
+  await requestSize(cluster.node(0), 5);
   await replaceAll(cluster, testedE2d);
-  await order(cluster.node(0), 3);
+  await requestSize(cluster.node(0), 3);
   const kept = await cluster.node(0).gateway.list('/_e2d/');
   for (const key of ['/_e2d/cluster', '/_e2d/orders']) {
     expect(kept.find((one) => one.key === key)?.value).toContain('ofLater');
@@ -73,10 +73,10 @@ test('S12, S16: e2d can be swapped with an earlier version, and a mixed cluster 
   skip,
 }) => {
   skip(!hasFirstReleaseCommit(), 'the history is not here');
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const earlier = buildEarlierE2d(folder);
-  const cluster = await clusterOf(earlier);
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-earlier-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const earlier = buildFirstRelease(directory);
+  const cluster = await startClusterWith(earlier);
   await replaceAll(cluster, testedE2d);
   await replaceAll(cluster, earlier);
   // A cluster that runs two versions of e2d must recover like any other.

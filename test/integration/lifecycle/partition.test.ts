@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
@@ -17,7 +17,7 @@ describe('a network partition', () => {
   let folder: string;
   let network: IsolatedNetwork;
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
   let before: HealthyView;
 
   afterEach(async () => {
@@ -38,7 +38,7 @@ describe('a network partition', () => {
   }
 
   /** Checks that the nodes acknowledge no write and that their member list does not change. */
-  async function expectNothingHappensAt(nodes: readonly TestNode[], forMs: number): Promise<void> {
+  async function expectNoProgressAt(nodes: readonly TestNode[], forMs: number): Promise<void> {
     const ids = before.members.map((member) => member.id);
     await staysTrue(
       async () => {
@@ -56,7 +56,9 @@ describe('a network partition', () => {
   /**
    * Cuts off a minority that includes the leader, and waits until the majority elects a new one.
    */
-  async function cutOff(count: number): Promise<{ minority: TestNode[]; majority: TestNode[] }> {
+  async function isolateMinority(
+    count: number,
+  ): Promise<{ minority: TestNode[]; majority: TestNode[] }> {
     const leader = await cluster.leader();
     const rest = cluster.nodes.filter((node) => node !== leader);
     const minority = [leader, ...rest.slice(0, count - 1)];
@@ -76,9 +78,9 @@ describe('a network partition', () => {
 
   test('shorter than the timeout: a minority of five nodes changes nothing, and the cluster recovers', async () => {
     await startNodes(5, '60s');
-    const { minority } = await cutOff(2);
+    const { minority } = await isolateMinority(2);
     await witnesses.writer.hasWritten(50);
-    await expectNothingHappensAt(minority, 8_000);
+    await expectNoProgressAt(minority, 8_000);
     network.heal(...minority.map((node) => node.host));
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
@@ -88,9 +90,9 @@ describe('a network partition', () => {
 
   test('longer than the timeout: the isolated node of three stays a member, and the cluster recovers', async () => {
     await startNodes(3, '5s');
-    const { minority, majority } = await cutOff(1);
+    const { minority, majority } = await isolateMinority(1);
     await majority[0]!.hasLogged(/member\.kept/, 45_000);
-    await expectNothingHappensAt(minority, 4_000);
+    await expectNoProgressAt(minority, 4_000);
     network.heal(...minority.map((node) => node.host));
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
@@ -101,7 +103,7 @@ describe('a network partition', () => {
   test('that isolates every node: nothing changes, and the cluster recovers', async () => {
     await startNodes(3, '5s');
     network.cut(...cluster.nodes.map((node) => node.host));
-    await expectNothingHappensAt(cluster.nodes, 15_000);
+    await expectNoProgressAt(cluster.nodes, 15_000);
     network.heal(...cluster.nodes.map((node) => node.host));
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);

@@ -15,12 +15,12 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-function order(node: TestNode, ...words: readonly string[]) {
-  return runE2d('cluster', ...words, '--data-dir', node.dataDir);
+function runClusterCommand(node: TestNode, ...args: readonly string[]) {
+  return runE2d('cluster', ...args, '--data-dir', node.dataDir);
 }
 
 /** Waits until the node reports the expected pause state. */
-async function says(node: TestNode, isPaused: boolean): Promise<void> {
+async function waitForPauseState(node: TestNode, isPaused: boolean): Promise<void> {
   await waitUntil(async () => ((await node.report()).pause !== null) === isPaused, {
     what: `${node.name} says that the cluster is ${isPaused ? '' : 'not '}paused`,
     withinMs: 40_000,
@@ -33,15 +33,15 @@ test('a lost disk is replaced only after the pause ends', async () => {
   const recorder = cluster.recorder();
   const lost = await cluster.follower();
   const others = cluster.nodes.filter((node) => node !== lost);
-  const [asked = lost, other = lost] = others;
-  expect(await order(asked, 'resume')).toMatchObject({
+  const [peer = lost, other = lost] = others;
+  expect(await runClusterCommand(peer, 'resume')).toMatchObject({
     code: 0,
     stdout: 'The cluster is not paused.\n',
   });
-  const paused = await order(asked, 'pause', '--for', '2h', '--why', 'moving racks');
+  const paused = await runClusterCommand(peer, 'pause', '--for', '2h', '--why', 'moving racks');
   expect(paused).toMatchObject({ code: 0, stderr: '' });
   expect(paused.stdout).toMatch(/^The cluster is paused for 2h: /);
-  for (const node of cluster.nodes) await says(node, true);
+  for (const node of cluster.nodes) await waitForPauseState(node, true);
   const { stdout } = await runE2d('status', '--data-dir', other.dataDir);
   expect(stdout).toMatch(/^Cluster .*, paused for another 1h59m by \S+@\S+ \(moving racks\)\n/);
 
@@ -60,7 +60,7 @@ test('a lost disk is replaced only after the pause ends', async () => {
   expectNoMembershipChange(before, recorder);
 
   // The command must work on this node although its etcd is not running.
-  const resumed = await order(lost, 'resume');
+  const resumed = await runClusterCommand(lost, 'resume');
   expect(resumed).toMatchObject({ code: 0, stderr: '' });
   expect(resumed.stdout).toMatch(/^The pause by \S+@\S+ \(moving racks\) has ended\. /);
   const after = await cluster.isHealthy();
@@ -70,20 +70,20 @@ test('a lost disk is replaced only after the pause ends', async () => {
 
 test('a short pause that replaced a longer one expires automatically', async () => {
   const [node] = cluster.nodes as [TestNode];
-  await order(node, 'pause', '--for', '1h', '--why', 'one');
+  await runClusterCommand(node, 'pause', '--for', '1h', '--why', 'one');
   // The pause must outlast the command's exit and the node's next check on a busy machine.
-  const second = await order(node, 'pause', '--for', '15s', '--why', 'another');
+  const second = await runClusterCommand(node, 'pause', '--for', '15s', '--why', 'another');
   expect(second.stdout).toMatch(
     /This replaces the pause by \S+ \(one\), which had 59m\d+s left\.\n$/,
   );
-  await says(node, true);
-  await says(node, false);
+  await waitForPauseState(node, true);
+  await waitForPauseState(node, false);
 });
 
 test('the pause command reports a lack of quorum', async () => {
   const [node, ...others] = cluster.nodes as [TestNode, ...TestNode[]];
   for (const other of others) await other.killBoth();
-  const refused = await order(node, 'pause', '--for', '1h', '--why', 'it');
+  const refused = await runClusterCommand(node, 'pause', '--for', '1h', '--why', 'it');
   expect(refused).toMatchObject({ code: 1, stdout: '' });
   expect(refused.stderr).toContain('cannot accept writes, because no member has quorum');
 });

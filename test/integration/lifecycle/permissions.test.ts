@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
-const nobody = 65_534;
-const asNobody = ['setpriv', `--reuid=${nobody}`, `--regid=${nobody}`, '--clear-groups'];
+const nobodyUid = 65_534;
+const asNobody = ['setpriv', `--reuid=${nobodyUid}`, `--regid=${nobodyUid}`, '--clear-groups'];
 
 test.skipIf(process.getuid?.() !== 0)(
   'S1: for files owned by root, e2d prints the chown command and leaves the data in place',
@@ -16,24 +16,24 @@ test.skipIf(process.getuid?.() !== 0)(
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     // The directory of the test etcd may be readable only by root.
-    const programs = join(cluster.folder, 'bin');
-    mkdirSync(programs);
+    const binDir = join(cluster.folder, 'bin');
+    mkdirSync(binDir);
     const installed = process.env['E2D_ETCD_BIN_DIR'] ?? '';
     for (const name of readdirSync(installed).filter((one) => /^etcd(ctl|utl)?$/.test(one))) {
-      copyFileSync(join(installed, name), join(programs, name));
+      copyFileSync(join(installed, name), join(binDir, name));
     }
-    for (const folder of [cluster.folder, join(node.dataDir, '..')]) {
-      chownSync(folder, nobody, nobody);
+    for (const directory of [cluster.folder, join(node.dataDir, '..')]) {
+      chownSync(directory, nobodyUid, nobodyUid);
     }
-    const flags = ['--etcd-bin-dir', programs];
+    const flags = ['--etcd-bin-dir', binDir];
     // A new file system belongs to root. e2d cannot create its state directory there, but the fix
     // is to chown the data directory.
     mkdirSync(node.dataDir);
-    const giveItAway = `chown -R ${nobody}:${nobody} ${node.dataDir}`;
+    const chownCommand = `chown -R ${nobodyUid}:${nobodyUid} ${node.dataDir}`;
     node.start(...flags);
-    await node.hasLogged(new RegExp(`${giveItAway}"`), 20_000);
+    await node.hasLogged(new RegExp(`${chownCommand}"`), 20_000);
     await node.hasExited(20_000);
-    execFileSync('sh', ['-c', giveItAway]);
+    execFileSync('sh', ['-c', chownCommand]);
     node.start(...flags);
     await cluster.isHealthy();
     await node.gateway.put('key', 'kept');
@@ -46,10 +46,10 @@ test.skipIf(process.getuid?.() !== 0)(
     node.start(...flags);
     const { waitingFor } = await node.isInState(/awaitingOperator/);
     expect(waitingFor?.sentence).toContain(`cannot access ${database}, which belongs to user 0`);
-    expect(waitingFor?.command).toBe(giveItAway);
+    expect(waitingFor?.command).toBe(chownCommand);
     expect(await node.movedAside()).toEqual([]);
 
-    chownSync(database, nobody, nobody);
+    chownSync(database, nobodyUid, nobodyUid);
     await cluster.isHealthy();
     expect(await node.gateway.list('key')).toMatchObject([{ value: 'kept' }]);
 
@@ -58,7 +58,7 @@ test.skipIf(process.getuid?.() !== 0)(
     await node.stop();
     chownSync(node.dataDir, 0, 0);
     node.start(...flags);
-    await node.hasLogged(new RegExp(`chown -R ${nobody}:${nobody} ${node.dataDir}`), 20_000);
-    chownSync(node.dataDir, nobody, nobody);
+    await node.hasLogged(new RegExp(`chown -R ${nobodyUid}:${nobodyUid} ${node.dataDir}`), 20_000);
+    chownSync(node.dataDir, nobodyUid, nobodyUid);
   },
 );

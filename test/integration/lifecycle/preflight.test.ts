@@ -20,7 +20,7 @@ async function apply(node: TestNode, ...args: readonly string[]): Promise<void> 
   expect(code, stderr).toBe(0);
 }
 
-async function blockerOf(node: TestNode, ...args: readonly string[]): Promise<string> {
+async function expectBlocked(node: TestNode, ...args: readonly string[]): Promise<string> {
   const { code, stderr } = await node.run('cluster', 'set', ...args);
   expect(code, stderr).toBe(1);
   return stderr;
@@ -69,8 +69,12 @@ describe('S27: one member that serves the v2 API', () => {
   test('is not stopped for a flag that etcd rejects, with or without --dry-run', async () => {
     const pid = node.etcdPid;
     for (const mode of ['--dry-run', '--yes']) {
-      expect(await blockerOf(node, ...upgrade, mode)).toContain('3.6.14 has no flag --enable-v2');
-      expect(await blockerOf(node, '--etcd', 'max-txn-opps=99', mode)).toContain('--max-txn-opps');
+      expect(await expectBlocked(node, ...upgrade, mode)).toContain(
+        '3.6.14 has no flag --enable-v2',
+      );
+      expect(await expectBlocked(node, '--etcd', 'max-txn-opps=99', mode)).toContain(
+        '--max-txn-opps',
+      );
     }
     expect((await node.run('cluster', 'history')).stdout).not.toMatch(/3\.6\.14|opps/);
     expect(node.etcdPid).toBe(pid);
@@ -84,9 +88,11 @@ describe('S27: one member that serves the v2 API', () => {
 
   test('is upgraded only after its v2 data is gone', async () => {
     await v2('PUT');
-    expect(await blockerOf(node, ...withoutV2, '--dry-run')).toContain('contains a v2 PUT request');
+    expect(await expectBlocked(node, ...withoutV2, '--dry-run')).toContain(
+      'contains a v2 PUT request',
+    );
     await apply(node, '--etcd', 'snapshot-count=1');
-    expect(await blockerOf(node, ...withoutV2, '--dry-run')).toContain('contains v2 keys');
+    expect(await expectBlocked(node, ...withoutV2, '--dry-run')).toContain('contains v2 keys');
     await v2('DELETE');
     await apply(node, '--etcd', 'snapshot-count=');
     await apply(node, ...withoutV2);
@@ -110,14 +116,14 @@ describe('S27: three members, of which n3 has its own binary and flags', () => {
   afterAll(() => cluster.destroy());
 
   test('a dry run on n3 finds that --etcd-bin-dir pins the version', async () => {
-    expect(await blockerOf(n3, ...upgrade, '--dry-run')).toMatch(
+    expect(await expectBlocked(n3, ...upgrade, '--dry-run')).toMatch(
       /--etcd-bin-dir .* contains etcd 3\.5/,
     );
   });
 
   test('an upgrade requested on n1 stops no member, and --wait ends with the cause', async () => {
     const before = pids();
-    const stderr = await blockerOf(n1, ...upgrade, '--yes', '--wait');
+    const stderr = await expectBlocked(n1, ...upgrade, '--yes', '--wait');
     expect(stderr).toMatch(/etcd on n3 was not restarted: .*--etcd-bin-dir/);
     expect(pids()).toEqual(before);
     await apply(n1, '--etcd-version', '3.5.30');
@@ -125,7 +131,7 @@ describe('S27: three members, of which n3 has its own binary and flags', () => {
 
   test('n3 keeps its etcd running if only its own flags conflict with new settings', async () => {
     const pid = n3.etcdPid;
-    const stderr = await blockerOf(n1, '--etcd', 'tls-max-version=TLS1.2', '--yes', '--wait');
+    const stderr = await expectBlocked(n1, '--etcd', 'tls-max-version=TLS1.2', '--yes', '--wait');
     expect(stderr).toMatch(/etcd on n3 was not restarted: .*min version/);
     expect((await n3.report()).warnings.join('\n')).toContain('etcd on n3 was not restarted');
     expect(n3.etcdPid).toBe(pid);
@@ -134,11 +140,11 @@ describe('S27: three members, of which n3 has its own binary and flags', () => {
 
   test('a restart gets a warning while a member is down', async () => {
     const down = await cluster.follower();
-    const asked = await cluster.leader();
+    const leader = await cluster.leader();
     await down.killBoth();
     await waitUntil(
       async () => {
-        const { code, stderr } = await asked.run('restart', '--dry-run');
+        const { code, stderr } = await leader.run('restart', '--dry-run');
         return code === 0 && stderr.includes(`Warning: ${down.name} is not healthy`);
       },
       { what: 'the dry run warns', withinMs: 60_000, explain: () => cluster.explain() },

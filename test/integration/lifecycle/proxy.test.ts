@@ -10,7 +10,7 @@ import { expectNoMembershipChange, expectNothingLost } from '../../support/clust
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
 
-const variables = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY'].flatMap((name) => [
+const proxyVariables = ['HTTP_PROXY', 'HTTPS_PROXY', 'ALL_PROXY'].flatMap((name) => [
   name,
   name.toLowerCase(),
 ]);
@@ -27,7 +27,7 @@ class ForwardProxy {
     this.#prefix = commandPrefix;
   }
 
-  async answers(how: 'forbidden' | 'passed on'): Promise<void> {
+  async answers(mode: 'forbidden' | 'passed on'): Promise<void> {
     await this.stop();
     const script = `
       const http = require('node:http');
@@ -48,7 +48,7 @@ class ForwardProxy {
         console.log('CONNECT', url);
         socket.end('HTTP/1.1 403 Forbidden\\r\\n\\r\\n');
       }).listen(3128, () => console.log('listens'));`;
-    const argv = [...this.#prefix, process.execPath, '-e', script, how];
+    const argv = [...this.#prefix, process.execPath, '-e', script, mode];
     const child = spawn(argv[0] ?? '', argv.slice(1), { stdio: ['ignore', 'pipe', 'inherit'] });
     this.#process = child;
     await once(child.stdout, 'data');
@@ -85,7 +85,7 @@ describe('three nodes with proxy variables for a proxy that forbids everything',
     if (last === undefined) throw new Error('the network has no place for the proxy');
     proxy = new ForwardProxy(last);
     await proxy.answers('forbidden');
-    const environment = ['env', ...variables.map((name) => `${name}=${proxy.url}`)];
+    const environment = ['env', ...proxyVariables.map((name) => `${name}=${proxy.url}`)];
     cluster = new TestCluster({
       size: 3,
       places: places.map((place) => ({

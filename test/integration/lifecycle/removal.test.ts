@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -13,7 +13,7 @@ const timeoutMs = 5_000;
 
 describe('three nodes, one of which is down for longer than the timeout', () => {
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
   let before: HealthyView;
 
   async function startCluster(...extraFlags: string[]): Promise<void> {
@@ -31,12 +31,12 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
   const memberOf = (view: HealthyView, node: TestNode) =>
     view.members.find((member) => member.peerUrls.includes(node.peerUrl));
 
-  async function isRemoved(gone: TestNode): Promise<void> {
-    const rest = cluster.nodes.filter((node) => node !== gone);
+  async function waitUntilRemoved(downNode: TestNode): Promise<void> {
+    const rest = cluster.nodes.filter((node) => node !== downNode);
     await waitUntil(
       async () => {
         const { members } = await rest[0]!.gateway.members({ linearizable: true });
-        return memberOf({ ...before, members }, gone) === undefined;
+        return memberOf({ ...before, members }, downNode) === undefined;
       },
       { what: 'the lost member is removed', withinMs: 45_000, explain: () => cluster.explain() },
     );
@@ -50,53 +50,53 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
     });
 
   /** Checks for longer than the timeout that no member is removed. */
-  const isKept = () =>
+  const expectNoRemoval = () =>
     staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
       forMs: 3 * timeoutMs,
     });
 
   test('it stays a member, and later forms a quorum with the last survivor', async () => {
     await startCluster();
-    const gone = await cluster.follower();
-    const lost = cluster.nodes.find((node) => node !== gone)!;
-    await gone.killBoth();
-    await isKept();
+    const downNode = await cluster.follower();
+    const lost = cluster.nodes.find((node) => node !== downNode)!;
+    await downNode.killBoth();
+    await expectNoRemoval();
     await lost.killBoth();
     await lost.loseDisk();
-    gone.start();
+    downNode.start();
     await witnesses.writer.hasWritten(50);
     lost.start();
     const view = await expectNothingLost(cluster, witnesses);
-    expect(memberOf(view, gone)).toEqual(memberOf(before, gone));
-    expect(await gone.movedAside()).toEqual([]);
+    expect(memberOf(view, downNode)).toEqual(memberOf(before, downNode));
+    expect(await downNode.movedAside()).toEqual([]);
   });
 
   test('a spare node replaces it after the timeout, and it later replaces the spare', async () => {
     await startCluster();
-    const gone = await cluster.follower();
+    const downNode = await cluster.follower();
     const successor = cluster.addNode();
     successor.start();
-    await gone.killE2d();
+    await downNode.killE2d();
     // The timeout runs from the kill, and this process may notice the exit much later.
     const killedAt = performance.now();
-    await gone.killEtcd();
-    await isRemoved(gone);
+    await downNode.killEtcd();
+    await waitUntilRemoved(downNode);
     expect(performance.now() - killedAt).toBeGreaterThan(timeoutMs - 500);
-    await cluster.isHealthy(cluster.nodes.filter((node) => node !== gone));
-    gone.start();
+    await cluster.isHealthy(cluster.nodes.filter((node) => node !== downNode));
+    downNode.start();
     await successor.killBoth();
     const rest = cluster.nodes.filter((node) => node !== successor);
     const view = await expectNothingLost(cluster, witnesses, rest);
-    expect(memberOf(view, gone)?.id).not.toBe(memberOf(before, gone)?.id);
-    expect(await gone.movedAside()).toHaveLength(1);
+    expect(memberOf(view, downNode)?.id).not.toBe(memberOf(before, downNode)?.id);
+    expect(await downNode.movedAside()).toHaveLength(1);
   });
 
   test('it is frozen, and is the same member after it resumes', async () => {
     await startCluster();
-    const gone = await cluster.leader();
-    gone.freeze();
-    await isKept();
-    gone.thaw();
+    const downNode = await cluster.leader();
+    downNode.freeze();
+    await expectNoRemoval();
+    downNode.thaw();
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
   });
@@ -116,29 +116,29 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
 
   test('it never returns, and a node at a new address replaces it', async () => {
     await startCluster();
-    const gone = await cluster.leader();
-    const rest = cluster.nodes.filter((node) => node !== gone);
-    await gone.killBoth();
-    await gone.loseDisk();
+    const downNode = await cluster.leader();
+    const rest = cluster.nodes.filter((node) => node !== downNode);
+    await downNode.killBoth();
+    await downNode.loseDisk();
     const successor = cluster.addNode();
     successor.start();
     const view = await expectNothingLost(cluster, witnesses, [...rest, successor]);
-    expect(memberOf(view, gone)).toBeUndefined();
+    expect(memberOf(view, downNode)).toBeUndefined();
     for (const node of rest) expect(memberOf(view, node)).toEqual(memberOf(before, node));
   });
 
   test('two of three are down: nothing changes, and the cluster recovers when they return', async () => {
     await startCluster();
-    const [stays, ...away] = cluster.nodes;
-    await Promise.all(away.map((node) => node.killBoth()));
+    const [survivor, ...downNodes] = cluster.nodes;
+    await Promise.all(downNodes.map((node) => node.killBoth()));
     await staysTrue(
       async () => {
-        const { members } = await membersAt(stays!);
+        const { members } = await membersAt(survivor!);
         expect(members).toHaveLength(3);
       },
       { forMs: 3 * timeoutMs },
     );
-    for (const node of away) node.start();
+    for (const node of downNodes) node.start();
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);

@@ -6,19 +6,19 @@ import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Waits until the node's marker has the lineage and all voters, and returns the lineage. */
-function markedLineage(node: TestNode, voters: number): Promise<string> {
+function waitForMarkerLineage(node: TestNode, voters: number): Promise<string> {
   const read = () => {
-    const folder = join(node.dataDir, '../machine');
-    const name = readdirSync(folder).find((one) => /^mark-\w+\.json$/.test(one)) ?? '';
-    const { reach } = JSON.parse(readFileSync(join(folder, name), 'utf8'));
+    const directory = join(node.dataDir, '../machine');
+    const name = readdirSync(directory).find((one) => /^mark-\w+\.json$/.test(one)) ?? '';
+    const { reach } = JSON.parse(readFileSync(join(directory, name), 'utf8'));
     return reach.voters.length === voters ? (reach.lineage as string) : null;
   };
   return waitUntil(async () => read(), { what: 'the marker is complete', withinMs: 60_000 });
 }
 
-function filesIn(folder: string): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .map((name) => `${name} ${statSync(join(folder, name)).mtimeMs}`)
+function filesIn(directory: string): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .map((name) => `${name} ${statSync(join(directory, name)).mtimeMs}`)
     .sort();
 }
 
@@ -31,7 +31,7 @@ test('a reset keeps the data and the backups, and the next start restores them',
   const backups = ['--snapshot-backup-url', `file://${store}`];
   node.start(...backups);
   await cluster.isHealthy();
-  const lineage = await markedLineage(node, 1);
+  const lineage = await waitForMarkerLineage(node, 1);
   await node.gateway.put('/kept', 'yes', 30_000);
   expect((await node.run('snapshot', 'save')).code).toBe(0);
   const reset = () => node.runWithMarkers('reset', '--yes', '--lineage', lineage);
@@ -65,11 +65,11 @@ test('S8: a member can be reset once it has left, or once its cluster is stopped
     (cluster.tls?.flagsFor(host) ?? []).filter(
       (flag, at, all) => flag !== '--ca-key' && all[at - 1] !== '--ca-key',
     );
-  const confirmed = ['--yes', '--lineage', await markedLineage(n3, 3)];
-  await markedLineage(n1, 3);
+  const confirmFlags = ['--yes', '--lineage', await waitForMarkerLineage(n3, 3)];
+  await waitForMarkerLineage(n1, 3);
   await n3.stop();
 
-  const withoutTls = await n3.runWithMarkers('reset', ...confirmed);
+  const withoutTls = await n3.runWithMarkers('reset', ...confirmFlags);
   expect(withoutTls.stderr).toContain('their member list cannot be read');
   const asMember = await n3.runWithMarkers('reset', '--dry-run', ...tlsOf(n3));
   expect(asMember.code).toBe(1);
@@ -80,7 +80,7 @@ test('S8: a member can be reset once it has left, or once its cluster is stopped
   expect(left, left.stderr).toMatchObject({ code: 0 });
   // Both remaining members must have applied the removal.
   await cluster.isHealthy([n1, cluster.node(1)]);
-  const done = await n3.runWithMarkers('reset', ...confirmed, '--json', ...tlsOf(n3));
+  const done = await n3.runWithMarkers('reset', ...confirmFlags, '--json', ...tlsOf(n3));
   expect(JSON.parse(done.stdout)).toMatchObject({ done: true, cluster: 'left', warnings: [] });
 
   // The test cluster is deleted, and one of its paths is reused for a cluster of one.
@@ -88,18 +88,21 @@ test('S8: a member can be reset once it has left, or once its cluster is stopped
   await n1.loseDisk();
   const next = new TestCluster({ size: 1, places: [] });
   onTestFinished(() => next.destroy());
-  const alone = next.addNode({ folder: dirname(n1.dataDir) });
-  alone.start();
-  await waitUntil(async () => (await alone.report()).waitingFor?.command?.includes('e2d reset'), {
-    what: 'the node waits for a reset',
-    withinMs: 60_000,
-    explain: () => next.explain(),
-  });
-  await alone.stop();
-  await alone.loseDisk();
-  const reset = await alone.runWithMarkers('reset', ...confirmed);
+  const singleNode = next.addNode({ folder: dirname(n1.dataDir) });
+  singleNode.start();
+  await waitUntil(
+    async () => (await singleNode.report()).waitingFor?.command?.includes('e2d reset'),
+    {
+      what: 'the node waits for a reset',
+      withinMs: 60_000,
+      explain: () => next.explain(),
+    },
+  );
+  await singleNode.stop();
+  await singleNode.loseDisk();
+  const reset = await singleNode.runWithMarkers('reset', ...confirmFlags);
   expect(reset.stdout).toContain('The cluster may still exist');
   expect(reset.code).toBe(0);
-  expect(existsSync(alone.dataDir)).toBe(false);
+  expect(existsSync(singleNode.dataDir)).toBe(false);
   await next.startHealthy();
 });

@@ -17,17 +17,17 @@ function etcdctl(node: TestNode, ...args: readonly string[]) {
   return promisify(execFile)(etcdctlPath, [...options, ...args]);
 }
 
-function reportWhen(node: TestNode, what: string, holds: (report: StatusReport) => boolean) {
+function waitForReport(node: TestNode, what: string, predicate: (report: StatusReport) => boolean) {
   const probe = async () => {
     const report = await node.report();
-    return holds(report) && report;
+    return predicate(report) && report;
   };
   const explain = async () => JSON.stringify(await node.report());
   return waitUntil(probe, { what: `${node.name} reports ${what}`, withinMs: 150_000, explain });
 }
 
-function warns(node: TestNode, pattern: RegExp) {
-  return reportWhen(node, `${pattern}`, ({ warnings }) => warnings.some((w) => pattern.test(w)));
+function waitForWarning(node: TestNode, pattern: RegExp) {
+  return waitForReport(node, `${pattern}`, ({ warnings }) => warnings.some((w) => pattern.test(w)));
 }
 
 describe('status names the root cause', () => {
@@ -51,7 +51,7 @@ describe('status names the root cause', () => {
     const [node, other] = [cluster.node(0), cluster.node(1)];
     for (let crashes = 1; crashes <= 3; crashes += 1) {
       await node.killEtcd();
-      await reportWhen(node, `a restart after crash ${crashes}`, ({ etcd, quorum }) => {
+      await waitForReport(node, `a restart after crash ${crashes}`, ({ etcd, quorum }) => {
         const serves = etcd.state === 'healthy' && quorum.state === 'held';
         return serves && etcd.crashes?.total === crashes;
       });
@@ -61,12 +61,12 @@ describe('status names the root cause', () => {
     expect(stdout).toContain('crash loop: it exited 3 times');
     expect((await node.report()).next).not.toBe(nothingToDo);
     expect((await node.run('metrics')).stdout).toMatch(/^e2d_etcd_crashes_total\S* 3$/m);
-    await warns(other, /^etcd on n1 is in a crash loop/);
+    await waitForWarning(other, /^etcd on n1 is in a crash loop/);
   });
 
   test('of frequent elections', async () => {
     const node = cluster.node(1);
-    await reportWhen(node, 'its own metrics', ({ memberMetrics = [] }) =>
+    await waitForReport(node, 'its own metrics', ({ memberMetrics = [] }) =>
       memberMetrics.some(({ name }) => name === node.name),
     );
     const moveLeader = async () => {
@@ -77,7 +77,7 @@ describe('status names the root cause', () => {
     for (let moves = 0; moves < 5; moves += 1) {
       await waitUntil(moveLeader, { what: 'leadership moves', withinMs: 60_000 });
     }
-    await warns(node, /frequent elections: this member saw \d+ leader changes/);
+    await waitForWarning(node, /frequent elections: this member saw \d+ leader changes/);
   });
 
   test.runIf(canSlowDisks())('of a slow disk, on every node', async () => {
@@ -85,10 +85,10 @@ describe('status names the root cause', () => {
     const writer = cluster.writer();
     onTestFinished(() => writer.stop());
     onTestFinished(await delaySyncs(slow.etcdPid, 800));
-    const figures = new RegExp(
+    const warningPattern = new RegExp(
       `^the disk of ${slow.name} is slow: .* \\d+ of \\d+ WAL fsyncs took over 256 ms \\(mean \\d+ ms`,
     );
-    for (const node of cluster.nodes) await warns(node, figures);
+    for (const node of cluster.nodes) await waitForWarning(node, warningPattern);
     await slow.hasLogged(/"news":"disk\.slow"/, 60_000);
   });
 
@@ -97,7 +97,7 @@ describe('status names the root cause', () => {
     await cluster.isHealthy();
     await etcdctl(node, 'user', 'add', 'root:secret');
     await etcdctl(node, 'auth', 'enable');
-    await reportWhen(node, 'the rejection', ({ etcd }) => etcd.state === 'unhealthy');
+    await waitForReport(node, 'the rejection', ({ etcd }) => etcd.state === 'unhealthy');
     const statusText = async () => {
       const { stdout } = await node.run('status');
       return stdout.includes('lacks valid credentials') && stdout;
@@ -110,7 +110,7 @@ describe('status names the root cause', () => {
     expect(text).not.toMatch(/unhealthy|bring etcd into service/);
 
     await etcdctl(node, '--user', 'root:secret', 'auth', 'disable');
-    await reportWhen(node, 'access', ({ etcd }) => etcd.accessDenied === false);
+    await waitForReport(node, 'access', ({ etcd }) => etcd.accessDenied === false);
     expect(await node.run('status', '--wait')).toMatchObject({ code: 0 });
   });
 });

@@ -2,22 +2,22 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { expectNothingLost, type Witnesses } from '../../support/cluster-assertions.ts';
+import { type ClusterMonitors, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 let cluster: TestCluster;
-let witnesses: Witnesses;
+let witnesses: ClusterMonitors;
 /** A member's original machine, and the machine that its disk was copied to. */
 let old: TestNode;
 let copy: TestNode;
 /** This node knows the member's new address, and was down while the other two accepted writes. */
-let away: TestNode;
+let lagging: TestNode;
 let third: TestNode;
 
 beforeAll(async () => {
   cluster = new TestCluster({ size: 3, flags: ['--health-check-timeout', '60s'] });
-  [old, away, third] = cluster.nodes as [TestNode, TestNode, TestNode];
+  [old, lagging, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
@@ -27,44 +27,44 @@ beforeAll(async () => {
   const filter = (path: string) => !['e2d.lock', 'e2d.sock'].includes(basename(path));
   cpSync(old.dataDir, copy.dataDir, { recursive: true, filter });
   copy.start();
-  await cluster.isHealthy([copy, away, third]);
-  await waitUntil(() => remembers(away, copy), {
+  await cluster.isHealthy([copy, lagging, third]);
+  await waitUntil(() => hasRecordedAddress(lagging, copy), {
     what: 'a peer has recorded the new address',
     withinMs: 20_000,
   });
-  await away.killBoth();
+  await lagging.killBoth();
   await witnesses.writer.hasWritten(50);
   await Promise.all([third.killBoth(), copy.killBoth()]);
 });
 
-beforeEach(() => Promise.all([away.killBoth(), old.killBoth()]));
+beforeEach(() => Promise.all([lagging.killBoth(), old.killBoth()]));
 
 afterAll(() => cluster.destroy());
 
 /** Returns whether the node's machine has recorded the address of another node. */
-function remembers(node: TestNode, { peerUrl }: TestNode): boolean {
-  const folder = join(node.dataDir, '../machine');
-  return readdirSync(folder).some((file) =>
-    readFileSync(join(folder, file), 'utf8').includes(peerUrl),
+function hasRecordedAddress(node: TestNode, { peerUrl }: TestNode): boolean {
+  const directory = join(node.dataDir, '../machine');
+  return readdirSync(directory).some((file) =>
+    readFileSync(join(directory, file), 'utf8').includes(peerUrl),
   );
 }
 
-const isUp = (node: TestNode) =>
+const waitForEtcd = (node: TestNode) =>
   waitUntil(() => node.etcdPids.length === 1, { what: 'etcd runs', withinMs: 20_000 });
 
 test.each<[string, () => Promise<unknown>]>([
   [
     'together with another node',
     async () => {
-      away.start();
+      lagging.start();
       old.start();
     },
   ],
   [
     'after it',
     async () => {
-      away.start();
-      await isUp(away);
+      lagging.start();
+      await waitForEtcd(lagging);
       old.start();
     },
   ],
@@ -72,8 +72,8 @@ test.each<[string, () => Promise<unknown>]>([
     'before it',
     async () => {
       old.start();
-      await isUp(old);
-      away.start();
+      await waitForEtcd(old);
+      lagging.start();
     },
   ],
 ])('S22: the old machine of a moved member is refused when it starts %s', async (_, start) => {
@@ -84,16 +84,19 @@ test.each<[string, () => Promise<unknown>]>([
     sentence: expect.stringContaining('has moved to another address'),
   });
   expect(old.etcdPids).toEqual([]);
-  const isTold = async () =>
-    (await away.report()).waitingFor?.sentence.includes(`${old.name} is up with a copied disk`);
-  await waitUntil(isTold, { what: 'the other node reports the copied disk', withinMs: 20_000 });
+  const reportsCopiedDisk = async () =>
+    (await lagging.report()).waitingFor?.sentence.includes(`${old.name} is up with a copied disk`);
+  await waitUntil(reportsCopiedDisk, {
+    what: 'the other node reports the copied disk',
+    withinMs: 20_000,
+  });
 });
 
 test('no write is lost once the other nodes are back', async () => {
-  for (const node of [old, away, third]) node.start();
+  for (const node of [old, lagging, third]) node.start();
   await witnesses.writer.hasWritten(5, 40_000);
-  await witnesses.writer.assertAllAcknowledged(away.gateway);
+  await witnesses.writer.assertAllAcknowledged(lagging.gateway);
   await old.stop();
   copy.start();
-  await expectNothingLost(cluster, witnesses, [copy, away, third]);
+  await expectNothingLost(cluster, witnesses, [copy, lagging, third]);
 });

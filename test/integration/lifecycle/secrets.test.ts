@@ -27,26 +27,26 @@ import {
 } from '../../support/secrets.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
-const well = /etcd\.up\.healthy quorum\.held standing\.voting/;
+const healthyState = /etcd\.up\.healthy quorum\.held standing\.voting/;
 /** Returns a secret that is unique to this run, so nothing else on the machine can contain it. */
-const drawn = (what: string) => `${what}+${randomBytes(9).toString('base64url')}/%é`;
+const randomSecret = (what: string) => `${what}+${randomBytes(9).toString('base64url')}/%é`;
 
 describe('secrets do not leak (S20)', () => {
   let cluster: TestCluster;
-  let folder: string;
+  let directory: string;
 
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'e2d-secrets-'));
+    directory = mkdtempSync(join(tmpdir(), 'e2d-secrets-'));
   });
 
   afterEach(async () => {
     await cluster.destroy();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   /** Writes a file in the test's directory and returns its path. */
-  function file(name: string, text: string): string {
-    const path = join(folder, name);
+  function writeTestFile(name: string, text: string): string {
+    const path = join(directory, name);
     writeFileSync(path, text, { mode: 0o600 });
     return path;
   }
@@ -57,16 +57,16 @@ describe('secrets do not leak (S20)', () => {
    */
   function configFile(name: string, options: Readonly<Record<string, string>>): string {
     const lines = Object.entries(options).map(([key, value]) => `${key}: ${JSON.stringify(value)}`);
-    return file(name, `${lines.join('\n')}\n`);
+    return writeTestFile(name, `${lines.join('\n')}\n`);
   }
 
   test('into any output of three nodes that use every kind of secret', async () => {
     const watch = new ProcessWatch();
     const extra = 'Tr1cky-pa55word';
-    const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: drawn('s3') };
+    const accessKey = { accessKeyId: 'AKIAEXAMPLE', secretAccessKey: randomSecret('s3') };
     const proxyPassword = randomBytes(9).toString('hex');
     const mirrorPassword = randomBytes(9).toString('hex');
-    const wrong = drawn('wrong');
+    const wrong = randomSecret('wrong');
     const snapshotKey = randomBytes(32);
     const store = await startS3Server({ buckets: ['backups'], credentials: [accessKey] });
     onTestFinished(() => store.close());
@@ -75,7 +75,7 @@ describe('secrets do not leak (S20)', () => {
       'snapshot-interval': '1s',
       'snapshot-verify-interval': 'off',
       'snapshot-encryption': 'true',
-      'snapshot-encryption-key-file': file('snapshot.key', snapshotKey.toString('base64')),
+      'snapshot-encryption-key-file': writeTestFile('snapshot.key', snapshotKey.toString('base64')),
       's3-endpoint': store.url,
       's3-region': 'eu-central-1',
       'aws-access-key': accessKey.accessKeyId,
@@ -89,7 +89,7 @@ describe('secrets do not leak (S20)', () => {
       ...settings,
       'aws-secret-key': accessKey.secretAccessKey,
     });
-    const environment = file(
+    const environment = writeTestFile(
       'with-environment.sh',
       `export E2D_AWS_SECRET_KEY='${accessKey.secretAccessKey}'\n` +
         `export HTTPS_PROXY='http://proxy:${proxyPassword}@127.0.0.1:9' NO_PROXY='*'\n` +
@@ -111,12 +111,12 @@ describe('secrets do not leak (S20)', () => {
     const start = (node: TestNode) => node.start('--control-addr', `${node.host}:7981`);
     for (const node of cluster.nodes) start(node);
     const tokens = new Set<string>();
-    const remember = () => {
+    const collectTokens = () => {
       for (const node of cluster.nodes) tokens.add(tokenOf(node));
     };
     const failing = failingRuns(tls, wrong, { ...settings, proxyPassword });
-    await Promise.all(cluster.nodes.map((node) => node.isInState(well, 45_000)));
-    remember();
+    await Promise.all(cluster.nodes.map((node) => node.isInState(healthyState, 45_000)));
+    collectTokens();
     await cluster.node(0).killE2d();
     start(cluster.node(0));
     await cluster.node(1).killEtcd();
@@ -124,32 +124,32 @@ describe('secrets do not leak (S20)', () => {
     await cluster.node(2).killBoth();
     await cluster.node(2).loseDisk();
     start(cluster.node(2));
-    await Promise.all(cluster.nodes.map((node) => node.isInState(well, 60_000)));
-    remember();
+    await Promise.all(cluster.nodes.map((node) => node.isInState(healthyState, 60_000)));
+    collectTokens();
     const remote = [
       ...['--endpoint', `${cluster.node(1).host}:7981`, '--ca-cert', tls.caFile],
       ...['--client-cert', operator.certificate, '--client-key', operator.key],
     ];
-    const planted = { key: `/key-${randomBytes(9).toString('hex')}`, value: drawn('value') };
+    const planted = { key: `/key-${randomBytes(9).toString('hex')}`, value: randomSecret('value') };
     await cluster.node(1).gateway.put(planted.key, planted.value);
     // Every member logs a request that fails, with its key.
     await cluster.node(1).gateway.putWithMissingLease(planted.key, planted.value);
     for (const node of cluster.nodes)
       await expect.poll(() => etcdLogOf(node)).toContain(planted.key);
     const texts: (readonly [string, string])[] = [
-      ...(await bundlesOf(cluster, join(folder, 'incident.gz'))),
+      ...(await collectBundle(cluster, join(directory, 'incident.gz'))),
       ...(await Promise.all(failing)),
-      ...(await everyViewOf(cluster.node(1), remote)),
-      ...(await restoreByHand(cluster.node(0), cliConfig)),
+      ...(await collectInspectOutput(cluster.node(1), remote)),
+      ...(await restoreLatest(cluster.node(0), cliConfig)),
     ];
-    await Promise.all(cluster.nodes.map((node) => node.isInState(well, 60_000)));
-    for (const node of cluster.nodes) texts.push(...(await everythingOf(node)));
+    await Promise.all(cluster.nodes.map((node) => node.isInState(healthyState, 60_000)));
+    for (const node of cluster.nodes) texts.push(...(await collectWrittenText(node)));
     const processes = watch.end();
     texts.push(...processes.map((text) => ['ps', withoutExtraArgs(text)] as const));
 
-    const folderOfKeys = join(cluster.folder, 'tls');
-    const keyFiles = readdirSync(folderOfKeys).filter((name) => name.endsWith('.key'));
-    const keys = keyFiles.map((name) => readFileSync(join(folderOfKeys, name), 'utf8'));
+    const keyDir = join(cluster.folder, 'tls');
+    const keyFiles = readdirSync(keyDir).filter((name) => name.endsWith('.key'));
+    const keys = keyFiles.map((name) => readFileSync(join(keyDir, name), 'utf8'));
     const secrets: Secrets = {
       'a private key': keys.flatMap(pemForms),
       'the gossip key': bytesForms((await gossipKeyOfCa(tls.caKeyFile)).bytes),
@@ -175,12 +175,14 @@ describe('secrets do not leak (S20)', () => {
     );
     expect(processes.some((text) => text.includes('etcdutl'))).toBe(true);
     // etcd prints its arguments in its own log, which only its owner can read.
-    const { 'the password in an argument': told, ...others } = secrets;
-    const ofEtcd = texts.filter(([name]) => name.startsWith('etcd.log'));
-    const ofE2d = texts.filter(([name]) => !name.startsWith('etcd.log'));
-    expect(leaks(ofEtcd, others)).toEqual([]);
-    expect(leaks(ofE2d, { ...others, 'the password in an argument': told ?? [] })).toEqual([]);
-    expect(leaks(ofE2d, { 'a key in etcd': textForms(planted.key) })).toEqual([]);
+    const { 'the password in an argument': argumentPassword, ...others } = secrets;
+    const etcdTexts = texts.filter(([name]) => name.startsWith('etcd.log'));
+    const e2dTexts = texts.filter(([name]) => !name.startsWith('etcd.log'));
+    expect(leaks(etcdTexts, others)).toEqual([]);
+    expect(
+      leaks(e2dTexts, { ...others, 'the password in an argument': argumentPassword ?? [] }),
+    ).toEqual([]);
+    expect(leaks(e2dTexts, { 'a key in etcd': textForms(planted.key) })).toEqual([]);
     expect(cluster.node(0).log).toContain('--host-whitelist=***');
     expect(cluster.node(0).log).toContain('https://***@mirror.example');
   });
@@ -192,10 +194,10 @@ describe('secrets do not leak (S20)', () => {
     // At debug level, e2d would log the flag with its configuration before etcd rejects it.
     node.start('--config', config, '--log-level', 'info');
     await node.hasLogged(/max-txn-ops/, 20_000);
-    const written = await everythingOf(node);
+    const written = await collectWrittenText(node);
     expect(written.some(([name]) => name === 'etcd.log')).toBe(true);
-    const ours = written.filter(([name]) => name !== 'etcd.log');
-    expect(leaks(ours, { 'the refused value': ['Tr1cky-pa55word'] })).toEqual([]);
+    const e2dOutput = written.filter(([name]) => name !== 'etcd.log');
+    expect(leaks(e2dOutput, { 'the refused value': ['Tr1cky-pa55word'] })).toEqual([]);
   });
 
   /** Runs commands with a wrong or misplaced secret, and returns their output. */
@@ -207,10 +209,10 @@ describe('secrets do not leak (S20)', () => {
     const { proxyPassword, ...store } = settings;
     const access = { ...store, 's3-region': 'eu-central-1', 'aws-access-key': 'AKIAEXAMPLE' };
     const withUser = store['s3-endpoint'].replace('//', `//user:${proxyPassword}@`);
-    const other = file('other.key', authority.issue('other', ['127.0.0.1']).key);
+    const other = writeTestFile('other.key', authority.issue('other', ['127.0.0.1']).key);
     const tls = { 'ca-cert': caFile, 'server-cert': client.certificate, 'server-key': other };
     const peers = { 'peer-cert': client.certificate, 'peer-key': client.key };
-    const odd = JSON.stringify(secret);
+    const quoted = JSON.stringify(secret);
     const runs: readonly (readonly [string, ...string[]])[] = [
       [configFile('f1', { ...access, 'aws-secret-key': secret }), 'snapshot', 'list'],
       [
@@ -218,25 +220,25 @@ describe('secrets do not leak (S20)', () => {
         'snapshot',
         'list',
       ],
-      [configFile('f3', { ...tls, ...peers, 'data-dir': join(folder, 'f3d') }), 'run'],
+      [configFile('f3', { ...tls, ...peers, 'data-dir': join(directory, 'f3d') }), 'run'],
       [
         configFile('f4', {
-          'snapshot-encryption-key-file': file('bad.key', secret),
+          'snapshot-encryption-key-file': writeTestFile('bad.key', secret),
           'snapshot-backup-url': 'file:///nowhere',
           'snapshot-encryption': 'true',
         }),
         'snapshot',
         'list',
       ],
-      [file('f5', `aws-secret-key: ${odd} ${odd}\n  log-level: [\n`), 'status'],
+      [writeTestFile('f5', `aws-secret-key: ${quoted} ${quoted}\n  log-level: [\n`), 'status'],
       [configFile('f6', { 'aws-secret-keys': secret }), 'status'],
-      [file('f7', `aws-secret-key: [${odd}, {a: ${odd}}]\n`), 'status'],
+      [writeTestFile('f7', `aws-secret-key: [${quoted}, {a: ${quoted}}]\n`), 'status'],
       [configFile('f8', { 'aws-secret-key': `${secret}\n` }), 'status'],
       [configFile('f9', { 'etcd-extra-args': secret }), 'status'],
       [
         configFile('f10', {
           'etcd-extra-args': `--name=${secret}`,
-          'data-dir': join(folder, 'fd'),
+          'data-dir': join(directory, 'fd'),
         }),
         'run',
       ],
@@ -247,8 +249,8 @@ describe('secrets do not leak (S20)', () => {
       ],
       [
         configFile('f12', {
-          'ca-key': file('ca.bad', secret),
-          'data-dir': join(folder, 'fe'),
+          'ca-key': writeTestFile('ca.bad', secret),
+          'data-dir': join(directory, 'fe'),
           host: '127.0.0.1',
         }),
         'run',
@@ -268,10 +270,15 @@ describe('secrets do not leak (S20)', () => {
         '127.0.0.1:1',
       ],
     ];
-    return runs.map(async ([config, ...words]) => {
-      const { code, stdout, stderr } = await runE2d(...words, '--config', config, '--verbose');
+    return runs.map(async ([config, ...commandArgs]) => {
+      const { code, stdout, stderr } = await runE2d(
+        ...commandArgs,
+        '--config',
+        config,
+        '--verbose',
+      );
       expect(code, `${config}: ${stderr}`).not.toBe(0);
-      return [`what "e2d ${words.join(' ')}" says of ${config}`, stdout + stderr] as const;
+      return [`what "e2d ${commandArgs.join(' ')}" says of ${config}`, stdout + stderr] as const;
     });
   }
 });
@@ -290,7 +297,7 @@ function etcdLogOf({ dataDir }: TestNode): string {
 }
 
 /** Collects a bundle as a viewer, and returns its content and what the commands print. */
-async function bundlesOf(
+async function collectBundle(
   cluster: TestCluster,
   path: string,
 ): Promise<readonly (readonly [string, string])[]> {
@@ -319,20 +326,20 @@ async function bundlesOf(
 }
 
 /** Returns the output of every command that inspects a node, both locally and remotely. */
-async function everyViewOf(
+async function collectInspectOutput(
   { dataDir }: TestNode,
   remote: readonly string[],
 ): Promise<readonly (readonly [string, string])[]> {
   const formats = ['tree', 'json', 'mermaid', 'dot', 'svg'];
-  const here = [
+  const localViews = [
     ...formats.map((format) => ['inspect', '--format', format]),
     ...[['status'], ['status', '--json'], ['metrics']],
   ].map((view) => [...view, '--data-dir', dataDir]);
-  const fromAfar = [['inspect', '--format', 'json'], ['status']].map((view) => [
+  const remoteViews = [['inspect', '--format', 'json'], ['status']].map((view) => [
     ...view,
     ...remote,
   ]);
-  const all = [...here, ...fromAfar].map((args) => [...args, '--verbose']);
+  const all = [...localViews, ...remoteViews].map((args) => [...args, '--verbose']);
   return Promise.all(
     all.map(async (args) => {
       const { code, stdout, stderr } = await runE2d(...args);
@@ -344,7 +351,7 @@ async function everyViewOf(
 }
 
 /** Rolls the cluster back to its latest snapshot. */
-async function restoreByHand(
+async function restoreLatest(
   node: TestNode,
   config: string,
 ): Promise<readonly (readonly [string, string])[]> {
@@ -352,8 +359,8 @@ async function restoreByHand(
   const list = await runE2d('snapshot', 'list', ...at);
   expect(list).toMatchObject({ code: 0, stdout: expect.stringMatching(/^\d{4}-/m) });
   const { lineage } = (await node.report()).cluster;
-  const order = ['latest', '--yes', '--lineage', lineage ?? '', '--data-dir', node.dataDir];
-  const restore = await runE2d('restore', ...order, ...at);
+  const restoreArgs = ['latest', '--yes', '--lineage', lineage ?? '', '--data-dir', node.dataDir];
+  const restore = await runE2d('restore', ...restoreArgs, ...at);
   expect(restore.stdout, restore.stderr).toContain('Done');
   return [list, restore].map(({ stdout, stderr }) => [
     'a command about snapshots',
@@ -362,7 +369,7 @@ async function restoreByHand(
 }
 
 /** Returns all text that e2d and its etcd have written for a node, labelled by location. */
-async function everythingOf(node: TestNode): Promise<readonly (readonly [string, string])[]> {
+async function collectWrittenText(node: TestNode): Promise<readonly (readonly [string, string])[]> {
   const stateDir = join(node.dataDir, 'e2d');
   const texts: (readonly [string, string])[] = [['the log', node.log]];
   for (const name of readdirSync(stateDir, { recursive: true, encoding: 'utf8' })) {

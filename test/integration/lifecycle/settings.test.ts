@@ -17,8 +17,8 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-function order(...words: readonly string[]) {
-  return runE2d(...words, '--data-dir', cluster.node(0).dataDir);
+function runOnFirstNode(...args: readonly string[]) {
+  return runE2d(...args, '--data-dir', cluster.node(0).dataDir);
 }
 
 const pids = () => cluster.nodes.map((node) => node.etcdPids[0]);
@@ -30,22 +30,36 @@ async function commandLines(): Promise<readonly string[]> {
 
 test('S25: requested settings are applied to one etcd at a time while a client writes', async () => {
   const from = performance.now();
-  const set = await order('cluster', 'set', '--etcd', 'max-txn-ops=200', '--yes', '--wait');
-  expect(set, set.stderr).toMatchObject({ code: 0 });
+  const result = await runOnFirstNode(
+    'cluster',
+    'set',
+    '--etcd',
+    'max-txn-ops=200',
+    '--yes',
+    '--wait',
+  );
+  expect(result, result.stderr).toMatchObject({ code: 0 });
   for (const line of await commandLines()) expect(line).toContain('--max-txn-ops=200\0');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   expect(writer.longestGapMs(from)).toBeLessThan(2_000);
-  const { stdout } = await order('cluster', 'show');
+  const { stdout } = await runOnFirstNode('cluster', 'show');
   expect(stdout).toContain('Desired etcd settings: max-txn-ops=200.\n');
   expect(stdout).toMatch(/etcd with max-txn-ops=200; completed /);
 });
 
 test('a flag that etcd does not know is refused before any member restarts', async () => {
   const before = pids();
-  const set = await order('cluster', 'set', '--etcd', 'no-such-flag=1', '--yes', '--wait');
-  expect(set.code).toBe(1);
-  expect(set.stderr).toContain('has no flag --no-such-flag');
+  const result = await runOnFirstNode(
+    'cluster',
+    'set',
+    '--etcd',
+    'no-such-flag=1',
+    '--yes',
+    '--wait',
+  );
+  expect(result.code).toBe(1);
+  expect(result.stderr).toContain('has no flag --no-such-flag');
   expect(pids()).toEqual(before);
   for (const line of await commandLines()) {
     expect(line).toContain('--max-txn-ops=200\0');
@@ -56,12 +70,18 @@ test('a flag that etcd does not know is refused before any member restarts', asy
 
 test('a quota below the current database size is refused before any request is stored', async () => {
   const before = pids();
-  const set = await order('cluster', 'set', '--etcd', 'quota-backend-bytes=4096', '--yes');
-  expect(set).toMatchObject({
+  const result = await runOnFirstNode(
+    'cluster',
+    'set',
+    '--etcd',
+    'quota-backend-bytes=4096',
+    '--yes',
+  );
+  expect(result).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('quota must be more than'),
   });
-  const { stdout } = await order('cluster', 'show');
+  const { stdout } = await runOnFirstNode('cluster', 'show');
   expect(stdout).not.toContain('quota-backend-bytes');
   expect(pids()).toEqual(before);
 });
@@ -69,22 +89,22 @@ test('a quota below the current database size is refused before any request is s
 test('the desired state can be changed with cluster edit', async () => {
   vi.stubEnv('EDITOR', '');
   vi.stubEnv('VISUAL', '');
-  const nowhere = await order('cluster', 'edit', '--yes');
-  expect(nowhere.stderr).toContain(
+  const withoutEditor = await runOnFirstNode('cluster', 'edit', '--yes');
+  expect(withoutEditor.stderr).toContain(
     'Cannot open an editor without a terminal. Nothing was changed.',
   );
   vi.stubEnv('EDITOR', 'sed -i s/max-txn-ops:.*/max-txn-ops:\\ 300/');
-  const edit = await order('cluster', 'edit', '--yes', '--wait');
+  const edit = await runOnFirstNode('cluster', 'edit', '--yes', '--wait');
   vi.unstubAllEnvs();
   expect(edit, edit.stderr).toMatchObject({ code: 0 });
   for (const line of await commandLines()) expect(line).toContain('--max-txn-ops=300\0');
-  const { stdout } = await order('cluster', 'history');
+  const { stdout } = await runOnFirstNode('cluster', 'history');
   expect(stdout).toMatch(/^\S+ {2}\S+: etcd with max-txn-ops=300; completed /);
 });
 
 test('restart --all restarts every member', async () => {
   const before = pids();
-  const restart = await order('restart', '--all', '--wait');
+  const restart = await runOnFirstNode('restart', '--all', '--wait');
   expect(restart, restart.stderr).toMatchObject({ code: 0 });
   for (const [at, pid] of pids().entries()) expect(pid).not.toBe(before[at]);
   await cluster.isHealthy();

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
+  type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
-  type Witnesses,
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
@@ -13,7 +13,7 @@ describe('a single node', () => {
   let cluster: TestCluster;
   let node: TestNode;
   let before: HealthyView;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
 
   beforeAll(async () => {
     cluster = new TestCluster({ size: 1 });
@@ -46,8 +46,8 @@ describe('a single node', () => {
 
   test('restarts its etcd only after confirmation, because that interrupts writes', async () => {
     const { etcdPid } = node;
-    const asked = await node.run('restart');
-    expect(asked.stderr).toContain('Cannot ask for confirmation without a terminal');
+    const unconfirmed = await node.run('restart');
+    expect(unconfirmed.stderr).toContain('Cannot ask for confirmation without a terminal');
     expect(node.etcdPid).toBe(etcdPid);
     const restarted = await node.run('restart', '--yes', '--wait');
     expect(restarted, restarted.stderr).toMatchObject({ code: 0 });

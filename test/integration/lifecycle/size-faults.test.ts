@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Place, TestCluster } from '../../support/cluster.ts';
-import { expectNothingLost, type Witnesses } from '../../support/cluster-assertions.ts';
+import { type NodeLocation, TestCluster } from '../../support/cluster.ts';
+import { type ClusterMonitors, expectNothingLost } from '../../support/cluster-assertions.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -12,12 +12,12 @@ const tenMinutesMs = 600_000;
 
 describe('S25: the cluster grows from one member to five and back without losing writes, while', () => {
   let cluster: TestCluster;
-  let witnesses: Witnesses;
+  let witnesses: ClusterMonitors;
 
   afterEach(() => cluster.destroy());
 
   /** Starts one serving node and four spare nodes. */
-  async function start([place, ...places]: readonly Place[] = []): Promise<void> {
+  async function start([place, ...places]: readonly NodeLocation[] = []): Promise<void> {
     cluster = new TestCluster({ size: 1, ...(place && { places: [place] }) });
     const first = cluster.node(0);
     await cluster.startHealthy();
@@ -33,10 +33,11 @@ describe('S25: the cluster grows from one member to five and back without losing
 
   /** No member answers during an election, so this asks until one does. */
   async function members() {
-    const ask = () =>
+    const listMembers = () =>
       Promise.any(cluster.nodes.map((node) => node.gateway.members({ linearizable: true })));
     const explain = () => cluster.explain();
-    return (await waitUntil(ask, { what: 'a member answers', withinMs: 30_000, explain })).members;
+    return (await waitUntil(listMembers, { what: 'a member answers', withinMs: 30_000, explain }))
+      .members;
   }
 
   async function nodesInCluster(): Promise<readonly TestNode[]> {
@@ -44,14 +45,14 @@ describe('S25: the cluster grows from one member to five and back without losing
     return cluster.nodes.filter(({ peerUrl }) => urls.includes(peerUrl));
   }
 
-  async function order(size: number): Promise<void> {
-    const [asked = cluster.node(0)] = await nodesInCluster();
-    await asked.isInState(/running/);
-    const set = await asked.run('cluster', 'set', '--size', String(size), '--yes');
-    expect(set, set.stderr).toMatchObject({ code: 0 });
+  async function requestSize(size: number): Promise<void> {
+    const [target = cluster.node(0)] = await nodesInCluster();
+    await target.isInState(/running/);
+    const result = await target.run('cluster', 'set', '--size', String(size), '--yes');
+    expect(result, result.stderr).toMatchObject({ code: 0 });
   }
 
-  async function hasMembers(size: number, withinMs = 120_000): Promise<void> {
+  async function waitForMembers(size: number, withinMs = 120_000): Promise<void> {
     await waitUntil(
       async () => {
         const now = await members();
@@ -62,7 +63,7 @@ describe('S25: the cluster grows from one member to five and back without losing
   }
 
   /** The cluster has four voters only briefly, so any later step counts too. */
-  async function isHalfwayTo(size: 3 | 5): Promise<void> {
+  async function waitUntilHalfwayTo(size: 3 | 5): Promise<void> {
     await waitUntil(
       async () => [4, size].includes((await members()).filter(({ learner }) => !learner).length),
       {
@@ -73,9 +74,9 @@ describe('S25: the cluster grows from one member to five and back without losing
     );
   }
 
-  async function becomes(size: number): Promise<void> {
-    await order(size);
-    await hasMembers(size);
+  async function resizeTo(size: number): Promise<void> {
+    await requestSize(size);
+    await waitForMembers(size);
     await expectNothingLost(cluster, witnesses, await nodesInCluster());
   }
 
@@ -85,7 +86,7 @@ describe('S25: the cluster grows from one member to five and back without losing
       await start();
       let [steps, kills, before] = [0, 0, 2];
       for (const size of [3, 5, 3, 1]) {
-        await order(size);
+        await requestSize(size);
         const isReached = async () => {
           const now = await members();
           // A poll can miss a step, so count from the list: joining takes two steps, leaving one.
@@ -93,9 +94,9 @@ describe('S25: the cluster grows from one member to five and back without losing
           steps += weight > before ? weight - before : (before - weight) / 2;
           before = weight;
           for (; kills < Math.floor((steps + 1) / 3); kills += 1) {
-            const steward = await cluster.leader();
-            await steward.killE2d();
-            steward.start();
+            const leaderNode = await cluster.leader();
+            await leaderNode.killE2d();
+            leaderNode.start();
           }
           return now.length === size && now.every(({ learner }) => !learner);
         };
@@ -112,9 +113,9 @@ describe('S25: the cluster grows from one member to five and back without losing
     'a machine is lost permanently and another one replaces it',
     async () => {
       await start();
-      await becomes(3);
-      await order(5);
-      await isHalfwayTo(5);
+      await resizeTo(3);
+      await requestSize(5);
+      await waitUntilHalfwayTo(5);
       const leader = await cluster.leader();
       const lost = (await nodesInCluster()).find((node) => node !== leader) ?? leader;
       await lost.killBoth();
@@ -125,9 +126,9 @@ describe('S25: the cluster grows from one member to five and back without losing
         withinMs: 120_000,
         explain: () => cluster.explain(),
       });
-      await hasMembers(5);
+      await waitForMembers(5);
       await expectNothingLost(cluster, witnesses, await nodesInCluster());
-      for (const size of [3, 1]) await becomes(size);
+      for (const size of [3, 1]) await resizeTo(size);
     },
     tenMinutesMs,
   );
@@ -139,24 +140,24 @@ describe('S25: the cluster grows from one member to five and back without losing
       const network = await IsolatedNetwork.create({ size: 5, folder });
       try {
         await start(network.places);
-        await becomes(3);
-        await order(5);
-        await isHalfwayTo(5);
-        const cutOff = await cluster.leader();
-        network.cut(cutOff.host);
+        await resizeTo(3);
+        await requestSize(5);
+        await waitUntilHalfwayTo(5);
+        const isolated = await cluster.leader();
+        network.cut(isolated.host);
         await witnesses.writer.hasWritten(100, 60_000);
-        network.heal(cutOff.host);
-        await hasMembers(5);
+        network.heal(isolated.host);
+        await waitForMembers(5);
         await expectNothingLost(cluster, witnesses, await nodesInCluster());
-        await order(3);
-        await isHalfwayTo(3);
+        await requestSize(3);
+        await waitUntilHalfwayTo(3);
         const next = await cluster.leader();
         network.cut(next.host);
         await witnesses.writer.hasWritten(100, 60_000);
         network.heal(next.host);
-        await hasMembers(3);
+        await waitForMembers(3);
         await expectNothingLost(cluster, witnesses, await nodesInCluster());
-        await becomes(1);
+        await resizeTo(1);
       } finally {
         await cluster.destroy();
         network.destroy();

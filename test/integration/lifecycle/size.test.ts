@@ -23,24 +23,24 @@ beforeAll(async () => {
 
 afterAll(() => cluster.destroy());
 
-function order(...words: readonly string[]) {
-  return runE2d('cluster', ...words, '--data-dir', first.dataDir);
+function runClusterCommand(...args: readonly string[]) {
+  return runE2d('cluster', ...args, '--data-dir', first.dataDir);
 }
 
 /** Returns the nodes that are members according to a linearizable read. */
 async function memberNodes(): Promise<readonly TestNode[]> {
-  const ask = () =>
+  const listMembers = () =>
     Promise.any(cluster.nodes.map((node) => node.gateway.members({ linearizable: true })));
   // No member answers during an election.
-  const { members } = await waitUntil(ask, { what: 'a member answers', withinMs: 30_000 });
+  const { members } = await waitUntil(listMembers, { what: 'a member answers', withinMs: 30_000 });
   return cluster.nodes.filter((node) =>
     members.some(({ peerUrls }) => peerUrls.includes(node.peerUrl)),
   );
 }
 
-async function becomes(size: number): Promise<void> {
-  const set = await order('set', '--size', String(size), '--yes', '--wait');
-  expect(set, set.stderr).toMatchObject({ code: 0 });
+async function resizeTo(size: number): Promise<void> {
+  const result = await runClusterCommand('set', '--size', String(size), '--yes', '--wait');
+  expect(result, result.stderr).toMatchObject({ code: 0 });
   const nodes = await memberNodes();
   expect(nodes).toHaveLength(size);
   await cluster.isHealthy(nodes);
@@ -50,28 +50,28 @@ async function becomes(size: number): Promise<void> {
 
 test('S25: a single node grows and shrinks to each requested size while a client writes', async () => {
   const recorder = cluster.recorder([first]);
-  const { stdout } = await order('set', '--size', '3', '--dry-run');
+  const { stdout } = await runClusterCommand('set', '--size', '3', '--dry-run');
   expect(stdout).toMatch(/^The cluster has 1 member \(tolerates 0 failures\)\.\n {2}1\. /);
   const sizes = [3, 5, 3, 1];
-  for (const size of sizes) await becomes(size);
+  for (const size of sizes) await resizeTo(size);
   await recorder.hasLooked();
   expect(recorder.clusterIds.size).toBe(1);
   expect(recorder.mostLearners).toBe(1);
-  const shown = await order('show');
+  const showResult = await runClusterCommand('show');
   const names = (await memberNodes()).map(({ name }) => name).toSorted();
   const count = names.length === 1 ? '1 member' : `${names.length} members`;
   expect(names).toHaveLength(sizes.at(-1) ?? 0);
-  expect(shown.stdout).toContain(
+  expect(showResult.stdout).toContain(
     `The cluster should have ${count}, and has ${names.length}: ${names.join(', ')}.\n`,
   );
-  expect(shown.stdout.match(/; completed /g)).toHaveLength(sizes.length);
+  expect(showResult.stdout.match(/; completed /g)).toHaveLength(sizes.length);
 });
 
 test('S25: a leader that is asked to leave transfers leadership, and can be allowed to return', async () => {
-  await becomes(3);
-  const leaver = await cluster.leader();
+  await resizeTo(3);
+  const leavingNode = await cluster.leader();
   const from = performance.now();
-  const left = await runE2d('node', 'leave', '--yes', '--wait', '--data-dir', leaver.dataDir);
+  const left = await runE2d('node', 'leave', '--yes', '--wait', '--data-dir', leavingNode.dataDir);
   expect(left, left.stderr).toMatchObject({ code: 0 });
   await waitUntil(async () => (await memberNodes()).length === 3, {
     what: 'another node has replaced the member that left',
@@ -79,18 +79,18 @@ test('S25: a leader that is asked to leave transfers leadership, and can be allo
     explain: () => cluster.explain(),
   });
   const members = await memberNodes();
-  expect(members).not.toContain(leaver);
+  expect(members).not.toContain(leavingNode);
   await cluster.isHealthy(members);
   expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
-  await leaver.hasLogged(/his node was asked to leave the cluster/, 20_000);
-  const returned = await members[0]?.run('node', 'return', leaver.name ?? '');
+  await leavingNode.hasLogged(/his node was asked to leave the cluster/, 20_000);
+  const returned = await members[0]?.run('node', 'return', leavingNode.name ?? '');
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });
 });
 
 test('another node completes a resize after the leader’s e2d is killed', async () => {
-  await becomes(3);
+  await resizeTo(3);
   const killed = await cluster.leader();
-  expect(await order('set', '--size', '5', '--yes')).toMatchObject({ code: 0 });
+  expect(await runClusterCommand('set', '--size', '5', '--yes')).toMatchObject({ code: 0 });
   await killed.killE2d();
   await waitUntil(async () => (await memberNodes()).length === 5, {
     what: 'the cluster has five members',

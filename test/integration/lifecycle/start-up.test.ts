@@ -7,10 +7,10 @@ import type { TestNode } from '../../support/test-node.ts';
 
 /** Returns the files that the first of `size` nodes has loaded when `until` resolves. */
 async function filesLoaded(size: number, until: (node: TestNode) => Promise<unknown>) {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-loaded-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-loaded-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   // Node.js lists every file that it has run.
-  vi.stubEnv('NODE_V8_COVERAGE', folder);
+  vi.stubEnv('NODE_V8_COVERAGE', directory);
   onTestFinished(() => void vi.unstubAllEnvs());
   const cluster = new TestCluster({ size });
   onTestFinished(() => cluster.destroy());
@@ -18,8 +18,8 @@ async function filesLoaded(size: number, until: (node: TestNode) => Promise<unkn
   node.start();
   await until(node);
   await node.stop();
-  const urls = readdirSync(folder).flatMap((name) => {
-    const { result } = JSON.parse(readFileSync(join(folder, name), 'utf8'));
+  const urls = readdirSync(directory).flatMap((name) => {
+    const { result } = JSON.parse(readFileSync(join(directory, name), 'utf8'));
     return (result as { url: string }[]).map(({ url }) => url);
   });
   const files = urls.filter((url) => url.startsWith('file:')).map((url) => new URL(url));

@@ -9,33 +9,33 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { killPoints } from '../../support/samples.ts';
 
 /** The log message for a resource that outlives the node and is ended by force. */
-const lingering = 'The node stopped, but some resources are still open';
+const openResourcesMessage = 'The node stopped, but some resources are still open';
 
 /** Starts all nodes at once, and stops each after its own delay. */
-async function startAndStop(cluster: TestCluster, momentsMs: readonly number[]): Promise<void> {
+async function startAndStop(cluster: TestCluster, delaysMs: readonly number[]): Promise<void> {
   onTestFinished(() => cluster.destroy());
   cluster.start();
   await Promise.all(
     cluster.nodes.map(async (node, index) => {
-      await pause(momentsMs[index]);
+      await pause(delaysMs[index]);
       const exit = await node.stop();
       // Before e2d has installed its signal handlers, dying from the signal is correct.
       expect([
         { code: 0, signal: null },
         { code: null, signal: 'SIGTERM' },
       ]).toContainEqual(exit);
-      expect(node.etcdPids, `stopped after ${momentsMs[index]} ms: ${node.log}`).toEqual([]);
-      expect(node.log).not.toContain(lingering);
+      expect(node.etcdPids, `stopped after ${delaysMs[index]} ms: ${node.log}`).toEqual([]);
+      expect(node.log).not.toContain(openResourcesMessage);
     }),
   );
 }
 
 test('a node that is stopped during startup leaves nothing running', async () => {
   // The load of the machine determines which phase of startup each delay hits.
-  const momentsMs = killPoints(Array.from({ length: 10 }, (_, index) => 300 + index * 150));
-  const lone = new TestCluster({ size: 1 });
-  while (lone.nodes.length < momentsMs.length) lone.addNode();
-  await startAndStop(lone, momentsMs);
+  const delaysMs = killPoints(Array.from({ length: 10 }, (_, index) => 300 + index * 150));
+  const singleNodes = new TestCluster({ size: 1 });
+  while (singleNodes.nodes.length < delaysMs.length) singleNodes.addNode();
+  await startAndStop(singleNodes, delaysMs);
 });
 
 test('S16: a node that is stopped while it waits for an address also stops its running etcd', async () => {
@@ -59,10 +59,10 @@ test('three nodes stopped at different points of startup later form one cluster'
 });
 
 test('a hung call on a network share does not keep a stopped node’s process alive (S19)', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-hung-call-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-hung-call-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   // Opening a pipe without a writer blocks like a hung network share.
-  const pipe = join(folder, 'pipe');
+  const pipe = join(directory, 'pipe');
   execFileSync('mkfifo', [pipe]);
   const hang = `import { open } from 'node:fs/promises'; open('${pipe}', 'r');`;
   const options = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(hang)}`;
@@ -71,5 +71,5 @@ test('a hung call on a network share does not keep a stopped node’s process al
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   expect(await cluster.node(0).stop()).toEqual({ code: null, signal: 'SIGKILL' });
-  expect(cluster.node(0).log).toContain(lingering);
+  expect(cluster.node(0).log).toContain(openResourcesMessage);
 });

@@ -9,12 +9,12 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 describe('three nodes that share their gossip with another cluster', () => {
   const cluster = new TestCluster({ size: 3 });
-  let endStranger: () => Promise<void>;
+  let stopForeignNode: () => Promise<void>;
 
   beforeAll(async () => {
     await cluster.startHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    endStranger = await announceNode('127.0.0.77', {
+    stopForeignNode = await announceNode('127.0.0.77', {
       seeds: cluster.nodes.map(({ host }) => `${host}:7980`),
       status: 'running',
       data: 'readable',
@@ -25,7 +25,7 @@ describe('three nodes that share their gossip with another cluster', () => {
   });
 
   afterAll(async () => {
-    await endStranger();
+    await stopForeignNode();
     await cluster.destroy();
   });
 
@@ -57,8 +57,8 @@ describe('three nodes that share their gossip with another cluster', () => {
       const everything = { kind: 'delete', key: '\0', end: '\xff' } as const;
       if (value === null) await etcd.transact({ conditions: [], success: [everything] });
       else await etcd.put(clusterRecordKey, value);
-      const isOurs = async () => (await readClusterRecord(etcd))?.lineage === lineage;
-      await waitUntil(isOurs, {
+      const hasOwnLineage = async () => (await readClusterRecord(etcd))?.lineage === lineage;
+      await waitUntil(hasOwnLineage, {
         what: 'the cluster record has the right lineage again',
         withinMs: 15_000,
       });
@@ -74,11 +74,18 @@ describe('three nodes that share their gossip with another cluster', () => {
     try {
       const etcd = pool.at(`http://${cluster.node(0).endpoint}`);
       const old = { ...(await readClusterRecord(etcd)), wantedSize: 1 };
-      const isOver = async () => (await readClusterRecord(etcd))?.wantedSize === undefined;
+      const hasNoDesiredSize = async () =>
+        (await readClusterRecord(etcd))?.wantedSize === undefined;
       await requestResize(etcd, { by: 'ann@db1', size: 3, at: new Date() }, {});
-      await waitUntil(isOver, { what: 'the latest request is completed', withinMs: 30_000 });
+      await waitUntil(hasNoDesiredSize, {
+        what: 'the latest request is completed',
+        withinMs: 30_000,
+      });
       await etcd.put(clusterRecordKey, JSON.stringify(old));
-      await waitUntil(isOver, { what: 'the old request is overwritten', withinMs: 30_000 });
+      await waitUntil(hasNoDesiredSize, {
+        what: 'the old request is overwritten',
+        withinMs: 30_000,
+      });
       expect((await cluster.isHealthy()).members).toEqual(members);
     } finally {
       pool.close();

@@ -15,16 +15,20 @@ const signal = AbortSignal.timeout(60_000);
 let cacheDir: string;
 let cluster: TestCluster;
 let writer: ContinuousWriter;
-let later: EtcdVersion;
-let broken: EtcdVersion;
+let nextVersion: EtcdVersion;
+let brokenVersion: EtcdVersion;
 
 /** Caches a wrapper script that reports another patch version and otherwise runs `end`. */
-async function admit(version: EtcdVersion, real: string, end: string): Promise<void> {
+async function cacheWrapper(
+  version: EtcdVersion,
+  realBinDir: string,
+  command: string,
+): Promise<void> {
   await withWorkDir(cacheDir, async (workDir) => {
     const dir = join(workDir, 'programs');
     await mkdir(dir);
-    await cp(join(real, 'etcdctl'), join(dir, 'etcdctl'));
-    const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\n${end}\n`;
+    await cp(join(realBinDir, 'etcdctl'), join(dir, 'etcdctl'));
+    const script = `#!/bin/sh\n[ "$1" = --version ] && echo "etcd Version: ${version}" && exit\n${command}\n`;
     await writeFile(join(dir, 'etcd'), script);
     await chmod(join(dir, 'etcd'), 0o755);
     await installToCache({ cacheDir, dir, version, source: 'test', signal });
@@ -32,17 +36,21 @@ async function admit(version: EtcdVersion, real: string, end: string): Promise<v
 }
 
 beforeAll(async () => {
-  const real = process.env['E2D_ETCD_BIN_DIR'] ?? '';
-  const version = await readBinaryVersion(join(real, 'etcd'), signal);
+  const realBinDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
+  const version = await readBinaryVersion(join(realBinDir, 'etcd'), signal);
   const [major, minor, patch] = version.split('.').map(Number);
-  later = `${major}.${minor}.${Number(patch) + 1}` as EtcdVersion;
-  broken = `${major}.${minor}.${Number(patch) + 2}` as EtcdVersion;
+  nextVersion = `${major}.${minor}.${Number(patch) + 1}` as EtcdVersion;
+  brokenVersion = `${major}.${minor}.${Number(patch) + 2}` as EtcdVersion;
   cacheDir = await mkdtemp(join(tmpdir(), 'e2d-cache-'));
-  const run = `exec ${real}/etcd "$@"`;
-  await admit(version, real, run);
-  await admit(later, real, run);
+  const run = `exec ${realBinDir}/etcd "$@"`;
+  await cacheWrapper(version, realBinDir, run);
+  await cacheWrapper(nextVersion, realBinDir, run);
   const passesPreflight = `case "$*" in *unix://*) ${run};; esac`;
-  await admit(broken, real, `${passesPreflight}\necho "this machine is too old" >&2; exit 3`);
+  await cacheWrapper(
+    brokenVersion,
+    realBinDir,
+    `${passesPreflight}\necho "this machine is too old" >&2; exit 3`,
+  );
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', version];
   cluster = new TestCluster({ size: 3, flags });
@@ -58,16 +66,16 @@ afterAll(async () => {
   await rm(cacheDir, { recursive: true, force: true });
 });
 
-function order(version: string) {
+function requestVersion(version: string) {
   const { dataDir } = cluster.node(0);
-  const words = ['--etcd-version', version, '--yes', '--wait', '--data-dir', dataDir];
-  return runE2d('cluster', 'set', ...words);
+  const args = ['--etcd-version', version, '--yes', '--wait', '--data-dir', dataDir];
+  return runE2d('cluster', 'set', ...args);
 }
 
 test('S23: an upgrade to a broken version stops at the first member, and the cluster stays healthy', async () => {
-  const set = await order(broken);
-  expect(set.code).toBe(1);
-  expect(set.stderr).toContain('etcd failed to start with these settings on ');
+  const result = await requestVersion(brokenVersion);
+  expect(result.code).toBe(1);
+  expect(result.stderr).toContain('etcd failed to start with these settings on ');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });
@@ -75,21 +83,21 @@ test('S23: an upgrade to a broken version stops at the first member, and the clu
 test('S23: members are upgraded one at a time while a client writes', async () => {
   const from = performance.now();
   const { dataDir } = cluster.node(0);
-  const set = await runE2d(
+  const result = await runE2d(
     'cluster',
     'set',
     '--etcd-version',
-    later,
+    nextVersion,
     '--yes',
     '--data-dir',
     dataDir,
   );
-  expect(set, set.stderr).toMatchObject({ code: 0 });
+  expect(result, result.stderr).toMatchObject({ code: 0 });
   let stdout = '';
   await waitUntil(
     async () => {
       ({ stdout } = await runE2d('cluster', 'history', '--data-dir', cluster.node(1).dataDir));
-      return stdout.includes(`etcd ${later}; completed `);
+      return stdout.includes(`etcd ${nextVersion}; completed `);
     },
     {
       what: 'every member has it',
@@ -101,5 +109,5 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   expect(writer.longestGapMs(from)).toBeLessThan(2_000);
-  expect(stdout).toContain(`etcd ${broken}; cancelled or replaced`);
+  expect(stdout).toContain(`etcd ${brokenVersion}; cancelled or replaced`);
 });

@@ -10,48 +10,57 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** An upgrade or downgrade across etcd versions, with a failure injected along the way. */
-interface Walk {
+interface VersionChange {
   readonly from: string;
   /** All versions along the way. The last one is the requested version. */
   readonly by: readonly string[];
   /** Injects the failure, and returns the nodes that are members at the end. */
-  readonly mishap: (walk: Walking) => Promise<readonly TestNode[]>;
+  readonly mishap: (walk: Scenario) => Promise<readonly TestNode[]>;
 }
 
-interface Walking {
+interface Scenario {
   readonly cluster: TestCluster;
-  readonly walk: Walk;
+  readonly walk: VersionChange;
   readonly order: () => Promise<void>;
 }
 
-const walkWithinMs = 10 * 60_000;
+const changeWithinMs = 10 * 60_000;
 
-const walks: readonly (readonly [string, Walk])[] = [
+const versionChanges: readonly (readonly [string, VersionChange])[] = [
   [
     'up, and two disks are lost',
-    { from: '3.4.23', by: ['3.5.30', '3.6.14', '3.7.4'], mishap: losingDisks },
+    { from: '3.4.23', by: ['3.5.30', '3.6.14', '3.7.4'], mishap: loseDisks },
   ],
   [
     'down, and the disk of the first is lost',
-    { from: '3.6.14', by: ['3.5.30'], mishap: losingDisks },
+    { from: '3.6.14', by: ['3.5.30'], mishap: loseDisks },
   ],
   [
     'down by two, and the steward is killed',
-    { from: '3.7.4', by: ['3.6.14', '3.5.30'], mishap: killingStewards },
+    { from: '3.7.4', by: ['3.6.14', '3.5.30'], mishap: killLeaders },
   ],
-  ['up, and a node is away all the time', { from: '3.5.30', by: ['3.6.14'], mishap: away }],
-  ['down, and a node is away all the time', { from: '3.6.14', by: ['3.5.30'], mishap: away }],
-  ['up, and the third cannot start it', { from: '3.5.30', by: ['3.6.14'], mishap: refusing }],
-  ['down, and the third cannot start it', { from: '3.6.14', by: ['3.5.30'], mishap: refusing }],
+  ['up, and a node is away all the time', { from: '3.5.30', by: ['3.6.14'], mishap: keepNodeDown }],
+  [
+    'down, and a node is away all the time',
+    { from: '3.6.14', by: ['3.5.30'], mishap: keepNodeDown },
+  ],
+  [
+    'up, and the third cannot start it',
+    { from: '3.5.30', by: ['3.6.14'], mishap: failOnThirdNode },
+  ],
+  [
+    'down, and the third cannot start it',
+    { from: '3.6.14', by: ['3.5.30'], mishap: failOnThirdNode },
+  ],
 ];
 
-test.for(walks)(
+test.for(versionChanges)(
   'S23: version change %s, while a client writes',
-  { timeout: 2 * walkWithinMs },
+  { timeout: 2 * changeWithinMs },
   async ([, walk]) => {
     vi.stubEnv('E2D_ETCD_BIN_DIR', '');
     onTestFinished(() => void vi.unstubAllEnvs());
-    const cache = walk.mishap === refusing ? await cacheThatFailsTheThird(walk) : cacheDir;
+    const cache = walk.mishap === failOnThirdNode ? await cacheThatFailsTheThird(walk) : cacheDir;
     const flags = ['--etcd-cache-dir', cache, '--etcd-version', walk.from];
     const cluster = new TestCluster({ size: 3, flags });
     onTestFinished(() => cluster.destroy());
@@ -59,7 +68,7 @@ test.for(walks)(
     for (const node of cluster.nodes) await node.isSettled();
     const writer = cluster.writer();
     await writer.hasWritten(100);
-    const order = () => set(cluster, walk.by.at(-1) ?? '');
+    const order = () => requestVersion(cluster, walk.by.at(-1) ?? '');
     const members = await walk.mishap({ cluster, walk, order });
     await cluster.isHealthy(members, 120_000);
     await writer.hasWritten(100);
@@ -67,30 +76,30 @@ test.for(walks)(
   },
 );
 
-async function set(cluster: TestCluster, version: string): Promise<void> {
+async function requestVersion(cluster: TestCluster, version: string): Promise<void> {
   const [node] = cluster.nodes.filter(({ e2dPid }) => e2dPid !== null);
-  const words = ['--etcd-version', version, '--yes', '--data-dir', node?.dataDir ?? ''];
-  const ordered = await runE2d('cluster', 'set', ...words);
-  expect(ordered, ordered.stderr).toMatchObject({ code: 0 });
+  const args = ['--etcd-version', version, '--yes', '--data-dir', node?.dataDir ?? ''];
+  const result = await runE2d('cluster', 'set', ...args);
+  expect(result, result.stderr).toMatchObject({ code: 0 });
 }
 
 /** Returns the nodes whose etcd reports this version. */
-async function running(cluster: TestCluster, version: string): Promise<readonly TestNode[]> {
+async function nodesRunning(cluster: TestCluster, version: string): Promise<readonly TestNode[]> {
   const versions = await Promise.all(
     cluster.nodes.map((node) => node.gateway.status().catch(() => null)),
   );
   return cluster.nodes.filter((_, index) => versions[index]?.version === version);
 }
 
-function someRun(cluster: TestCluster, version: string, count: number) {
+function waitForVersion(cluster: TestCluster, version: string, count: number) {
   return waitUntil(
     async () => {
-      const nodes = await running(cluster, version);
+      const nodes = await nodesRunning(cluster, version);
       return nodes.length >= count ? nodes : null;
     },
     {
       what: `${count} members run etcd ${version}`,
-      withinMs: walkWithinMs,
+      withinMs: changeWithinMs,
       explain: async () => `${await cluster.explain()}\n${await restartsOf(cluster)}`,
     },
   );
@@ -106,35 +115,31 @@ async function restartsOf({ nodes }: TestCluster): Promise<string> {
 }
 
 /** The first member that runs the next version loses its disk. This happens at most twice. */
-async function losingDisks({
-  cluster,
-  walk: { by },
-  order,
-}: Walking): Promise<readonly TestNode[]> {
+async function loseDisks({ cluster, walk: { by }, order }: Scenario): Promise<readonly TestNode[]> {
   await order();
   for (const version of by.slice(0, 2)) {
-    const [first] = await someRun(cluster, version, 1);
+    const [first] = await waitForVersion(cluster, version, 1);
     if (first === undefined) throw new Error('nobody runs it');
     await first.killBoth();
     await first.loseDisk();
     first.start();
   }
-  return someRun(cluster, by.at(-1) ?? '', 3);
+  return waitForVersion(cluster, by.at(-1) ?? '', 3);
 }
 
 /** Kills the leader's e2d each time another member changes its version. */
-async function killingStewards({
+async function killLeaders({
   cluster,
   walk: { by },
   order,
-}: Walking): Promise<readonly TestNode[]> {
+}: Scenario): Promise<readonly TestNode[]> {
   await order();
   for (const version of by) {
     for (const count of [1, 2, 3]) {
-      await someRun(cluster, version, count);
-      const steward = await cluster.leader();
-      await steward.killE2d();
-      steward.start();
+      await waitForVersion(cluster, version, count);
+      const leader = await cluster.leader();
+      await leader.killE2d();
+      leader.start();
     }
   }
   return cluster.nodes;
@@ -143,7 +148,11 @@ async function killingStewards({
 /**
  * One node is stopped and replaced before the version change. Afterwards it replaces another node.
  */
-async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly TestNode[]> {
+async function keepNodeDown({
+  cluster,
+  walk: { by },
+  order,
+}: Scenario): Promise<readonly TestNode[]> {
   const absent = await cluster.follower();
   await absent.killBoth();
   const spare = cluster.addNode();
@@ -151,48 +160,48 @@ async function away({ cluster, walk: { by }, order }: Walking): Promise<readonly
   const present = cluster.nodes.filter((node) => node !== absent);
   await cluster.isHealthy(present, 120_000);
   await order();
-  await someRun(cluster, by.at(-1) ?? '', 3);
+  await waitForVersion(cluster, by.at(-1) ?? '', 3);
   absent.start();
-  const standsBy = async () => (await absent.report()).decision?.reason.includes('on standby');
-  await waitUntil(standsBy, {
+  const isOnStandby = async () => (await absent.report()).decision?.reason.includes('on standby');
+  await waitUntil(isOnStandby, {
     what: 'the returned node is on standby',
     withinMs: 60_000,
     explain: () => cluster.explain(),
   });
   await spare.killBoth();
-  await someRun(cluster, by.at(-1) ?? '', 3);
+  await waitForVersion(cluster, by.at(-1) ?? '', 3);
   return cluster.nodes.filter((node) => node !== spare);
 }
 
 /** The new binary exits on the third node to restart. The change stops and is then reverted. */
-async function refusing({
+async function failOnThirdNode({
   cluster,
   walk: { from, by },
   order,
-}: Walking): Promise<readonly TestNode[]> {
+}: Scenario): Promise<readonly TestNode[]> {
   await order();
-  const changed = await someRun(cluster, by.at(-1) ?? '', 2);
+  const changed = await waitForVersion(cluster, by.at(-1) ?? '', 2);
   const [last] = cluster.nodes.filter((node) => !changed.includes(node));
-  const refuses = async () => {
-    const { cluster: told } = await last.report();
-    return told.restarts?.refusedBy.includes(last.name);
+  const hasRefused = async () => {
+    const { cluster: reported } = await last.report();
+    return reported.restarts?.refusedBy.includes(last.name);
   };
-  await waitUntil(refuses, {
+  await waitUntil(hasRefused, {
     what: 'the last member fails to start the new version',
     withinMs: 120_000,
     explain: () => cluster.explain(),
   });
   await cluster.isHealthy();
-  expect(await someRun(cluster, from, 1)).toEqual([last]);
-  await set(cluster, from);
-  return someRun(cluster, from, 3);
+  expect(await waitForVersion(cluster, from, 1)).toEqual([last]);
+  await requestVersion(cluster, from);
+  return waitForVersion(cluster, from, 3);
 }
 
 /**
  * Makes an etcd cache whose new version starts on the first two nodes that try it. The leader goes
  * last, but an election can change which node that is.
  */
-async function cacheThatFailsTheThird({ from, by }: Walk): Promise<string> {
+async function cacheThatFailsTheThird({ from, by }: VersionChange): Promise<string> {
   const version = parseEtcdVersion(by.at(-1) ?? '');
   if (version === null) throw new Error(`${by} does not end in a version`);
   const cache = await mkdtemp(join(tmpdir(), 'e2d-broken-cache-'));

@@ -9,7 +9,7 @@ test('S23: an upgrade from etcd 3.5.16 to 3.6 is refused, and 3.5.16 still start
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
-  const start = (folder: string) => node.start('--etcd-bin-dir', folder);
+  const start = (binDir: string) => node.start('--etcd-bin-dir', binDir);
   start(older);
   await cluster.isHealthy();
   await node.isSettled();

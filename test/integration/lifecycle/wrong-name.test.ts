@@ -11,28 +11,28 @@ import { staysTrue } from '../../support/wait-until.ts';
 const hook = resolve(import.meta.dirname, '../../support/names-hook.mjs');
 
 test('S1: a serving etcd is not restarted when its host name resolves to another address', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-names-'));
-  const leadTo = (address: string) => writeFileSync(join(folder, 'address'), address);
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-names-'));
+  const resolveTo = (address: string) => writeFileSync(join(directory, 'address'), address);
   const addresses = new LoopbackBlock();
-  const own = addresses.next();
-  leadTo(own);
+  const ownAddress = addresses.next();
+  resolveTo(ownAddress);
   const commandPrefix = [
     ...['env', `NODE_OPTIONS=--import=${hook}`],
-    `NAMES_LEAD_TO_FILE=${join(folder, 'address')}`,
+    `NAMES_LEAD_TO_FILE=${join(directory, 'address')}`,
   ];
-  const place = { host: 'localhost', reachableAt: `${own}:2379`, commandPrefix };
+  const place = { host: 'localhost', reachableAt: `${ownAddress}:2379`, commandPrefix };
   // The certificate contains only the host name.
   const flags = ['--health-check-timeout', '8s'];
   const cluster = new TestCluster({ size: 1, places: [place], flags, tls: {} });
   onTestFinished(async () => {
     await cluster.destroy();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
   const node = cluster.node(0);
   node.start();
   await node.isSettled();
   const { etcdPid } = node;
-  leadTo(addresses.next());
+  resolveTo(addresses.next());
   // A pause this long makes e2d reconnect.
   signal(etcdPid, 'SIGSTOP');
   await pause(5_000);

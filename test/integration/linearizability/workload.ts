@@ -15,7 +15,7 @@ const directory = '/history';
 const keys = ['a', 'b', 'c'].map((name) => `${directory}/${name}`);
 const clientCount = 5;
 /** Clients send on a shared beat, so that their requests overlap even at a low rate. */
-const beatMs = 200;
+const tickMs = 200;
 const requestTimeoutMs = 3_000;
 /** One watcher stays with a member until the watch breaks. The other also moves every second. */
 const watchDurationsMs = [600_000, 1_000];
@@ -77,7 +77,7 @@ export class Workload {
   async #runClient(client: number, stop: AbortSignal): Promise<void> {
     const lastSeen = new Map<string, string>();
     while (!stop.aborted) {
-      await pause(beatMs - (performance.now() % beatMs) + 2);
+      await pause(tickMs - (performance.now() % tickMs) + 2);
       const key = keys[randomInt(keys.length)]!;
       // Sometimes a second request follows at once, to another member. A lagging member is most
       // likely to be stale right after a write was acknowledged.
@@ -132,22 +132,22 @@ export class Workload {
     const { events } = this.history.watches[id]!;
     for (let attempt = id; !stop.aborted; attempt += 1) {
       const endpoint = this.#endpoint(attempt);
-      const end = new AbortController();
-      const abort = () => end.abort();
+      const controller = new AbortController();
+      const abort = () => controller.abort();
       const timer = setTimeout(abort, watchDurationsMs[id]);
       stop.addEventListener('abort', abort);
       try {
-        const connection = { endpoint, agent: false, signal: end.signal } as const;
+        const connection = { endpoint, agent: false, signal: controller.signal } as const;
         const fromRevision = lastRevision(events) + 1;
         for await (const event of watch(connection, { directory, fromRevision })) {
           events.push(event);
         }
       } catch (error) {
-        if (!end.signal.aborted) this.#lastWatchError = `${endpoint}: ${error}`;
+        if (!controller.signal.aborted) this.#lastWatchError = `${endpoint}: ${error}`;
       }
       clearTimeout(timer);
       stop.removeEventListener('abort', abort);
-      await pause(beatMs);
+      await pause(tickMs);
     }
   }
 }

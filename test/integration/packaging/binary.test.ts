@@ -9,7 +9,7 @@ import { LoopbackBlock } from '../../support/loopback.ts';
 import { copyProject } from './project-copy.ts';
 
 /** The only commands that the single-file build needs on a machine. */
-const needed = ['sh', 'mkdir', 'tail', 'tar', 'gzip', 'sync', 'mv', 'rm'];
+const requiredCommands = ['sh', 'mkdir', 'tail', 'tar', 'gzip', 'sync', 'mv', 'rm'];
 
 let builds: string;
 let project: string;
@@ -33,8 +33,8 @@ beforeAll(() => {
 afterAll(() => rmSync(builds, { recursive: true }));
 
 test('the single-file build is reproducible, and its SBOM lists Node.js and etcd', () => {
-  const sumOf = (path: string) => readFileSync(`${path}.sha256`, 'utf8').slice(0, 64);
-  expect(sumOf(build('again'))).toBe(sumOf(file));
+  const checksumOf = (path: string) => readFileSync(`${path}.sha256`, 'utf8').slice(0, 64);
+  expect(checksumOf(build('again'))).toBe(checksumOf(file));
   const { components } = JSON.parse(readFileSync(`${file}.cdx.json`, 'utf8'));
   const node = { name: 'node', version: process.versions.node };
   expect(components.slice(-2)).toMatchObject([
@@ -44,29 +44,31 @@ test('the single-file build is reproducible, and its SBOM lists Node.js and etcd
 });
 
 test('the single-file build runs a node on a machine without Node.js or etcd', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
   onTestFinished(() => {
-    killAllIn(folder);
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+    killAllIn(directory);
+    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   });
   execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: builds, stdio: 'pipe' });
-  const programs = join(folder, 'bin');
-  mkdirSync(programs);
-  for (const name of needed) {
+  const binDir = join(directory, 'bin');
+  mkdirSync(binDir);
+  for (const name of requiredCommands) {
     const path = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
-    symlinkSync(path, join(programs, name));
+    symlinkSync(path, join(binDir, name));
   }
   const options = {
-    env: { ...minimalEnvironment(folder), PATH: programs, STATE_DIRECTORY: folder },
+    env: { ...minimalEnvironment(directory), PATH: binDir, STATE_DIRECTORY: directory },
     encoding: 'utf8',
   } as const;
-  const data = ['--data-dir', join(folder, 'data')];
+  const data = ['--data-dir', join(directory, 'data')];
   const host = new LoopbackBlock().next();
   const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
   onTestFinished(() => void node.kill('SIGKILL'));
   // This command and the node both start for the first time, concurrently.
-  const until = ['--wait', '--timeout', '4m'];
-  expect(execFileSync(file, ['status', ...until, ...data], options)).toContain('healthy (1 of 1');
-  const [etcd] = processesIn(folder, 'etcd');
-  expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${folder}/.cache/e2d-`);
+  const waitFlags = ['--wait', '--timeout', '4m'];
+  expect(execFileSync(file, ['status', ...waitFlags, ...data], options)).toContain(
+    'healthy (1 of 1',
+  );
+  const [etcd] = processesIn(directory, 'etcd');
+  expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${directory}/.cache/e2d-`);
 });

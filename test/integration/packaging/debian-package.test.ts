@@ -6,13 +6,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { BootedMachine, bootBlocker } from '../../support/booted-machine.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const obstacle = bootBlocker();
+const blocker = bootBlocker();
 const tsx = resolve(import.meta.dirname, '../../../node_modules/.bin/tsx');
 const builder = resolve(import.meta.dirname, '../../../src/packaging/deb.ts');
 
 /** The tests run in order on one machine. */
-describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'real'})`, () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-deb-'));
+describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'real'})`, () => {
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-deb-'));
   let machine: BootedMachine;
 
   /**
@@ -20,8 +20,8 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
    * from a package.
    */
   const install = async (version: string) => {
-    execFileSync(tsx, [builder, folder, version], { stdio: 'pipe' });
-    await machine.copy(join(folder, `e2d_${version}_all.deb`), '/opt/e2d.deb');
+    execFileSync(tsx, [builder, directory, version], { stdio: 'pipe' });
+    await machine.copy(join(directory, `e2d_${version}_all.deb`), '/opt/e2d.deb');
     return machine.run('dpkg --force-depends --install /opt/e2d.deb 2>&1');
   };
   const property = (name: string) => machine.run(`systemctl show --value --property ${name} e2d`);
@@ -32,12 +32,12 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
    * Between two queries the old e2d could exit, which would look like an active service with
    * process ID 0.
    */
-  const isFollowed = (pid: string) =>
+  const waitForNewPid = (pid: string) =>
     waitUntil(
       async () => {
-        const shown = await machine.run('systemctl show --property ActiveState,MainPID e2d');
-        const next = /^MainPID=([1-9]\d*)$/m.exec(shown)?.[1];
-        return /^ActiveState=active$/m.test(shown) && next !== pid && next;
+        const properties = await machine.run('systemctl show --property ActiveState,MainPID e2d');
+        const next = /^MainPID=([1-9]\d*)$/m.exec(properties)?.[1];
+        return /^ActiveState=active$/m.test(properties) && next !== pid && next;
       },
       { what: 'systemd has started e2d again', withinMs: 60_000 },
     );
@@ -48,19 +48,19 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
 
   afterAll(async () => {
     await machine.end();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   test('runs on a machine whose signals cannot reach the tests', async () => {
     let isReached = false;
-    const note = () => {
+    const onSignal = () => {
       isReached = true;
     };
     // The harmless SIGURG stands in for SIGSTOP.
-    process.on('SIGURG', note);
+    process.on('SIGURG', onSignal);
     await machine.run('kill -URG 0');
     await machine.run('true');
-    process.off('SIGURG', note);
+    process.off('SIGURG', onSignal);
     expect(isReached).toBe(false);
   });
 
@@ -74,11 +74,8 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
 
   test('starts a service that becomes ready once etcd serves, and reports its status to systemd', async () => {
     await machine.run('mkdir /opt/etcd; echo "etcd-bin-dir: /opt/etcd" >> /etc/e2d.yaml');
-    for (const program of ['etcd', 'etcdctl', 'etcdutl']) {
-      await machine.copy(
-        join(`${process.env['E2D_ETCD_BIN_DIR']}`, program),
-        `/opt/etcd/${program}`,
-      );
+    for (const binary of ['etcd', 'etcdctl', 'etcdutl']) {
+      await machine.copy(join(`${process.env['E2D_ETCD_BIN_DIR']}`, binary), `/opt/etcd/${binary}`);
     }
     await machine.run('chmod -R a+rx /opt/etcd; systemctl start e2d; /opt/etcd/etcdctl put a 1');
     const status = async () => /healthy \(1 of 1.*/.exec(await property('StatusText'))?.[0];
@@ -94,14 +91,14 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     await machine.run('cat > /etc/e2d/events.yaml', options.join('\n'));
     await machine.run('chgrp e2d /etc/e2d/events.yaml; systemctl start --no-block e2d@events');
     const show = 'systemctl show --value --property StatusText,ActiveState e2d@events';
-    const said = await waitUntil(
+    const output = await waitUntil(
       async () => {
-        const shown = await machine.run(show);
-        return shown.includes('Waiting: 1 of 3') && shown;
+        const properties = await machine.run(show);
+        return properties.includes('Waiting: 1 of 3') && properties;
       },
       { what: 'systemd knows what the node waits for', withinMs: 30_000 },
     );
-    expect(said.split('\n')).toContain('activating');
+    expect(output.split('\n')).toContain('activating');
   });
 
   test('lets boot finish while a node waits, but not a unit that is ordered after it', async () => {
@@ -128,15 +125,15 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
     // The docs describe this command for a manual upgrade.
     const first = await property('MainPID');
     await machine.run('systemctl kill --kill-who=main --signal=KILL e2d');
-    const second = await isFollowed(first);
+    const second = await waitForNewPid(first);
     const unit = '/run/systemd/system/e2d.service.d';
     await machine.run(
       `mkdir -p ${unit}; printf '[Service]\\nWatchdogSec=10s\\n' > ${unit}/soon.conf`,
     );
     await machine.run(`systemctl daemon-reload; kill -KILL ${second}`);
-    const third = await isFollowed(second);
+    const third = await waitForNewPid(second);
     await machine.run(`kill -STOP ${third}`);
-    await isFollowed(third);
+    await waitForNewPid(third);
     expect(await machine.run('journalctl --unit e2d')).toContain('Watchdog timeout');
     expect(await etcdPid()).toBe(etcd);
   });
@@ -144,7 +141,7 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
   test('S16: is upgraded while etcd keeps running', async () => {
     const [etcd, before] = [await etcdPid(), await property('MainPID')];
     await install('1.1');
-    await isFollowed(before);
+    await waitForNewPid(before);
     expect(await machine.run('e2d status')).toContain('(e2d 1.1, ');
     expect(await etcdPid()).toBe(etcd);
   });
@@ -162,8 +159,8 @@ describe.skipIf(obstacle !== null)(`the package, below systemd (${obstacle ?? 'r
 
   test('stops etcd on removal, and keeps the data even after a purge', async () => {
     await machine.run('dpkg --remove e2d; ! pgrep --exact etcd');
-    const said = await machine.run('dpkg --purge e2d');
-    expect(said).toContain("etcd's data was kept in /var/lib/e2d");
+    const output = await machine.run('dpkg --purge e2d');
+    expect(output).toContain("etcd's data was kept in /var/lib/e2d");
     await machine.run('test ! -e /etc/e2d.yaml; test -s /var/lib/e2d/etcd/member/snap/db');
     await machine.run('dpkg --force-depends --install /opt/e2d.deb');
     await machine.run('echo "etcd-bin-dir: /opt/etcd" >> /etc/e2d.yaml; systemctl start e2d');

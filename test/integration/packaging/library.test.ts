@@ -17,24 +17,24 @@ console.log(Object.keys(people.columns).join());
 `;
 
 test('an application can import e2db and its types from the package', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-library-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const pack = ['pack', '--silent', '--pack-destination', folder];
-  execFileSync('npm', pack, { cwd: copyProject(folder), stdio: 'pipe' });
-  const packages = join(folder, 'node_modules');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-library-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const pack = ['pack', '--silent', '--pack-destination', directory];
+  execFileSync('npm', pack, { cwd: copyProject(directory), stdio: 'pipe' });
+  const packages = join(directory, 'node_modules');
   mkdirSync(join(packages, 'e2d'), { recursive: true });
-  const archive = readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '';
+  const archive = readdirSync(directory).find((name) => name.endsWith('.tgz')) ?? '';
   const into = ['--strip-components=1', '-C', join(packages, 'e2d')];
-  execFileSync('tar', ['-xzf', join(folder, archive), ...into]);
+  execFileSync('tar', ['-xzf', join(directory, archive), ...into]);
   for (const name of ['@grpc', '@types', 'cockatiel', 'etcd3', 'rxjs', 'undici-types']) {
     symlinkSync(join(project, 'node_modules', name), join(packages, name));
   }
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-  writeFileSync(join(folder, 'app.ts'), application);
+  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
+  writeFileSync(join(directory, 'app.ts'), application);
   const flags = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--types', 'node'];
   const tsc = join(project, 'node_modules/.bin/tsc');
-  const compiled = spawnSync(tsc, [...flags, 'app.ts'], { cwd: folder, encoding: 'utf8' });
+  const compiled = spawnSync(tsc, [...flags, 'app.ts'], { cwd: directory, encoding: 'utf8' });
   expect(compiled.stdout).toBe('');
-  const run = execFileSync(process.execPath, ['app.js'], { cwd: folder, encoding: 'utf8' });
+  const run = execFileSync(process.execPath, ['app.js'], { cwd: directory, encoding: 'utf8' });
   expect(run).toBe('id,name\n');
 });

@@ -11,8 +11,8 @@ const parts = [
  * Copies the sources into a new subdirectory of `folder`, and returns its path. A test must build
  * there, because other tests run, copy and pack the project's own `dist/` at the same time.
  */
-export function copyProject(folder: string): string {
-  const copy = join(folder, 'project');
+export function copyProject(directory: string): string {
+  const copy = join(directory, 'project');
   mkdirSync(copy);
   for (const part of parts) cpSync(join(project, part), join(copy, part), { recursive: true });
   symlinkSync(join(project, 'node_modules'), join(copy, 'node_modules'));

@@ -13,58 +13,58 @@ import type { TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const dayMs = 86_400_000;
-const born = Date.now();
-const day = (count: number) => new Date(born + count * dayMs);
+const startMs = Date.now();
+const day = (count: number) => new Date(startMs + count * dayMs);
 
 /**
  * A node with a 30-day peer certificate, which is also its client certificate, and a 90-day server
  * certificate.
  */
-async function node({ authorityDays = 400 } = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-renewal-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const authority = new CertificateAuthority('ca', { from: day(0), to: day(authorityDays) });
+async function createNodeFiles({ authorityDays = 400 } = {}) {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-renewal-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ca = new CertificateAuthority('ca', { from: day(0), to: day(authorityDays) });
   const file = async (name: string, text: string) => {
-    await writeFile(join(folder, name), text, { mode: 0o600 });
-    return join(folder, name);
+    await writeFile(join(directory, name), text, { mode: 0o600 });
+    return join(directory, name);
   };
   const pair = async (role: string, days: number) => {
     const names = { from: day(0), to: day(days), organizations: ['acme'] };
-    const { certificate, key } = authority.issue(`etcd ${role}`, ['127.0.0.1'], names);
+    const { certificate, key } = ca.issue(`etcd ${role}`, ['127.0.0.1'], names);
     return {
       certFile: await file(`${role}.crt`, certificate),
       keyFile: await file(`${role}.key`, key),
     };
   };
   const peer = await pair('peer', 30);
-  const caCertFile = await file('ca.crt', authority.certificate);
+  const caCertFile = await file('ca.crt', ca.certificate);
   const tls = { caCertFile, peerCaCertFile: caCertFile, clientCertAuth: true, peer, client: peer };
   const files: TlsFiles = { ...tls, server: await pair('server', 90), migration: null };
-  const caKeyFile = await file('ca.key', authority.key);
+  const caKeyFile = await file('ca.key', ca.key);
   const on = (days: number) => ({ tls: files, caKeyFile, now: day(days) });
   return { files, on, file, caCertFile };
 }
 
 test('a certificate is due at two thirds of its lifetime, and a shared file is listed once', async () => {
-  const { on } = await node();
+  const { on } = await createNodeFiles();
   expect(await dueForRenewal(on(19.9))).toEqual([]);
   expect(await dueForRenewal(on(20))).toEqual(['peer']);
   expect(await dueForRenewal(on(60))).toEqual(['server', 'peer']);
 });
 
 test('nothing is due without the CA key, with a wrong key, or if the CA expires just as soon', async () => {
-  const { on, file } = await node();
+  const { on, file } = await createNodeFiles();
   expect(await dueForRenewal({ ...on(25), caKeyFile: null })).toEqual([]);
-  const another = await file('other.key', new CertificateAuthority('other').key);
-  expect(await dueForRenewal({ ...on(25), caKeyFile: another })).toEqual([]);
+  const otherKeyFile = await file('other.key', new CertificateAuthority('other').key);
+  expect(await dueForRenewal({ ...on(25), caKeyFile: otherKeyFile })).toEqual([]);
   await expect(
-    renewCertificates(['peer'], { ...on(25), caKeyFile: another }),
+    renewCertificates(['peer'], { ...on(25), caKeyFile: otherKeyFile }),
   ).rejects.toMatchObject({ code: 'E2D_PKI_AUTHORITY' });
-  expect(await dueForRenewal((await node({ authorityDays: 30 })).on(25))).toEqual([]);
+  expect(await dueForRenewal((await createNodeFiles({ authorityDays: 30 })).on(25))).toEqual([]);
 });
 
 test('a renewed certificate keeps its subject, names, key and lifetime', async () => {
-  const { files, on } = await node();
+  const { files, on } = await createNodeFiles();
   const { certFile, keyFile } = files.peer;
   await chmod(certFile, 0o640);
   const [before, key] = [await readFile(certFile), await readFile(keyFile, 'utf8')];
@@ -81,7 +81,7 @@ test('a renewed certificate keeps its subject, names, key and lifetime', async (
 });
 
 test('in a file that also holds the key and chain, only the certificate is replaced', async () => {
-  const { files, on, file, caCertFile } = await node();
+  const { files, on, file, caCertFile } = await createNodeFiles();
   const { certFile, keyFile } = files.peer;
   const [old, key, chain] = await Promise.all(
     [certFile, keyFile, caCertFile].map((path) => readFile(path, 'utf8')),
@@ -98,7 +98,7 @@ test('in a file that also holds the key and chain, only the certificate is repla
 });
 
 test('a certificate is not renewed if its key no longer matches', async () => {
-  const { files, on } = await node();
+  const { files, on } = await createNodeFiles();
   const { certFile, keyFile } = files.peer;
   const before = await readFile(certFile, 'utf8');
   await writeFile(keyFile, await readFile(files.server.keyFile));
@@ -107,7 +107,7 @@ test('a certificate is not renewed if its key no longer matches', async () => {
 });
 
 test('at startup, only expired certificates are renewed', async () => {
-  const { files, on } = await node();
+  const { files, on } = await createNodeFiles();
   expect(await renewExpired(on(25))).toEqual([]);
   const server = await readFile(files.server.certFile, 'utf8');
   expect(await renewExpired(on(70))).toEqual(['peer']);
@@ -119,7 +119,7 @@ test('at startup, only expired certificates are renewed', async () => {
 });
 
 test('a certificate renewed while the clock was ahead is renewed again once the clock is correct', async () => {
-  const { files, on } = await node();
+  const { files, on } = await createNodeFiles();
   await renewCertificates(['peer'], on(200));
   expect(await dueForRenewal(on(1))).toEqual(['peer']);
   expect(await renewExpired(on(1))).toEqual(['peer']);
@@ -128,7 +128,7 @@ test('a certificate renewed while the clock was ahead is renewed again once the 
 });
 
 test('during a CA rotation, a certificate from the new CA is left unchanged', async () => {
-  const { files, on } = await node();
+  const { files, on } = await createNodeFiles();
   const next = new CertificateAuthority('next');
   const { certificate } = next.issue('peer', ['127.0.0.1']);
   await writeFile(files.peer.certFile, certificate);
@@ -137,14 +137,14 @@ test('during a CA rotation, a certificate from the new CA is left unchanged', as
 });
 
 test('the digest of the trusted CAs ignores their order, and changes when one is added', async () => {
-  const { files, file, caCertFile } = await node();
-  const own = await readFile(caCertFile, 'utf8');
+  const { files, file, caCertFile } = await createNodeFiles();
+  const ownCa = await readFile(caCertFile, 'utf8');
   const other = new CertificateAuthority('other').certificate;
   const digest = async () => digestOf(await readTrustedCas(files));
   const first = await digest();
-  await file('ca.crt', `${own}${other}`);
+  await file('ca.crt', `${ownCa}${other}`);
   const both = await digest();
   expect(both).not.toBe(first);
-  await file('ca.crt', `${other}${own}`);
+  await file('ca.crt', `${other}${ownCa}`);
   expect(await digest()).toBe(both);
 });

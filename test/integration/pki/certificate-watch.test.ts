@@ -13,18 +13,18 @@ import { waitUntil } from '../../support/wait-until.ts';
 const dayMs = 86_400_000;
 const url = 'https://127.0.0.1:2379';
 const urls = { clientAdvertise: url, clientListen: [url], peerAdvertise: url, peerListen: [url] };
-const authority = new CertificateAuthority();
-const lasting = new CertificateAuthority('lasting', { to: new Date(Date.now() + 900 * dayMs) });
+const defaultCa = new CertificateAuthority();
+const longLivedCa = new CertificateAuthority('lasting', { to: new Date(Date.now() + 900 * dayMs) });
 
-async function watched(signedBy = authority) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+async function createTlsFiles(signedBy = defaultCa) {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const pair = (name: string) => ({
-    certFile: join(folder, `${name}.crt`),
-    keyFile: join(folder, `${name}.key`),
+    certFile: join(directory, `${name}.crt`),
+    keyFile: join(directory, `${name}.key`),
   });
   const peer = pair('peer');
-  const caCertFile = join(folder, 'ca.crt');
+  const caCertFile = join(directory, 'ca.crt');
   const pairs = { server: peer, peer, client: peer };
   const files = { caCertFile, peerCaCertFile: caCertFile, clientCertAuth: true, ...pairs };
   const renew = async (host = '127.0.0.1') => {
@@ -39,7 +39,7 @@ async function watched(signedBy = authority) {
 }
 
 /** A clock whose timers and wall time the test controls. */
-class HeldClock {
+class ManualClock {
   /**
    * The clock starts slightly ahead, so that certificates issued during the test are already valid.
    */
@@ -58,10 +58,10 @@ class HeldClock {
 }
 
 async function start(files: TlsFiles, caKeyFile: string | null = null) {
-  const clock = new HeldClock();
+  const clock = new ManualClock();
   const said: string[] = [];
-  const say = (sentence: string) => void said.push(sentence);
-  const log = { info: say, warn: say };
+  const record = (message: string) => void said.push(message);
+  const log = { info: record, warn: record };
   const watch = await CertificateWatch.start(files, { clock, log, caKeyFile, urls });
   onTestFinished(() => watch.stop());
   const look = async () => {
@@ -74,50 +74,50 @@ async function start(files: TlsFiles, caKeyFile: string | null = null) {
 }
 
 test('a renewed certificate is used after the next check, and logged once', async () => {
-  const { files, renew, first } = await watched();
+  const { files, renew, first } = await createTlsFiles();
   const { said, watch, look } = await start(files);
   expect(String(watch.shown().certificate)).toBe(first);
-  const told = said.length;
+  const loggedCount = said.length;
   const second = await renew();
   await look();
   await look();
   expect(String(watch.shown().certificate)).toBe(second);
-  expect(said.slice(told)).toEqual(['Loaded the renewed certificates.']);
+  expect(said.slice(loggedCount)).toEqual(['Loaded the renewed certificates.']);
 });
 
 test('each expiry stage is logged once and appears in the warnings', async () => {
-  const { files } = await watched();
+  const { files } = await createTlsFiles();
   const { clock, said, watch, look } = await start(files);
-  const of = (path: string) => said.filter((line) => line.includes(path));
-  expect(of(files.caCertFile)).toHaveLength(1);
-  expect(of(files.caCertFile)[0]).toContain('in less than a day');
+  const linesAbout = (path: string) => said.filter((line) => line.includes(path));
+  expect(linesAbout(files.caCertFile)).toHaveLength(1);
+  expect(linesAbout(files.caCertFile)[0]).toContain('in less than a day');
   await look();
-  expect(of(files.caCertFile)).toHaveLength(1);
+  expect(linesAbout(files.caCertFile)).toHaveLength(1);
   clock.now = new Date(clock.now.getTime() + 2 * dayMs);
   await look();
   await look();
-  expect(of(files.caCertFile)).toHaveLength(2);
+  expect(linesAbout(files.caCertFile)).toHaveLength(2);
   expect(watch.warnings()).toContainEqual(expect.stringContaining('ca.crt expired at'));
   expect(watch.report().find(({ role }) => role === 'ca')?.leftMs).toBeLessThan(0);
 });
 
 describe('the remedy for an expiring certificate', () => {
   test('is a command that works as printed', async () => {
-    const { files, first } = await watched(lasting);
+    const { files, first } = await createTlsFiles(longLivedCa);
     const { watch } = await start(files);
     const [warning = ''] = watch.warnings();
     const [, command = ''] = /renew it with "e2d ([^"]+ ca\.key)", where/.exec(warning) ?? [];
     const caKey = join(dirname(files.caCertFile), 'elsewhere.key');
-    await writeFile(caKey, lasting.key);
+    await writeFile(caKey, longLivedCa.key);
     const renewed = await callE2d(...command.replace(/ca\.key$/, caKey).split(' '));
     expect(renewed, warning).toMatchObject({ exit: 0, err: '' });
     expect(await readFile(files.peer.certFile, 'utf8')).not.toBe(first);
   });
 
   test('is not shown for an automatically renewed certificate until it has expired', async () => {
-    const { files } = await watched(lasting);
+    const { files } = await createTlsFiles(longLivedCa);
     const caKey = join(dirname(files.caCertFile), 'ca.key');
-    await writeFile(caKey, lasting.key);
+    await writeFile(caKey, longLivedCa.key);
     const { clock, said, watch, look } = await start(files, caKey);
     expect(watch.warnings()).toEqual([]);
     const { notBefore, notAfter } = readCertificates(await readFile(files.peer.certFile))[0] ?? {};
@@ -134,7 +134,7 @@ describe('the remedy for an expiring certificate', () => {
   });
 
   test('is a new CA if the old one expires just as soon', async () => {
-    const { files } = await watched();
+    const { files } = await createTlsFiles();
     const { watch } = await start(files);
     expect(watch.warnings()).toEqual([
       expect.stringMatching(/ca\.crt expires .*: create a new CA with "e2d pki init /),
@@ -146,7 +146,7 @@ describe('the remedy for an expiring certificate', () => {
 });
 
 test('a missing file causes a warning, and the previous certificate stays in use', async () => {
-  const { files, first } = await watched();
+  const { files, first } = await createTlsFiles();
   const { watch, look } = await start(files);
   await rm(files.peer.certFile);
   await look();
@@ -157,9 +157,9 @@ test('a missing file causes a warning, and the previous certificate stays in use
 });
 
 test('a CA file that signed none of the certificates is not used until they match', async () => {
-  const { files } = await watched();
+  const { files } = await createTlsFiles();
   const { said, watch, look } = await start(files);
-  const told = said.length;
+  const loggedCount = said.length;
   const before = watch.shown().ca;
   await writeFile(files.caCertFile, new CertificateAuthority('another').certificate);
   await look();
@@ -169,15 +169,17 @@ test('a CA file that signed none of the certificates is not used until they matc
     expect.stringContaining('cannot use the changed certificates yet'),
   );
   expect(
-    said.slice(told).filter((line) => line.includes('cannot use the changed certificates yet')),
+    said
+      .slice(loggedCount)
+      .filter((line) => line.includes('cannot use the changed certificates yet')),
   ).toHaveLength(1);
-  await writeFile(files.caCertFile, authority.certificate);
+  await writeFile(files.caCertFile, defaultCa.certificate);
   await look();
   expect(watch.warnings().join()).not.toContain('cannot use the changed certificates yet');
 });
 
 test('a certificate for another host causes a warning until it is replaced', async () => {
-  const { files, renew } = await watched();
+  const { files, renew } = await createTlsFiles();
   const { said, watch, look } = await start(files);
   await renew('127.0.0.2');
   await look();

@@ -22,13 +22,13 @@ test('a cluster outlives its first certificates, and starts trusting another CA'
   const cluster = new TestCluster({ size: 3, tls: { lifeMs } });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  const born = Date.now();
+  const startMs = Date.now();
   const first = certificatesOf(cluster);
   const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
   const writer = cluster.writer();
 
   await waitUntil(
-    () => certificatesOf(cluster).every((one) => Date.parse(one.validTo) > born + 2 * lifeMs),
+    () => certificatesOf(cluster).every((one) => Date.parse(one.validTo) > startMs + 2 * lifeMs),
     {
       what: 'every certificate was renewed',
       withinMs: 3 * lifeMs,

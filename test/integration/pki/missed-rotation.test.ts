@@ -5,20 +5,20 @@ import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const life = { to: new Date(Date.now() + 90 * 86_400_000) };
+const validity = { to: new Date(Date.now() + 90 * 86_400_000) };
 
 /**
  * Writes one node's TLS files from this CA. A second call overwrites them, as an operator would to
  * fix them.
  */
-function filesOf(tls: ClusterTls, host: string, authority: CertificateAuthority) {
+function writeTlsFiles(tls: ClusterTls, host: string, ca: CertificateAuthority) {
   const pair = (role: 'server' | 'peer' | 'client', names: readonly string[]) => {
-    const issued = authority.issue('etcd client', names, life);
+    const issued = ca.issue('etcd client', names, validity);
     return tls.pairFlags(role, tls.pairFiles(`away-${role}`, issued));
   };
   return [
-    ...['--ca-cert', tls.file('away-ca.crt', authority.certificate)],
-    ...['--ca-key', tls.file('away-ca.key', authority.key)],
+    ...['--ca-cert', tls.file('away-ca.crt', ca.certificate)],
+    ...['--ca-key', tls.file('away-ca.key', ca.key)],
     ...pair('server', [host]),
     ...pair('peer', [host, '127.0.0.1']),
     ...pair('client', []),
@@ -38,24 +38,25 @@ test('S18: a node with certificates from the old CA reports that, and recovers w
   const gossip = ['--gossip-key-file', key];
   for (const node of cluster.nodes) node.start(...gossip);
   await cluster.isHealthy();
-  const away = cluster.node(2);
-  await away.stop();
+  const outdatedNode = cluster.node(2);
+  await outdatedNode.stop();
 
-  const former = new CertificateAuthority('former-ca', life);
-  away.start(...gossip, ...filesOf(tls, away.host, former));
-  await away.hasLogged(/this node rejects the certificate of \S+ at https/, 60_000);
+  const oldCa = new CertificateAuthority('former-ca', validity);
+  outdatedNode.start(...gossip, ...writeTlsFiles(tls, outdatedNode.host, oldCa));
+  await outdatedNode.hasLogged(/this node rejects the certificate of \S+ at https/, 60_000);
   await expect
-    .poll(async () => (await away.report()).warnings)
+    .poll(async () => (await outdatedNode.report()).warnings)
     .toContainEqual(expect.stringContaining('install the current CA'));
   await expect
-    .poll(async () => (await away.report()).waitingFor?.remedies)
+    .poll(async () => (await outdatedNode.report()).waitingFor?.remedies)
     .toMatchObject([{ action: 'replace-certificates' }]);
 
-  const pid = away.etcdPid;
-  filesOf(tls, away.host, tls.authority);
+  const pid = outdatedNode.etcdPid;
+  writeTlsFiles(tls, outdatedNode.host, tls.authority);
   await cluster.isHealthy();
-  expect(away.etcdPid).not.toBe(pid);
-  const isQuiet = async () => !(await away.report()).warnings.join().includes('rejects');
-  await waitUntil(isQuiet, { what: 'the warning is gone', withinMs: 20_000 });
-  expect(await away.movedAside()).toEqual([]);
+  expect(outdatedNode.etcdPid).not.toBe(pid);
+  const isWarningGone = async () =>
+    !(await outdatedNode.report()).warnings.join().includes('rejects');
+  await waitUntil(isWarningGone, { what: 'the warning is gone', withinMs: 20_000 });
+  expect(await outdatedNode.movedAside()).toEqual([]);
 });

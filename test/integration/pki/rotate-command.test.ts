@@ -11,7 +11,7 @@ import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import {
   type EtcdCluster,
@@ -21,47 +21,47 @@ import {
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** One real etcd. The test does the node's part, and restarts etcd as the chart would. */
-let folder: string;
+let directory: string;
 let cluster: EtcdCluster;
 let follower: RotationFollower;
-const ending = new AbortController();
+const followerController = new AbortController();
 let trustOfEtcd: readonly string[] = [];
-let shown: EndpointTls = {};
+let clientTls: EndpointTls = {};
 let restarts = 0;
 const stop = new AbortController();
-let upkeep: Promise<void> | null = null;
+let supervisor: Promise<void> | null = null;
 
-const authorities = {
+const cas = {
   old: new CertificateAuthority('old-ca'),
   next: new CertificateAuthority('next-ca'),
   third: new CertificateAuthority('third-ca'),
 };
-const at = (name: string) => join(folder, name);
+const at = (name: string) => join(directory, name);
 const trustedNow = () => readCertificates(readFileSync(at('ca.crt'))).map((one) => one.fingerprint);
 const member = () => cluster.member(0);
 const takeUp = async () => {
   const [ca, certificate, key] = ['ca.crt', 'client.crt', 'client.key'].map((name) =>
     readFileSync(at(name)),
   );
-  if (ca && certificate && key) shown = { ca, certificate, key };
+  if (ca && certificate && key) clientTls = { ca, certificate, key };
 };
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-rotate-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-rotate-'));
   cluster = await emptyEtcdCluster();
   const etcd = await cluster.addBlank('https');
   const { hostname } = new URL(etcd.clientUrl);
-  await writeFile(at('ca.crt'), authorities.old.certificate);
+  await writeFile(at('ca.crt'), cas.old.certificate);
   for (const [role, usages] of [
     ['server', ['server']],
     ['peer', ['server', 'client']],
     ['client', ['client']],
   ] as const) {
-    const pair = authorities.old.issue(`etcd ${role}`, [hostname], { usages });
+    const pair = cas.old.issue(`etcd ${role}`, [hostname], { usages });
     await writeFile(at(`${role}.crt`), pair.certificate);
     await writeFile(at(`${role}.key`), pair.key);
   }
-  for (const [name, { certificate, key }] of Object.entries(authorities)) {
+  for (const [name, { certificate, key }] of Object.entries(cas)) {
     await writeFile(at(`${name}-ca.crt`), certificate);
     await writeFile(at(`${name}-ca.key`), key);
   }
@@ -72,7 +72,7 @@ beforeAll(async () => {
     '--enable-grpc-gateway=false',
   ]);
   await takeUp();
-  const own = createEtcdEndpoint(etcd.clientUrl, { tls: () => shown });
+  const own = createEtcdEndpoint(etcd.clientUrl, { tls: () => clientTls });
   const { memberId: id } = await waitUntil(() => own.status().catch(() => null), {
     what: 'etcd serves',
     withinMs: 20_000,
@@ -91,23 +91,23 @@ beforeAll(async () => {
     clock: systemClock,
     log: { info: () => undefined, warn: () => undefined },
   });
-  upkeep = keepEtcd(own);
+  supervisor = superviseEtcd(own);
 });
 
 afterAll(async () => {
-  ending.abort();
+  followerController.abort();
   follower.stop();
   stop.abort();
-  await upkeep;
+  await supervisor;
   await cluster.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 /**
  * Restarts etcd whenever the trusted CAs differ from those it started with. The file may change
  * during a restart.
  */
-async function keepEtcd(own: { close(): void }): Promise<void> {
+async function superviseEtcd(own: { close(): void }): Promise<void> {
   while (!stop.signal.aborted) {
     const now = trustedNow();
     if (now.join() !== trustOfEtcd.join()) {
@@ -130,19 +130,19 @@ function flags(): readonly string[] {
   return ['--host', url.hostname, '--client-addr', url.host, '--ca-cert', at('ca.crt'), ...files];
 }
 
-const to = (name: keyof typeof authorities, from: keyof typeof authorities = 'old') => [
+const rotationFlags = (name: keyof typeof cas, from: keyof typeof cas = 'old') => [
   ...['--new-ca-cert', at(`${name}-ca.crt`), '--new-ca-key', at(`${name}-ca.key`)],
   ...['--old-ca-key', at(`${from}-ca.key`)],
 ];
-const rotate = (...words: readonly string[]) => callE2d('pki', 'rotate', ...flags(), ...words);
-const status = () => askE2d('pki', 'rotate', ...flags(), '--status');
+const rotate = (...args: readonly string[]) => callE2d('pki', 'rotate', ...flags(), ...args);
+const status = () => callE2dJson('pki', 'rotate', ...flags(), '--status');
 
 /** Returns how etcd responds to a client with a certificate from this CA: `ok` or an error code. */
-async function answerTo(name: keyof typeof authorities): Promise<string> {
-  const pair = authorities[name].issue('somebody', [], { usages: ['client'] });
+async function tryReadWith(name: keyof typeof cas): Promise<string> {
+  const pair = cas[name].issue('somebody', [], { usages: ['client'] });
   const [certificate, key] = [Buffer.from(pair.certificate), Buffer.from(pair.key)];
   const ca = Buffer.from(
-    Object.values(authorities)
+    Object.values(cas)
       .map((one) => one.certificate)
       .join(''),
   );
@@ -150,7 +150,7 @@ async function answerTo(name: keyof typeof authorities): Promise<string> {
   try {
     return await endpoint.linearizableRead({ timeoutMs: 3_000 }).then(
       () => 'ok',
-      (problem) => plainErrorOf(problem).code,
+      (error) => plainErrorOf(error).code,
     );
   } finally {
     endpoint.close();
@@ -158,15 +158,15 @@ async function answerTo(name: keyof typeof authorities): Promise<string> {
 }
 
 test('no rotation starts before every member has reported, or with a wrong CA or key', async () => {
-  expect(await rotate(...to('next'))).toMatchObject({
+  expect(await rotate(...rotationFlags('next'))).toMatchObject({
     exit: 1,
     err: expect.stringContaining('Member m0 has not reported which CAs it trusts'),
   });
   await follower.look();
-  const unknown = await rotate(...to('next'), '--old-ca-cert', at('third-ca.crt'));
+  const unknown = await rotate(...rotationFlags('next'), '--old-ca-cert', at('third-ca.crt'));
   expect(unknown.err).toContain('No node trusts the old CA "CN=third-ca"');
-  expect((await rotate(...to('old'))).err).toContain('contains no certificate');
-  const unconfirmed = await rotate(...to('next', 'third'));
+  expect((await rotate(...rotationFlags('old'))).err).toContain('contains no certificate');
+  const unconfirmed = await rotate(...rotationFlags('next', 'third'));
   expect(unconfirmed.err).toContain('The private key does not match the old CA');
   expect(await rotate('--abort')).toMatchObject({
     exit: 1,
@@ -177,25 +177,30 @@ test('no rotation starts before every member has reported, or with a wrong CA or
 });
 
 test('two concurrent commands rotate once, and old clients work until --drop-old', async () => {
-  follower.run(ending.signal).catch(() => undefined);
+  follower.run(followerController.signal).catch(() => undefined);
   // Run the requested work, as the chart does.
   follower.demand$.subscribe((demand) => {
     if (demand?.work) void follower.follow(demand.work).catch(() => undefined);
   });
-  expect((await rotate(...to('next'), '--drop-old')).err).toContain('Cannot drop the old CA yet');
-  const [one, other] = await Promise.all([rotate(...to('next')), rotate(...to('next'))]);
+  expect((await rotate(...rotationFlags('next'), '--drop-old')).err).toContain(
+    'Cannot drop the old CA yet',
+  );
+  const [one, other] = await Promise.all([
+    rotate(...rotationFlags('next')),
+    rotate(...rotationFlags('next')),
+  ]);
   for (const { exit, out, err } of [one, other]) {
     expect({ exit, err }).toEqual({ exit: 0, err: expect.stringContaining('--drop-old') });
     expect(out).toContain('phase 2 of 3 (reissue)');
   }
-  const begun = [one, other].filter(({ err }) => err.includes('CA rotation started'));
-  expect(begun).toHaveLength(1);
+  const started = [one, other].filter(({ err }) => err.includes('CA rotation started'));
+  expect(started).toHaveLength(1);
   expect(`${one.err}${other.err}`.match(/Reissued the server certificate/g)).toHaveLength(1);
   expect(restarts).toBe(1);
-  expect([await answerTo('old'), await answerTo('next')]).toEqual(['ok', 'ok']);
+  expect([await tryReadWith('old'), await tryReadWith('next')]).toEqual(['ok', 'ok']);
   const [server] = readCertificates(await readFile(at('server.crt')));
   expect(server?.issuer).toBe('CN=next-ca');
-  expect(await rotate(...to('third'))).toMatchObject({
+  expect(await rotate(...rotationFlags('third'))).toMatchObject({
     exit: 1,
     err: expect.stringContaining('Another CA rotation is in progress'),
   });
@@ -203,27 +208,27 @@ test('two concurrent commands rotate once, and old clients work until --drop-old
 });
 
 test('--drop-old removes the old CA, and repeating the command changes nothing', async () => {
-  const { exit, err, out } = await rotate(...to('next'), '--drop-old');
+  const { exit, err, out } = await rotate(...rotationFlags('next'), '--drop-old');
   expect({ exit, err }).toEqual({ exit: 0, err: expect.stringContaining('phase 3 of 3') });
   expect(out).toContain('done, only the new CA is trusted');
   expect(restarts).toBe(2);
-  expect(await readFile(at('ca.crt'), 'utf8')).toBe(authorities.next.certificate);
-  expect([await answerTo('old'), await answerTo('next')]).toEqual(['unavailable', 'ok']);
+  expect(await readFile(at('ca.crt'), 'utf8')).toBe(cas.next.certificate);
+  expect([await tryReadWith('old'), await tryReadWith('next')]).toEqual(['unavailable', 'ok']);
   expect(await status()).toMatchObject({ rotation: { phase: 'done' }, reissued: {} });
-  expect((await rotate(...to('next'))).out).toContain('done');
+  expect((await rotate(...rotationFlags('next'))).out).toContain('done');
   expect(restarts).toBe(2);
 });
 
 test('an aborted rotation keeps the previous CA', async () => {
-  const begun = rotate(...to('third', 'next'));
+  const started = rotate(...rotationFlags('third', 'next'));
   await waitUntil(async () => JSON.stringify(await status()).includes('trust-both'), {
     what: 'the rotation has started',
     withinMs: 10_000,
   });
   const aborted = await rotate('--abort');
-  const { exit, err } = await begun;
+  const { exit, err } = await started;
   expect(aborted).toMatchObject({ exit: 0, out: expect.stringContaining('CA rotation: aborted') });
   expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('was aborted') });
-  expect(await readFile(at('ca.crt'), 'utf8')).toBe(authorities.next.certificate);
-  expect(await answerTo('third')).toBe('unavailable');
+  expect(await readFile(at('ca.crt'), 'utf8')).toBe(cas.next.certificate);
+  expect(await tryReadWith('third')).toBe('unavailable');
 });

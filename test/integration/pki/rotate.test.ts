@@ -4,16 +4,16 @@ import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { reachOverTls } from '../../support/client-access.ts';
+import { registerTlsEndpoint } from '../../support/client-access.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
-const life = { to: new Date(Date.now() + 90 * 86_400_000) };
+const validity = { to: new Date(Date.now() + 90 * 86_400_000) };
 
-async function rotating() {
-  const next = new CertificateAuthority('next-ca', life);
+async function prepareRotation() {
+  const next = new CertificateAuthority('next-ca', validity);
   const tls = { ownFiles: true, alsoTrusted: next.certificate };
   const cluster = new TestCluster({ size: 3, tls });
   onTestFinished(() => cluster.destroy());
@@ -22,24 +22,24 @@ async function rotating() {
   const newCa = files.file('next-ca.crt', next.certificate);
   const newKey = files.file('next-ca.key', next.key);
   /** Starts the command on a node as an operator would. It has no deadline. */
-  const rotate = (...words: readonly string[]) => {
+  const rotate = (...extraArgs: readonly string[]) => {
     const { host } = cluster.node(0);
     const flags = ['--host', host, '-n', '3', ...files.flagsFor(host)];
-    const authority = ['--new-ca-cert', newCa, '--new-ca-key', newKey];
-    const args = [main, 'pki', 'rotate', ...flags, ...authority, ...words];
+    const newCaFlags = ['--new-ca-cert', newCa, '--new-ca-key', newKey];
+    const args = [main, 'pki', 'rotate', ...flags, ...newCaFlags, ...extraArgs];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
     onTestFinished(() => void child.kill('SIGKILL'));
-    return saying(child);
+    return captureOutput(child);
   };
   /**
    * Gives clients certificates from the new CA. The tests' client for etcd's JSON gateway is one of
    * them.
    */
   const renewClients = () => {
-    const pair = next.issue('etcd client', [], { ...life, usages: ['client'] });
+    const pair = next.issue('etcd client', [], { ...validity, usages: ['client'] });
     const { certificate, key } = files.pairFiles('client', pair);
     for (const { endpoint } of cluster.nodes) {
-      reachOverTls(endpoint, { ca: files.caFile, certificate, key });
+      registerTlsEndpoint(endpoint, { ca: files.caFile, certificate, key });
     }
   };
   const certificatesIn = (name: string) =>
@@ -50,7 +50,7 @@ async function rotating() {
 }
 
 /** Collects the output of a running command. */
-function saying(child: ChildProcess) {
+function captureOutput(child: ChildProcess) {
   const said = { text: '' };
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on('data', (chunk: Buffer) => {
@@ -62,7 +62,7 @@ function saying(child: ChildProcess) {
 }
 
 test('a cluster rotates its CA under writes, although the command is killed midway', async () => {
-  const { cluster, rotate, renewClients, certificatesIn } = await rotating();
+  const { cluster, rotate, renewClients, certificatesIn } = await prepareRotation();
   const before = await cluster.startHealthy();
   const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
   const writer = cluster.writer();
@@ -94,24 +94,24 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   expect(writer.longestGapMs(fromMs)).toBeLessThan(5_000);
   await writer.assertAllAcknowledged(cluster.node(1).gateway);
   renewClients();
-  const later = cluster.writer();
-  await later.hasWritten(20);
+  const newWriter = cluster.writer();
+  await newWriter.hasWritten(20);
 
   const third = rotate('--drop-old');
   expect({ exit: await third.ended, said: third.said.text }).toEqual({
     exit: 0,
     said: expect.stringContaining('done, only the new CA is trusted'),
   });
-  await later.hasWritten(20);
-  for (const authorities of certificatesIn('ca')) {
-    expect(authorities.map(({ subject }) => subject)).toEqual(['CN=next-ca']);
+  await newWriter.hasWritten(20);
+  for (const cas of certificatesIn('ca')) {
+    expect(cas.map(({ subject }) => subject)).toEqual(['CN=next-ca']);
   }
-  await later.stop();
-  expect(later.longestGapMs()).toBeLessThan(5_000);
+  await newWriter.stop();
+  expect(newWriter.longestGapMs()).toBeLessThan(5_000);
   for (const { endpoint } of cluster.nodes) {
     const gateway = new EtcdGateway(endpoint);
     onTestFinished(() => gateway.close());
-    await later.assertAllAcknowledged(gateway);
+    await newWriter.assertAllAcknowledged(gateway);
     const { members } = await gateway.members({ linearizable: true });
     expect(members.map(({ id }) => id).sort()).toEqual(before.members.map(({ id }) => id).sort());
   }

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { toPem } from '../../../src/pki/pem.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import {
   type EtcdCluster,
   emptyEtcdCluster,
@@ -23,7 +23,7 @@ type Profile = (typeof profiles)[number];
  * The first e2d encoded names as PrintableString. That matters because etcd compares names byte by
  * byte.
  */
-const firstE2dRequest = `
+const goE2dOpensslConfig = `
 [req]
 distinguished_name = name
 x509_extensions = authority
@@ -48,64 +48,64 @@ authorityKeyIdentifier = keyid
 subjectAltName = IP:10.9.8.7, IP:127.0.0.1, IP:10.9.8.7
 `;
 
-interface Said {
+interface CommandResult {
   readonly status: number | null;
   readonly text: string;
 }
 
-function openssl(...words: readonly string[]): Said {
-  const { status, stdout, stderr } = spawnSync('openssl', words, { encoding: 'utf8' });
+function openssl(...args: readonly string[]): CommandResult {
+  const { status, stdout, stderr } = spawnSync('openssl', args, { encoding: 'utf8' });
   return { status, text: `${stdout}${stderr}` };
 }
 
-function openssled(...words: readonly string[]): string {
-  const { status, text } = openssl(...words);
-  if (status !== 0) throw new Error(`openssl ${words.join(' ')}: ${text}`);
+function opensslOrThrow(...args: readonly string[]): string {
+  const { status, text } = openssl(...args);
+  if (status !== 0) throw new Error(`openssl ${args.join(' ')}: ${text}`);
   return text;
 }
 
-async function pki(...words: readonly string[]): Promise<string> {
-  const { exit, out, err } = await callE2d('pki', ...words);
+async function pki(...args: readonly string[]): Promise<string> {
+  const { exit, out, err } = await callE2d('pki', ...args);
   expect({ exit, err }).toEqual({ exit: 0, err: '' });
   return out;
 }
 
-const authorityFlags = (dir: string) => [
+const caFlags = (dir: string) => [
   ...['--ca-cert', join(dir, 'ca.crt'), '--ca-key', join(dir, 'ca.key')],
 ];
 
 const init = (algorithm: string) => (dir: string) =>
-  pki('init', ...authorityFlags(dir), '--algorithm', algorithm);
+  pki('init', ...caFlags(dir), '--algorithm', algorithm);
 
 /** Creates a CA like the first e2d's, with the key that encrypted its fixture snapshots. */
-async function firstE2d(dir: string): Promise<void> {
+async function createGoE2dCa(dir: string): Promise<void> {
   const der = await readFile(join(root, 'test/fixtures/e2d-go-snapshots/ca-key.der'));
   const [config, key] = [join(dir, 'request.conf'), join(dir, 'ca.key')];
-  await writeFile(config, firstE2dRequest);
+  await writeFile(config, goE2dOpensslConfig);
   await writeFile(key, toPem('RSA PRIVATE KEY', der), { mode: 0o600 });
-  const asked = ['-x509', '-new', '-sha256', '-days', '1825', '-config', config];
-  openssled('req', ...asked, '-key', key, '-out', join(dir, 'ca.crt'));
+  const requested = ['-x509', '-new', '-sha256', '-days', '1825', '-config', config];
+  opensslOrThrow('req', ...requested, '-key', key, '-out', join(dir, 'ca.crt'));
 }
 
 describe.each([
   ['ecdsa-p256', init('ecdsa-p256')],
   ['rsa-2048', init('rsa-2048')],
-  ['the first e2d', firstE2d],
-])('certificates from a CA made with %s', (_, makeAuthority) => {
+  ['the first e2d', createGoE2dCa],
+])('certificates from a CA made with %s', (_, createCa) => {
   let dir: string;
   let cluster: EtcdCluster;
   const at = (name: string) => join(dir, name);
   const show = (name: string, ...what: readonly string[]) =>
-    openssled('x509', '-noout', '-in', at(`${name}.crt`), ...what);
+    opensslOrThrow('x509', '-noout', '-in', at(`${name}.crt`), ...what);
 
   beforeAll(async () => {
     dir = await mkdtemp(join(tmpdir(), 'e2d-pki-files-'));
     cluster = await emptyEtcdCluster();
     for (const scheme of ['https', 'https'] as const) await cluster.addBlank(scheme, scheme);
-    await makeAuthority(dir);
+    await createCa(dir);
     const addresses = cluster.clientUrls.map((url) => new URL(url).hostname);
     const hosts = [...addresses, 'db1.example', 'fd00::5'].join();
-    await pki('gencerts', ...authorityFlags(dir), '--output-dir', dir, '--hosts', hosts);
+    await pki('gencerts', ...caFlags(dir), '--output-dir', dir, '--hosts', hosts);
   });
 
   afterAll(async () => {
@@ -129,14 +129,16 @@ describe.each([
     expect(verify('peer', 'sslserver', '-verify_ip', '127.0.0.1')).toBe(true);
     expect(verify('server', 'sslserver', '-verify_ip', 'fd00::6')).toBe(false);
     for (const name of ['ca', ...profiles]) {
-      expect(openssled('pkey', '-in', at(`${name}.key`), '-pubout')).toBe(show(name, '-pubkey'));
+      expect(opensslOrThrow('pkey', '-in', at(`${name}.key`), '-pubout')).toBe(
+        show(name, '-pubkey'),
+      );
     }
   });
 
   test('have the extensions of their profiles', () => {
-    const asked = 'keyUsage,extendedKeyUsage,basicConstraints,subjectAltName';
-    const said = (name: string) => {
-      const lines = show(name, '-ext', asked).split('\n');
+    const requested = 'keyUsage,extendedKeyUsage,basicConstraints,subjectAltName';
+    const describeCertificates = (name: string) => {
+      const lines = show(name, '-ext', requested).split('\n');
       return lines.map((line) => line.trim().replace(/^X509v3 /, '')).filter((line) => line !== '');
     };
     const leaf = ['Key Usage: critical', 'Digital Signature, Key Encipherment'];
@@ -146,21 +148,21 @@ describe.each([
       'Subject Alternative Name:',
       expect.stringMatching(/^IP Address:127\..*:FD00:0/),
     ];
-    expect(said('server')).toEqual([...leaf, ...usages, ...end, ...names]);
-    expect(said('peer')).toEqual([
+    expect(describeCertificates('server')).toEqual([...leaf, ...usages, ...end, ...names]);
+    expect(describeCertificates('peer')).toEqual([
       ...leaf,
       usages[0],
       `${usages[1]}, TLS Web Client Authentication`,
       ...end,
       ...names,
     ]);
-    expect(said('client')).toEqual([
+    expect(describeCertificates('client')).toEqual([
       ...leaf,
       'Extended Key Usage:',
       'TLS Web Client Authentication',
       ...end,
     ]);
-    expect(said('ca')).toEqual([
+    expect(describeCertificates('ca')).toEqual([
       ...['Key Usage: critical', 'Certificate Sign, CRL Sign'],
       ...['Basic Constraints: critical', 'CA:TRUE'],
     ]);
@@ -170,8 +172,8 @@ describe.each([
   });
 
   test('are listed by pki status with the serial and expiry that openssl shows', async () => {
-    const { files } = await askE2d('pki', 'status', '--dir', dir);
-    const told = (files as readonly Listed[]).map(({ file, certificates, problems }) => ({
+    const { files } = await callE2dJson('pki', 'status', '--dir', dir);
+    const reported = (files as readonly ListedFile[]).map(({ file, certificates, problems }) => ({
       file,
       problems,
       serials: certificates.map(({ serial, notAfter }) => [serial, new Date(notAfter)]),
@@ -181,7 +183,7 @@ describe.each([
       const [, end = ''] = /notAfter=(.+)/.exec(show(name, '-enddate')) ?? [];
       return { file: at(`${name}.crt`), problems: [], serials: [[serial, new Date(end)]] };
     });
-    expect(told).toEqual(expected);
+    expect(reported).toEqual(expected);
   });
 
   test('let etcd serve only clients that present one, and are renewed without a restart', async () => {
@@ -205,53 +207,54 @@ describe.each([
     });
     expect(await etcdctl(secondUrl, dir, 'client', 'get', 'kept')).toContain('yes');
     expect(await etcdctl(clientUrl, dir, null, 'put', 'kept', 'no')).toBeNull();
-    const ask = (url: string, name: string | null) => version(url, dir, name);
+    const requestVersion = (url: string, name: string | null) => fetchVersion(url, dir, name);
     for (const url of [clientUrl, peerUrl]) {
-      expect(await ask(url, 'peer')).toMatchObject({ status: 200 });
-      for (const stranger of [null, 'server']) {
-        expect(await ask(url, stranger)).toMatchObject({ status: null });
+      expect(await requestVersion(url, 'peer')).toMatchObject({ status: 200 });
+      for (const rejectedProfile of [null, 'server']) {
+        expect(await requestVersion(url, rejectedProfile)).toMatchObject({ status: null });
       }
     }
     const names = 'keyUsage,extendedKeyUsage,basicConstraints,subjectAltName';
-    const said = () => profiles.map((name) => show(name, '-subject', '-issuer', '-ext', names));
-    const before = said();
+    const describeCertificates = () =>
+      profiles.map((name) => show(name, '-subject', '-issuer', '-ext', names));
+    const before = describeCertificates();
     await pki('renew', '--dir', dir);
-    expect(said()).toEqual(before);
+    expect(describeCertificates()).toEqual(before);
     for (const [url, name] of [[clientUrl, 'server'] as const, [peerUrl, 'peer'] as const]) {
       const { serialNumber } = new X509Certificate(await readFile(at(`${name}.crt`)));
-      expect(await ask(url, 'client')).toEqual({ status: 200, serial: serialNumber });
+      expect(await requestVersion(url, 'client')).toEqual({ status: 200, serial: serialNumber });
     }
     expect(await etcdctl(clientUrl, dir, 'client', 'get', 'kept')).toContain('yes');
   });
 });
 
 test('a certificate of the first e2d keeps its subject and extensions when renewed', async () => {
-  const dir = await temporaryFolder();
-  await firstE2d(dir);
+  const dir = await temporaryDirectory();
+  await createGoE2dCa(dir);
   const at = (name: string) => join(dir, name);
   const config = ['-config', at('request.conf')];
   const subject = ['-subj', '/C=US/ST=L/L=MA/CN=etcd server'];
-  const made = ['-newkey', 'rsa:2048', '-noenc', '-keyout', at('server.key')];
-  openssled('req', '-new', ...made, ...config, ...subject, '-out', at('server.csr'));
+  const keyFlags = ['-newkey', 'rsa:2048', '-noenc', '-keyout', at('server.key')];
+  opensslOrThrow('req', '-new', ...keyFlags, ...config, ...subject, '-out', at('server.csr'));
   const signed = ['-CA', at('ca.crt'), '-CAkey', at('ca.key'), '-days', '30'];
   const extensions = ['-extfile', at('request.conf'), '-extensions', 'leaf'];
   const out = ['-out', at('server.crt')];
-  openssled('x509', '-req', '-in', at('server.csr'), ...signed, ...extensions, ...out);
+  opensslOrThrow('x509', '-req', '-in', at('server.csr'), ...signed, ...extensions, ...out);
   const show = () => {
     const names = 'keyUsage,extendedKeyUsage,basicConstraints,subjectAltName';
-    return openssled('x509', '-noout', '-in', at('server.crt'), '-subject', '-ext', names);
+    return opensslOrThrow('x509', '-noout', '-in', at('server.crt'), '-subject', '-ext', names);
   };
   const before = show();
   await pki('renew', '--dir', dir);
   expect(show()).toBe(before);
   const trust = ['-x509_strict', '-CAfile', at('ca.crt'), '-purpose', 'sslserver'];
-  openssled('verify', ...trust, '-verify_ip', '10.9.8.7', at('server.crt'));
+  opensslOrThrow('verify', ...trust, '-verify_ip', '10.9.8.7', at('server.crt'));
 });
 
 test('files get fixed modes regardless of umask, and are not overwritten without --force', async () => {
-  const dir = await temporaryFolder();
-  const e2d = (mask: string, ...words: readonly string[]) => {
-    const line = [process.execPath, join(root, 'dist/src/cli/main.js'), 'pki', ...words];
+  const dir = await temporaryDirectory();
+  const e2d = (mask: string, ...args: readonly string[]) => {
+    const line = [process.execPath, join(root, 'dist/src/cli/main.js'), 'pki', ...args];
     const script = `umask ${mask}; exec "$@"`;
     return spawnSync('sh', ['-c', script, 'sh', ...line], { cwd: dir, encoding: 'utf8' });
   };
@@ -287,7 +290,7 @@ test('files get fixed modes regardless of umask, and are not overwritten without
 });
 
 /** Kills the process after it has renamed the key into place, but before the certificate. */
-const endsAfterOneFile = `data:text/javascript,${encodeURIComponent(`
+const killAfterFirstRename = `data:text/javascript,${encodeURIComponent(`
   import files from 'node:fs/promises';
   import { syncBuiltinESMExports } from 'node:module';
   const { rename } = files;
@@ -299,14 +302,14 @@ const endsAfterOneFile = `data:text/javascript,${encodeURIComponent(`
 `)}`;
 
 test('the next renewal repairs one that was killed midway, and leaves no temporary files', async () => {
-  const dir = await temporaryFolder();
+  const dir = await temporaryDirectory();
   await init('ecdsa-p256')(dir);
-  await pki('gencerts', ...authorityFlags(dir), '--output-dir', dir, '--hosts', '10.9.8.7');
+  await pki('gencerts', ...caFlags(dir), '--output-dir', dir, '--hosts', '10.9.8.7');
   const names = (await readdir(dir)).sort();
   const main = join(root, 'dist/src/cli/main.js');
   const killed = spawnSync(
     process.execPath,
-    ['--import', endsAfterOneFile, main, 'pki', 'renew', '--dir', dir],
+    ['--import', killAfterFirstRename, main, 'pki', 'renew', '--dir', dir],
     { encoding: 'utf8' },
   );
   expect(killed.signal).toBe('SIGKILL');
@@ -319,13 +322,13 @@ test('the next renewal repairs one that was killed midway, and leaves no tempora
   expect((await readdir(dir)).sort()).toEqual(names);
 });
 
-async function temporaryFolder(): Promise<string> {
+async function temporaryDirectory(): Promise<string> {
   const dir = await mkdtemp(join(tmpdir(), 'e2d-pki-files-'));
   onTestFinished(() => rm(dir, { recursive: true, force: true }));
   return dir;
 }
 
-interface Listed {
+interface ListedFile {
   readonly file: string;
   readonly problems: readonly string[];
   readonly certificates: readonly { readonly serial: string; readonly notAfter: string }[];
@@ -335,21 +338,21 @@ interface Listed {
 function etcdctl(
   url: string,
   dir: string,
-  ...[name, ...words]: readonly [string | null, ...string[]]
+  ...[name, ...args]: readonly [string | null, ...string[]]
 ): Promise<string | null> {
-  const shown =
+  const clientCert =
     name === null ? [] : ['--cert', join(dir, `${name}.crt`), '--key', join(dir, `${name}.key`)];
   const trust = ['--endpoints', url, '--cacert', join(dir, 'ca.crt'), '--command-timeout', '2s'];
-  const program = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdctl');
+  const binary = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdctl');
   const env = { PATH: process.env['PATH'], ETCDCTL_API: '3' };
   return new Promise((settle) => {
-    execFile(program, [...trust, ...shown, ...words], { env }, (error, stdout) =>
+    execFile(binary, [...trust, ...clientCert, ...args], { env }, (error, stdout) =>
       settle(error === null ? stdout : null),
     );
   });
 }
 
-interface Asked {
+interface VersionResponse {
   readonly status: number | null;
   readonly serial: string | null;
 }
@@ -358,17 +361,21 @@ interface Asked {
  * Requests /version with this client certificate. Returns the HTTP status and the server
  * certificate's serial.
  */
-async function version(url: string, dir: string, name: string | null): Promise<Asked> {
+async function fetchVersion(
+  url: string,
+  dir: string,
+  name: string | null,
+): Promise<VersionResponse> {
   const read = (file: string) => readFile(join(dir, file));
-  const shown =
+  const clientCert =
     name === null ? {} : { cert: await read(`${name}.crt`), key: await read(`${name}.key`) };
-  const options = { ca: await read('ca.crt'), ...shown, agent: false, timeout: 5_000 };
+  const options = { ca: await read('ca.crt'), ...clientCert, agent: false, timeout: 5_000 };
   return new Promise((settle) => {
-    get(`${url}/version`, options, (answer) => {
-      const { socket, statusCode = null } = answer;
+    get(`${url}/version`, options, (response) => {
+      const { socket, statusCode = null } = response;
       const peer = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
       settle({ status: statusCode, serial: peer?.serialNumber ?? null });
-      answer.destroy();
+      response.destroy();
     }).on('error', () => settle({ status: null, serial: null }));
   });
 }

@@ -15,9 +15,9 @@ class Run {
   readonly #child: ChildProcess;
   readonly ended: Promise<number | NodeJS.Signals | null>;
 
-  constructor(argv: readonly string[], folder: string) {
+  constructor(argv: readonly string[], directory: string) {
     this.#child = spawn(argv[0] ?? '', argv.slice(1), {
-      env: { ...process.env, TMPDIR: folder, TERM: 'xterm' },
+      env: { ...process.env, TMPDIR: directory, TERM: 'xterm' },
       stdio: 'pipe',
     });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
@@ -47,22 +47,22 @@ class Run {
   }
 }
 
-let folder: string;
+let directory: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'e2d-pg-'));
+  directory = mkdtempSync(join(tmpdir(), 'e2d-pg-'));
 });
 afterEach(() => {
-  for (const pid of processesIn(folder)) signal(pid, 'SIGKILL');
-  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  for (const pid of processesIn(directory)) signal(pid, 'SIGKILL');
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 });
 
 function playground(...args: string[]): Run {
-  return new Run([process.execPath, main, 'playground', ...args], folder);
+  return new Run([process.execPath, main, 'playground', ...args], directory);
 }
 
 /** Lists the playgrounds' directories. Their names also identify the network namespaces. */
-function folders(): string[] {
-  return readdirSync(folder).filter((name) => name.startsWith('e2d-playground-'));
+function listSandboxes(): string[] {
+  return readdirSync(directory).filter((name) => name.startsWith('e2d-playground-'));
 }
 
 function namespacesOf(sandboxes: readonly string[]): string[] {
@@ -73,8 +73,8 @@ function namespacesOf(sandboxes: readonly string[]): string[] {
 
 function expectNothingLeft(sandboxes: readonly string[]): void {
   expect(sandboxes.length).toBeGreaterThan(0);
-  expect(folders()).toEqual([]);
-  expect(processesIn(folder)).toEqual([]);
+  expect(listSandboxes()).toEqual([]);
+  expect(processesIn(directory)).toEqual([]);
   expect(namespacesOf(sandboxes)).toEqual([]);
 }
 
@@ -82,7 +82,7 @@ describe('e2d playground --script', () => {
   test('runs a scenario that ends as expected, and leaves nothing behind', async () => {
     const run = playground('--script', 'kill-leader');
     await run.says(/ 2 Kill e2d and etcd on the leader/);
-    const sandboxes = folders();
+    const sandboxes = listSandboxes();
     expect(await run.ended, run.output).toBe(0);
     expect(run.output).toMatch(
       /Done after [\d.]+ s: n\d is the leader; writes were interrupted for [\d.]+ s\./,
@@ -96,21 +96,21 @@ describe('e2d playground --script', () => {
   test('cleans up after a killed playground, and after itself on SIGTERM', async () => {
     const killed = playground('--script', 'pause');
     await killed.says(/n\d starts etcd/);
-    await waitUntil(() => processesIn(folder, 'etcd').length === 3, {
+    await waitUntil(() => processesIn(directory, 'etcd').length === 3, {
       what: 'three etcd processes run',
       withinMs: 10_000,
     });
-    const first = folders();
+    const first = listSandboxes();
     killed.signal('SIGKILL');
     expect(await killed.ended).toBe('SIGKILL');
-    expect(processesIn(folder, 'etcd')).toHaveLength(3);
+    expect(processesIn(directory, 'etcd')).toHaveLength(3);
 
     const ended = playground('--script', 'pause');
     await ended.says(/n\d starts etcd/);
     expect(ended.output).toContain(
-      `Removed the leftover directory ${join(folder, first[0] ?? '')}.\n`,
+      `Removed the leftover directory ${join(directory, first[0] ?? '')}.\n`,
     );
-    const second = folders();
+    const second = listSandboxes();
     expect(second).toHaveLength(1);
     expect(second).not.toEqual(first);
     ended.signal('SIGTERM');
@@ -125,33 +125,36 @@ describe('e2d playground', () => {
     const run = playground();
     expect(await run.ended).toBe(2);
     expect(run.output).toMatch(/^e2d: The interactive playground needs a terminal\./);
-    expect(folders()).toEqual([]);
+    expect(listSandboxes()).toEqual([]);
   });
 
   /** The util-linux command that runs another command in a pseudo-terminal. */
-  const typescript = 'script';
-  const hasIt = spawnSync(typescript, ['--version'], { stdio: 'ignore' }).status === 0;
-  test.skipIf(!hasIt)('is controlled with keys, and restores the terminal on exit', async () => {
-    const command = `stty cols 100 rows 30; "${process.execPath}" "${main}" playground -n 1`;
-    const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
-    await run.says(/leader n1/);
-    const sandboxes = folders();
-    await run.says(/[1-9]\d* writes\/s/);
-    run.press('k');
-    await run.says(/you .*kill etcd on n1/);
-    await run.says(/etcd was killed by SIGKILL/);
-    run.press('q');
-    expect(await run.ended, run.output.slice(-2_000)).toBe(0);
-    expect(run.output.split(`${csi}?1049h`)).toHaveLength(2);
-    expect(run.output.split(`${csi}?1049l`)).toHaveLength(2);
-    expect(run.output.indexOf(`${csi}?25h`)).toBeGreaterThan(run.output.indexOf('leader n1'));
-    expectNothingLeft(sandboxes);
-  });
+  const scriptCommand = 'script';
+  const hasScript = spawnSync(scriptCommand, ['--version'], { stdio: 'ignore' }).status === 0;
+  test.skipIf(!hasScript)(
+    'is controlled with keys, and restores the terminal on exit',
+    async () => {
+      const command = `stty cols 100 rows 30; "${process.execPath}" "${main}" playground -n 1`;
+      const run = new Run([scriptCommand, '-qec', command, '/dev/null'], directory);
+      await run.says(/leader n1/);
+      const sandboxes = listSandboxes();
+      await run.says(/[1-9]\d* writes\/s/);
+      run.press('k');
+      await run.says(/you .*kill etcd on n1/);
+      await run.says(/etcd was killed by SIGKILL/);
+      run.press('q');
+      expect(await run.ended, run.output.slice(-2_000)).toBe(0);
+      expect(run.output.split(`${csi}?1049h`)).toHaveLength(2);
+      expect(run.output.split(`${csi}?1049l`)).toHaveLength(2);
+      expect(run.output.indexOf(`${csi}?25h`)).toBeGreaterThan(run.output.indexOf('leader n1'));
+      expectNothingLeft(sandboxes);
+    },
+  );
 
-  test.skipIf(!hasIt)(
+  test.skipIf(!hasScript)(
     'shows an address for external clients, and keeps its data with --keep',
     async () => {
-      const kept = join(folder, 'kept');
+      const kept = join(directory, 'kept');
       const play = `playground -n 1 --keep ${kept}`;
       const command = `stty cols 100 rows 30; "${process.execPath}" "${main}" ${play}`;
       const etcdctl = join(`${process.env['E2D_ETCD_BIN_DIR']}`, 'etcdctl');
@@ -159,16 +162,16 @@ describe('e2d playground', () => {
         ['put', 'mine', '1'],
         ['get', 'mine', '--print-value-only'],
       ]) {
-        const run = new Run([typescript, '-qec', command, '/dev/null'], folder);
+        const run = new Run([scriptCommand, '-qec', command, '/dev/null'], directory);
         await run.says(/leader n1/);
         const [, address = ''] = /client endpoint: ([\d.:]+)/.exec(run.output) ?? [];
         const flags = ['--endpoints', address, '--command-timeout', '60s'];
-        const said = execFileSync(etcdctl, [...flags, ...call], { encoding: 'utf8' });
-        expect(said.trim()).toBe(call[0] === 'put' ? 'OK' : '1');
+        const output = execFileSync(etcdctl, [...flags, ...call], { encoding: 'utf8' });
+        expect(output.trim()).toBe(call[0] === 'put' ? 'OK' : '1');
         run.press('q');
         expect(await run.ended, run.output.slice(-2_000)).toBe(0);
         expect(run.output).toContain(`The data is kept in ${kept}.`);
-        expect(processesIn(folder)).toEqual([]);
+        expect(processesIn(directory)).toEqual([]);
       }
     },
   );

@@ -13,7 +13,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 type Damage = (member: string, text: string) => Promise<void>;
 
 const withinMs = 120_000;
-const memberOf = (node: TestNode) => join(node.dataDir, 'member');
+const memberDirOf = (node: TestNode) => join(node.dataDir, 'member');
 
 /** A cluster whose backup holds only what the test saves, so that it is known what may be lost. */
 class Scenario {
@@ -41,7 +41,8 @@ class Scenario {
       revision = await gateway.put(`/app/${this.#round}-${n}`, value, 30_000);
     }
     for (const node of this.cluster.nodes) {
-      const stored = async () => (await readDatabaseEnd(join(memberOf(node), 'snap/db'))).revision;
+      const stored = async () =>
+        (await readDatabaseEnd(join(memberDirOf(node), 'snap/db'))).revision;
       await waitUntil(async () => (await stored()) >= revision, {
         what: `${node.name} has committed revision ${revision}`,
         withinMs,
@@ -56,9 +57,9 @@ class Scenario {
   }
 
   /** Crashes nodes, damages an older write on the victims, and starts the nodes again. */
-  async damage(how: Damage, victims: readonly TestNode[], crashed = victims): Promise<void> {
+  async damage(corrupt: Damage, victims: readonly TestNode[], crashed = victims): Promise<void> {
     await Promise.all(crashed.map((node) => node.killBoth()));
-    for (const node of victims) await how(memberOf(node), `/app/${this.#round}-20`);
+    for (const node of victims) await corrupt(memberDirOf(node), `/app/${this.#round}-20`);
     for (const node of crashed) node.start();
   }
 
@@ -100,9 +101,9 @@ class Scenario {
 
 /** Runs a command, and then again with the confirmation that it asks for. */
 async function confirm(node: TestNode, ...args: readonly string[]): Promise<string> {
-  const asked = await node.run(...args);
-  const [, lineage = ''] = /--yes --lineage (\S+)/.exec(asked.stderr) ?? [];
-  expect(asked.code, asked.stdout + asked.stderr).toBe(2);
+  const unconfirmed = await node.run(...args);
+  const [, lineage = ''] = /--yes --lineage (\S+)/.exec(unconfirmed.stderr) ?? [];
+  expect(unconfirmed.code, unconfirmed.stdout + unconfirmed.stderr).toBe(2);
   const { code, stdout, stderr } = await node.run(...args, '--yes', '--lineage', lineage);
   expect(code, stdout + stderr).toBe(0);
   return stdout;

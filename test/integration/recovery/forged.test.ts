@@ -11,15 +11,15 @@ import {
   appPairs,
   expectIdentity,
   identityOf,
-  type Past,
   prepareRollbackHistory,
+  type RollbackHistory,
   rollbackRequestFor,
 } from '../../support/recovery.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** A node that can gossip but cannot write to etcd. Its node ID sorts first. */
-function stranger(host: string, lineage: string): Announcement {
+function forgedAnnouncement(host: string, lineage: string): Announcement {
   return {
     nodeId: '000000000000',
     name: 'stranger',
@@ -38,19 +38,23 @@ function stranger(host: string, lineage: string): Announcement {
 }
 
 /** Returns what a coordinator announces after a rollback request. */
-function proposing(self: Announcement, peers: readonly Peer[], past: Past): Announcement {
+function withProposal(
+  self: Announcement,
+  peers: readonly Peer[],
+  history: RollbackHistory,
+): Announcement {
   const choice: PinnedSnapshot = {
-    id: past.snapshot.id,
-    revision: past.snapshot.revision,
-    replaces: past.lineage,
-    sha256: past.snapshot.content.sha256,
+    id: history.snapshot.id,
+    revision: history.snapshot.revision,
+    replaces: history.lineage,
+    sha256: history.snapshot.content.sha256,
   };
   const { withstands: _, ...known } = self;
   const step = planStep({
     identity: { ...known, memberId: null, plan: null },
     peers,
     nonce: '0011223344556677.0',
-    restore: { choice, hasFetched: false, order: rollbackRequestFor(past) },
+    restore: { choice, hasFetched: false, order: rollbackRequestFor(history) },
   });
   if (step.kind !== 'acknowledge') throw new Error(`no plan, but ${JSON.stringify(step)}`);
   const vote = { id: step.plan.id, stage: 'acknowledged' as const };
@@ -63,12 +67,12 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   const cluster = new TestCluster({ size: 3, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  const past = await prepareRollbackHistory(cluster, shelf);
+  const history = await prepareRollbackHistory(cluster, shelf);
   const etcdPids = cluster.nodes.map((node) => node.etcdPid);
   const writer = cluster.writer();
 
   const host = new LoopbackBlock().next();
-  const self = stranger(host, past.lineage);
+  const self = forgedAnnouncement(host, history.lineage);
   const gossip = createGossip({
     name: 'stranger',
     bind: { addr: host, port: 7980 },
@@ -86,7 +90,7 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
     what: 'the stranger knows all nodes',
     withinMs: 20_000,
   });
-  gossip.setMetadata(encodeAnnouncement(proposing(self, peers(), past)) ?? new Uint8Array());
+  gossip.setMetadata(encodeAnnouncement(withProposal(self, peers(), history)) ?? new Uint8Array());
 
   await waitUntil(() => cluster.nodes.filter((node) => refusal.test(node.log)).length === 2, {
     what: 'both nodes in the plan refuse it',
@@ -101,15 +105,15 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
   expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
 
   // All nodes continue their duties: a dead etcd is restarted, and snapshots are taken.
-  const claimed = cluster.nodes.filter((node) => refusal.test(node.log));
-  for (const node of claimed) {
+  const refusingNodes = cluster.nodes.filter((node) => refusal.test(node.log));
+  for (const node of refusingNodes) {
     const { warnings } = await node.isInState(/^active\.running/);
     expect(warnings.join()).toMatch(/ignoring .* rollback request that stranger sent by gossip/);
     await node.killEtcd();
     await cluster.isHealthy();
   }
   const revision = await cluster.node(0).gateway.put('/app/after', 'the claim', 5_000);
-  await shelf.hasSnapshot(revision, { lineage: past.lineage });
+  await shelf.hasSnapshot(revision, { lineage: history.lineage });
 
   await gossip.leave(2_000);
   await gossip.stop();
@@ -120,7 +124,7 @@ test('a node with only gossip access cannot roll back the cluster', async () => 
     await writer.assertAllAcknowledged(node.gateway);
     expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
     expect(await node.movedAside()).toEqual([]);
-    await expectIdentity(node, past.lineage);
+    await expectIdentity(node, history.lineage);
   }
   await expectEqualData(cluster.nodes);
 });

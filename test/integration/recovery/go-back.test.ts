@@ -8,15 +8,15 @@ import {
   appPairs,
   expectDiscardedStateBackedUp,
   expectIdentity,
-  expectOneAtATime,
+  expectNoOverlappingWrites,
   expectRolledBack,
-  hasLeft,
   identityOf,
-  jump,
   prepareRollbackHistory,
   requestRestoreWhenReady,
+  restoreRevisionJump,
   revisionOfMovedAsideData,
   rollbackRequestFor,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
@@ -34,18 +34,18 @@ test.each([3, 1])(
   'a cluster of %i rolls back, and clients never see two clusters at once',
   async (size) => {
     const { cluster, shelf } = await healthyCluster(size);
-    const past = await prepareRollbackHistory(cluster, shelf);
+    const history = await prepareRollbackHistory(cluster, shelf);
     const writers = cluster.nodes.map((node) => cluster.writer([node]));
     await Promise.all(writers.map((writer) => writer.hasWritten(20)));
-    await requestRestoreWhenReady(cluster.node(size - 1), rollbackRequestFor(past));
-    const lineage = await hasLeft(cluster, past.lineage);
+    await requestRestoreWhenReady(cluster.node(size - 1), rollbackRequestFor(history));
+    const lineage = await waitForNewLineage(cluster, history.lineage);
     await cluster.isHealthy();
     await Promise.all(writers.map((writer) => writer.hasWritten(10)));
     await Promise.all(writers.map((writer) => writer.stop()));
-    await expectRolledBack(cluster, past, lineage);
-    const secured = await expectDiscardedStateBackedUp(shelf, past);
-    const { lastRevisionBefore } = expectOneAtATime(writers);
-    expect(lastRevisionBefore).toBeGreaterThanOrEqual(secured.revision);
+    await expectRolledBack(cluster, history, lineage);
+    const safetySnapshot = await expectDiscardedStateBackedUp(shelf, history);
+    const { lastRevisionBefore } = expectNoOverlappingWrites(writers);
+    expect(lastRevisionBefore).toBeGreaterThanOrEqual(safetySnapshot.revision);
     const aside = await Promise.all(
       cluster.nodes.map(async (node) => {
         const [folder] = await node.movedAside();
@@ -56,27 +56,27 @@ test.each([3, 1])(
       Math.max(...aside),
       'what was acknowledged is in the data that was moved aside',
     ).toBeGreaterThanOrEqual(lastRevisionBefore);
-    const own = await shelf.hasSnapshot(jump, { lineage });
-    expect(own.parent?.lineage).toBe(past.lineage);
+    const newSnapshot = await shelf.hasSnapshot(restoreRevisionJump, { lineage });
+    expect(newSnapshot.parent?.lineage).toBe(history.lineage);
   },
 );
 
 test('a rollback stays in effect if the disk is lost before the new lineage has a snapshot', async () => {
   const { cluster, shelf, folder } = await healthyCluster(1);
   const node = cluster.node(0);
-  const past = await prepareRollbackHistory(cluster, shelf);
+  const history = await prepareRollbackHistory(cluster, shelf);
   await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
-  await requestRestoreWhenReady(node, rollbackRequestFor(past));
+  await requestRestoreWhenReady(node, rollbackRequestFor(history));
   await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
   renameSync(folder, `${folder}.away`);
-  await hasLeft(cluster, past.lineage);
+  await waitForNewLineage(cluster, history.lineage);
   await cluster.isHealthy();
   await node.killBoth();
   await node.loseDisk();
   renameSync(`${folder}.away`, folder);
   cluster.start();
   await cluster.isHealthy();
-  expect(await appPairs(node.endpoint)).toEqual(past.pairs);
+  expect(await appPairs(node.endpoint)).toEqual(history.pairs);
 });
 
 test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then replaced', async () => {
@@ -84,7 +84,7 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
   const first = await prepareRollbackHistory(cluster, shelf);
   const restored = await restore(first.snapshot.id, first.lineage);
   expect(restored.code, restored.stderr).toBe(0);
-  const lineage = await hasLeft(cluster, first.lineage);
+  const lineage = await waitForNewLineage(cluster, first.lineage);
   await expectRolledBack(cluster, first, lineage);
   const fresh = await expectDiscardedStateBackedUp(shelf, first);
   expect(restored.stdout).toContain(fresh.id);
@@ -100,9 +100,9 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
     });
   }
 
-  const forward = await restore(fresh.id, lineage);
-  expect(forward.code, forward.stderr).toBe(0);
-  const again = await hasLeft(cluster, lineage);
+  const undone = await restore(fresh.id, lineage);
+  expect(undone.code, undone.stderr).toBe(0);
+  const nextLineage = await waitForNewLineage(cluster, lineage);
   await cluster.isHealthy();
   const pairs = new Map(await appPairs(cluster.node(0).endpoint));
   expect(pairs.get('/app/later')).toBe('too late');
@@ -115,13 +115,13 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
   node.start();
   await cluster.isHealthy();
   await node.isSettled();
-  await expectIdentity(node, again);
+  await expectIdentity(node, nextLineage);
   expect((await identityOf(node)).memberId).not.toBe(memberId);
   expect(await appPairs(node.endpoint)).toEqual(await appPairs(cluster.node(0).endpoint));
 
-  function restore(id: string, of: string) {
+  function restore(id: string, fromLineage: string) {
     const { dataDir } = cluster.node(1);
-    const where = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${folder}`];
-    return runE2d('restore', id, '--yes', '--lineage', of, ...where);
+    const targetFlags = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${folder}`];
+    return runE2d('restore', id, '--yes', '--lineage', fromLineage, ...targetFlags);
   }
 });

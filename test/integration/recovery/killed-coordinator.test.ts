@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { killPoints } from '../../support/samples.ts';
-import { goBackWithKill, openScene } from './kills.ts';
+import { rollBackWithKill, startKillFixture } from './kills.ts';
 
 /**
  * The kill points, in order. Until the coordinator moves its data, the request dies with it.
  * However, other nodes may have seen the commit and then complete the restore.
  */
-const moments = [
+const killSteps = [
   ['securing', /"id":"secureBeforeRestore","src"/, 'as before'],
   ['choosing', /"id":"chooseSnapshot","src"/, 'as before'],
   ['staging', /"id":"stageSnapshot","src"/, 'as before'],
@@ -30,11 +30,13 @@ const moments = [
 test.each(['gone back', 'one or the other', 'as before'])(
   'killing the coordinator’s e2d during a rollback gives the outcome "%s"',
   async (outcome) => {
-    const scene = await openScene();
-    const tried = killPoints(moments.filter(([, , end]) => end === outcome));
-    for (const [name, moment] of tried) {
-      const came = await goBackWithKill(scene, { victim: 0, moment });
-      expect([came, 'one or the other'], name).toContain(outcome);
+    const fixture = await startKillFixture();
+    const selected = killPoints(
+      killSteps.filter(([, , expectedOutcome]) => expectedOutcome === outcome),
+    );
+    for (const [name, moment] of selected) {
+      const actual = await rollBackWithKill(fixture, { victim: 0, moment });
+      expect([actual, 'one or the other'], name).toContain(outcome);
     }
   },
 );

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { killPoints } from '../../support/samples.ts';
-import { goBackWithKill, openScene } from './kills.ts';
+import { rollBackWithKill, startKillFixture } from './kills.ts';
 
 /** The kill points, in order. The coordinator abandons a plan if a participant is not alive. */
-const moments = [
+const killSteps = [
   ['staging', /"id":"stageSnapshot","src"/],
   ['asking', /"id":"askForOrder","src"/],
   ['pinning its acknowledgement', /acknowledge\W+step of restore plan/],
@@ -17,12 +17,12 @@ const moments = [
 ] as const;
 
 test('if a participant’s e2d is killed at any step, either all nodes roll back or none', async () => {
-  const scene = await openScene();
-  const came = new Map<string, string>();
-  for (const [name, moment] of killPoints(moments)) {
-    came.set(name, await goBackWithKill(scene, { victim: 2, moment }));
+  const fixture = await startKillFixture();
+  const outcomes = new Map<string, string>();
+  for (const [name, moment] of killPoints(killSteps)) {
+    outcomes.set(name, await rollBackWithKill(fixture, { victim: 2, moment }));
   }
-  const launched = moments.slice(4).flatMap(([name]) => came.get(name) ?? []);
+  const launched = killSteps.slice(4).flatMap(([name]) => outcomes.get(name) ?? []);
   expect(launched, 'who is to launch is never left behind').toEqual(
     launched.map(() => 'gone back'),
   );

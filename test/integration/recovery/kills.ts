@@ -8,25 +8,25 @@ import {
   appPairs,
   expectIdentity,
   expectRolledBack,
-  hasLeft,
   identityOf,
-  type Past,
   prepareRollbackHistory,
+  type RollbackHistory,
   requestRestoreWhenReady,
   rollbackRequestFor,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
-import { fileTestStore, type Shelf } from '../../support/shelf.ts';
+import { type BackupStoreView, fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** A cluster in which any node can be killed at an exact step. */
-export interface Scene {
+export interface KillFixture {
   readonly cluster: TestCluster;
-  readonly shelf: Shelf;
+  readonly shelf: BackupStoreView;
   readonly switches: readonly KillSwitch[];
 }
 
-export async function openScene(size = 3): Promise<Scene> {
+export async function startKillFixture(size = 3): Promise<KillFixture> {
   const { shelf, remove } = fileTestStore();
   const block = new LoopbackBlock();
   const switches = Array.from({ length: size }, () => new KillSwitch());
@@ -42,8 +42,8 @@ export async function openScene(size = 3): Promise<Scene> {
 }
 
 /** Waits until the node's kill switch has killed its e2d. */
-export async function isKilled(node: TestNode, armed: KillSwitch): Promise<void> {
-  await waitUntil(() => !armed.isArmed && node.e2dPid === null, {
+export async function waitUntilKilled(node: TestNode, killSwitch: KillSwitch): Promise<void> {
+  await waitUntil(() => !killSwitch.isArmed && node.e2dPid === null, {
     what: `e2d of ${node.host} kills itself`,
     withinMs: 30_000,
     explain: () => node.explain(),
@@ -54,38 +54,40 @@ export async function isKilled(node: TestNode, armed: KillSwitch): Promise<void>
  * Requests a rollback on the first node, kills the e2d of `victim` at `moment`, and restarts it.
  * Returns whether all nodes are unchanged or all have the new lineage. Throws on any other outcome.
  */
-export async function goBackWithKill(
-  { cluster, shelf, switches }: Scene,
+export async function rollBackWithKill(
+  { cluster, shelf, switches }: KillFixture,
   { victim, moment }: { readonly victim: number; readonly moment: RegExp },
 ): Promise<'as before' | 'gone back'> {
   await cluster.isHealthy();
-  const past = await prepareRollbackHistory(cluster, shelf);
+  const history = await prepareRollbackHistory(cluster, shelf);
   const etcdPids = cluster.nodes.map((node) => node.etcdPid);
-  const [node, armed] = [cluster.node(victim), switches[victim]];
-  armed?.arm(moment);
-  await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past)).catch(unlessHungUp);
-  if (armed !== undefined) await isKilled(node, armed);
+  const [node, killSwitch] = [cluster.node(victim), switches[victim]];
+  killSwitch?.arm(moment);
+  await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(history)).catch(
+    ignoreLostConnection,
+  );
+  if (killSwitch !== undefined) await waitUntilKilled(node, killSwitch);
   node.start();
-  if ((await settles(cluster, past)) === 'as before') {
-    await expectAsBefore(cluster, past, etcdPids);
+  if ((await waitForOutcome(cluster, history)) === 'as before') {
+    await expectUnchanged(cluster, history, etcdPids);
     return 'as before';
   }
-  const lineage = await hasLeft(cluster, past.lineage);
-  await expectRolledBack(cluster, past, lineage);
+  const lineage = await waitForNewLineage(cluster, history.lineage);
+  await expectRolledBack(cluster, history, lineage);
   return 'gone back';
 }
 
 /**
  * Ignores a lost connection, because a node that dies on receiving a request cannot acknowledge it.
  */
-export function unlessHungUp(problem: unknown): void {
-  if (!(problem instanceof E2dError && problem.code === 'E2D_CONTROL_FAILED')) throw problem;
+export function ignoreLostConnection(error: unknown): void {
+  if (!(error instanceof E2dError && error.code === 'E2D_CONTROL_FAILED')) throw error;
 }
 
 /** Waits until no node has a plan and all vote in the same cluster. */
-export async function settles(
+export async function waitForOutcome(
   cluster: TestCluster,
-  past: Pick<Past, 'lineage'>,
+  history: Pick<RollbackHistory, 'lineage'>,
 ): Promise<'as before' | 'gone back'> {
   return waitUntil(
     async () => {
@@ -95,7 +97,7 @@ export async function settles(
       if (lineages.size !== 1) return null;
       const reports = await Promise.all(cluster.nodes.map((one) => one.report()));
       if (!reports.every(({ node }) => /standing\.voting/.test(node.state))) return null;
-      return lineages.has(past.lineage) ? 'as before' : 'gone back';
+      return lineages.has(history.lineage) ? 'as before' : 'gone back';
     },
     {
       what: 'all nodes are voters, and none has a pending plan',
@@ -107,16 +109,16 @@ export async function settles(
 }
 
 /** Checks that the latest write is still there and that no etcd was restarted. */
-export async function expectAsBefore(
+export async function expectUnchanged(
   cluster: TestCluster,
-  past: Past,
+  history: RollbackHistory,
   etcdPids: readonly number[],
 ): Promise<void> {
   await cluster.isHealthy();
   expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
   for (const node of cluster.nodes) {
     expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
-    await expectIdentity(node, past.lineage);
+    await expectIdentity(node, history.lineage);
   }
   await expectEqualData(cluster.nodes);
 }

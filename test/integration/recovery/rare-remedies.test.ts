@@ -25,19 +25,19 @@ test('S28: a node that was added too often joins once the hour has passed', asyn
       ['--endpoints', first.endpoint, '--command-timeout', '60s', ...args],
       { encoding: 'utf8' },
     );
-  const newcomer = cluster.addNode();
-  const [, hour] = etcdctl('lease', 'grant', '3600').split(' ');
+  const newNode = cluster.addNode();
+  const [, leaseId] = etcdctl('lease', 'grant', '3600').split(' ');
   for (let attempt = 0; attempt < 12; attempt += 1) {
-    etcdctl('put', '--lease', hour, `${additionsPrefixOf(newcomer.peerUrl)}${attempt}`, 'failed');
+    etcdctl('put', '--lease', leaseId, `${additionsPrefixOf(newNode.peerUrl)}${attempt}`, 'failed');
   }
-  newcomer.start();
-  const [remedy] = await awaitRemedies(newcomer, 'joining.capped');
+  newNode.start();
+  const [remedy] = await awaitRemedies(newNode, 'joining.capped');
   expect(remedy).toMatchObject({ action: 'fix-cause', text: expect.stringMatching(/in an hour/) });
 
-  etcdctl('lease', 'revoke', hour);
+  etcdctl('lease', 'revoke', leaseId);
   // The restart avoids waiting a minute for its next attempt.
-  await newcomer.killE2d();
-  newcomer.start();
+  await newNode.killE2d();
+  newNode.start();
   await cluster.isHealthy(cluster.nodes.filter((node) => node !== third));
 });
 

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { hasLeft, identityOf } from '../../support/recovery.ts';
+import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -35,13 +35,13 @@ test('S15: after a power loss and two lost disks, "e2d recover" rebuilds from th
   expect(Number(shown), dryRun.stdout).toBeGreaterThanOrEqual(last);
   expect(survivor.etcdPid).toBe(etcdPid);
 
-  const word = ['--yes', '--lineage', lineage ?? ''];
-  const done = await runE2d('recover', ...word, '--data-dir', survivor.dataDir);
+  const confirmFlags = ['--yes', '--lineage', lineage ?? ''];
+  const done = await runE2d('recover', ...confirmFlags, '--data-dir', survivor.dataDir);
   expect(done.code, done.stderr).toBe(0);
   expect((await survivor.movedAside()).join()).toContain('restored');
   first.start();
   third.start();
-  await hasLeft(cluster, lineage ?? '');
+  await waitForNewLineage(cluster, lineage ?? '');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   await expectEqualData(cluster.nodes);

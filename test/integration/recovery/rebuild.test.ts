@@ -2,14 +2,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { signal } from '../../../src/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
-import { ownKeys } from '../../support/keyspace.ts';
+import { e2dKeys } from '../../support/keyspace.ts';
 import {
   appPairs,
   expectIdentity,
-  hasLeft,
   identityOf,
   prepareRollbackHistory,
   requestRestoreOn,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
@@ -25,18 +25,21 @@ async function healthyCluster(size: number, flags: readonly string[] = []) {
 }
 
 /** Destroys the lost machines, and waits until the others have noticed. */
-async function loseForGood(lost: readonly TestNode[], left: readonly TestNode[]): Promise<void> {
+async function losePermanently(
+  lost: readonly TestNode[],
+  survivors: readonly TestNode[],
+): Promise<void> {
   await Promise.all(lost.map((node) => node.killBoth()));
   await Promise.all(lost.map((node) => node.loseDisk()));
-  for (const node of left) {
+  for (const node of survivors) {
     await waitUntil(
       async () => {
         const { quorum, peers, members } = await node.report();
         const running = peers.filter(
           (peer) => peer.liveness === 'alive' && peer.status === 'running',
         );
-        const isToldSo = members.every(({ health }) => health !== 'healthy');
-        return quorum.state === 'lost' && running.length === 0 && isToldSo;
+        const noneIsHealthy = members.every(({ health }) => health !== 'healthy');
+        return quorum.state === 'lost' && running.length === 0 && noneIsHealthy;
       },
       { what: `${node.host} knows that quorum is lost`, withinMs: 30_000, everyMs: 300 },
     );
@@ -44,11 +47,11 @@ async function loseForGood(lost: readonly TestNode[], left: readonly TestNode[])
 }
 
 /** Waits until the node serves a new lineage as its only voter. */
-async function servesAlone(node: TestNode, of: string): Promise<string> {
+async function waitForRebuild(node: TestNode, oldLineage: string): Promise<string> {
   const lineage = await waitUntil(
     async () => {
       const { lineage, plan, memberId } = await identityOf(node);
-      const isNew = lineage !== of && plan === null && memberId !== null;
+      const isNew = lineage !== oldLineage && plan === null && memberId !== null;
       if (isNew) await node.gateway.readLinearizably();
       return isNew ? lineage : null;
     },
@@ -65,11 +68,11 @@ test('two of three nodes are lost permanently: "e2d recover" rebuilds from the t
   await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
   const writer = cluster.writer([survivor]);
   await writer.hasWritten(100);
-  await loseForGood([first, third], [survivor]);
+  await losePermanently([first, third], [survivor]);
   await writer.stop();
 
-  const where = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
-  const refused = await runE2d('recover', '--yes', '--lineage', 'another', ...where);
+  const targetFlags = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const refused = await runE2d('recover', '--yes', '--lineage', 'another', ...targetFlags);
   expect(refused.code).toBe(1);
   expect(refused.stderr).toContain(past.lineage);
   const { code, stdout, stderr } = await runE2d(
@@ -77,10 +80,10 @@ test('two of three nodes are lost permanently: "e2d recover" rebuilds from the t
     '--yes',
     '--lineage',
     past.lineage,
-    ...where,
+    ...targetFlags,
   );
   expect(code, stderr).toBe(0);
-  const lineage = await servesAlone(survivor, past.lineage);
+  const lineage = await waitForRebuild(survivor, past.lineage);
   expect(stdout).toContain(lineage);
   expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
   expect((await survivor.movedAside()).join()).toContain('restored');
@@ -94,7 +97,7 @@ test('two of three nodes are lost permanently: "e2d recover" rebuilds from the t
     expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
     await expectIdentity(node, lineage);
   }
-  expect((await ownKeys(first.endpoint))['/_e2d/cluster']).toMatchObject({
+  expect((await e2dKeys(first.endpoint))['/_e2d/cluster']).toMatchObject({
     lineage,
     requiredSize: 3,
     parent: { lineage: past.lineage },
@@ -107,13 +110,13 @@ test('three of five nodes are lost permanently: the other survivor joins the reb
   const [survivor, other, ...lost] = cluster.nodes as [TestNode, TestNode, ...TestNode[]];
   const writer = cluster.writer([survivor]);
   await writer.hasWritten(50);
-  await loseForGood(lost, [survivor, other]);
+  await losePermanently(lost, [survivor, other]);
   await writer.stop();
   await requestRestoreOn(survivor, { kind: 'rebuild', snapshotId: null, lineage: past.lineage });
-  await servesAlone(survivor, past.lineage);
+  await waitForRebuild(survivor, past.lineage);
   const [third, ...more] = lost;
   third?.start();
-  const lineage = await hasLeft(cluster, past.lineage, { nodes: [survivor, other] });
+  const lineage = await waitForNewLineage(cluster, past.lineage, { nodes: [survivor, other] });
   expect((await other.movedAside()).join()).toContain('superseded');
   for (const node of more) node.start();
   await cluster.isHealthy(cluster.nodes, 90_000);
@@ -140,12 +143,12 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
   );
   signal(survivor.etcdPid, 'SIGCONT');
 
-  await loseForGood([first, third], [survivor]);
+  await losePermanently([first, third], [survivor]);
   await waitUntil(() => requestRestoreOn(survivor, rebuild).then(() => true), {
     what: 'the request is accepted',
     withinMs: 10_000,
   });
-  await servesAlone(survivor, past.lineage);
+  await waitForRebuild(survivor, past.lineage);
   expect(await appPairs(survivor.endpoint)).toEqual(past.pairs);
 });
 
@@ -154,18 +157,18 @@ test('S15: a survivor whose etcd hangs is not mistaken for one without data', as
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const writer = cluster.writer([survivor]);
   await writer.hasWritten(100);
-  await loseForGood([first, third], [survivor]);
+  await losePermanently([first, third], [survivor]);
   await writer.stop();
   const { etcdPid } = survivor;
   signal(etcdPid, 'SIGSTOP');
-  const where = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const targetFlags = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
   const from = survivor.log.length;
-  const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...where);
+  const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...targetFlags);
   await survivor.hasLogged(/Received a request from a local user: restore/, 30_000, from);
   signal(etcdPid, 'SIGCONT');
   const { code, stdout, stderr } = await recovered;
   expect(code, stdout + stderr).toBe(0);
   expect(stdout).toMatch(/Recommended: data of \S+ \(this node\)/);
-  await servesAlone(survivor, past.lineage);
+  await waitForRebuild(survivor, past.lineage);
   expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThanOrEqual(100);
 });

@@ -9,33 +9,33 @@ import {
   appPairs,
   expectIdentity,
   expectRolledBack,
-  hasLeft,
   identityOf,
-  type Past,
   prepareRollbackHistory,
+  type RollbackHistory,
   requestRestoreOn,
   requestRestoreWhenReady,
   rollbackRequestFor,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
-import { type S3TestStore, s3Shelf } from '../../support/shelf.ts';
+import { type S3TestStore, s3TestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 describe('a rollback request that cannot be carried out changes nothing', () => {
   let store: S3TestStore;
   let cluster: TestCluster;
-  let past: Past;
+  let history: RollbackHistory;
   let writer: ContinuousWriter;
   let etcdPids: readonly number[];
 
   beforeAll(async () => {
-    store = await s3Shelf();
+    store = await s3TestStore();
     cluster = new TestCluster({
       size: 3,
       flags: [...store.shelf.flags, '--health-check-timeout', '120s'],
     });
     await cluster.startHealthy();
-    past = await prepareRollbackHistory(cluster, store.shelf);
+    history = await prepareRollbackHistory(cluster, store.shelf);
     writer = cluster.writer();
   });
 
@@ -47,11 +47,11 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   beforeEach(async () => {
     await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    await seesPeersRunning(cluster.node(0));
+    await waitForRunningPeers(cluster.node(0));
     etcdPids = cluster.nodes.map((node) => node.etcdPid);
   });
 
-  async function expectAllAsBefore(unchanged: readonly number[] = etcdPids): Promise<void> {
+  async function expectUnchanged(unchanged: readonly number[] = etcdPids): Promise<void> {
     await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     // A participant keeps voting while it is bound, and releases the plan once gossip reaches it.
@@ -64,15 +64,18 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       await writer.assertAllAcknowledged(node.gateway);
       expect(await appPairs(node.endpoint)).toContainEqual(['/app/later', 'too late']);
       expect(await node.movedAside()).toEqual([]);
-      await expectIdentity(node, past.lineage);
+      await expectIdentity(node, history.lineage);
     }
     await expectEqualData(cluster.nodes);
   }
 
   /** Sends a request that fails and is dropped. Returns the log of the attempt. */
-  async function isTriedInVain(node: TestNode, order: Parameters<typeof requestRestoreOn>[1]) {
+  async function sendFailingRequest(
+    node: TestNode,
+    request: Parameters<typeof requestRestoreOn>[1],
+  ) {
     const from = node.log.length;
-    await requestRestoreWhenReady(node, order);
+    await requestRestoreWhenReady(node, request);
     await node.hasLogged(/restoringFromSnapshot\.faltering","event"/, 30_000, from);
     await node.hasLogged(/"to":"active\.running/, 30_000, from);
     await node.isSettled();
@@ -80,30 +83,33 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   }
 
   test('if it names another lineage', async () => {
-    const order = { ...rollbackRequestFor(past), lineage: 'another.0-0123456789abcdef' };
-    await expect(requestRestoreOn(cluster.node(0), order)).rejects.toThrow(
-      `but this cluster has lineage ${past.lineage}`,
+    const request = { ...rollbackRequestFor(history), lineage: 'another.0-0123456789abcdef' };
+    await expect(requestRestoreOn(cluster.node(0), request)).rejects.toThrow(
+      `but this cluster has lineage ${history.lineage}`,
     );
-    await expectAllAsBefore();
+    await expectUnchanged();
   });
 
   test('if it names a snapshot that does not exist', async () => {
     const snapshotId = '2020-01-01T00:00:00Z-000000000001-abcdef';
-    const log = await isTriedInVain(cluster.node(0), { ...rollbackRequestFor(past), snapshotId });
+    const log = await sendFailingRequest(cluster.node(0), {
+      ...rollbackRequestFor(history),
+      snapshotId,
+    });
     expect(log).toContain(snapshotId);
     expect(log).toContain('E2D_SNAPSHOT_UNKNOWN');
     const report = await cluster.node(0).report();
     expect(report.warnings.join('\n')).toContain(snapshotId);
-    await expectAllAsBefore();
+    await expectUnchanged();
   });
 
   test('if the backup store is down, so that the current data cannot be saved first', async () => {
     await store.server.goDown();
-    const log = await isTriedInVain(cluster.node(1), rollbackRequestFor(past));
+    const log = await sendFailingRequest(cluster.node(1), rollbackRequestFor(history));
     expect(log).toMatch(/secureBeforeRestore.*E2D_STORE_UNREACHABLE/);
     expect(log).not.toContain('restoringFromSnapshot.choosing');
     await store.server.comeUp();
-    await expectAllAsBefore();
+    await expectUnchanged();
   });
 
   test('if one of three nodes is down', async () => {
@@ -113,20 +119,20 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       async () => (await first.report()).peers.some(({ liveness }) => liveness === 'failed'),
       { what: 'the node is known to be dead', withinMs: 30_000 },
     );
-    await expect(requestRestoreOn(first, rollbackRequestFor(past))).rejects.toThrow(
+    await expect(requestRestoreOn(first, rollbackRequestFor(history))).rejects.toThrow(
       /2 of 3 nodes are running/,
     );
     third.start();
-    await expectAllAsBefore(etcdPids.slice(0, 2));
+    await expectUnchanged(etcdPids.slice(0, 2));
   });
 
   test.each(['killed', 'stopped in order'])(
     'if a participant cannot fetch the snapshot and the coordinator is %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-      const empty = await withoutSnapshots(third, first);
+      const empty = await restartWithEmptyStore(third, first);
       const from = third.log.length;
-      await requestRestoreWhenReady(first, rollbackRequestFor(past));
+      await requestRestoreWhenReady(first, rollbackRequestFor(history));
       await third.hasLogged(/stageSnapshot.*E2D_SNAPSHOT_UNKNOWN/, 30_000, from);
       await waitUntil(async () => (await identityOf(second)).plan?.stage === 'acknowledged', {
         what: 'the other participant has acknowledged the plan',
@@ -136,10 +142,10 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
       if (how === 'killed') await first.killE2d();
       else await first.stop();
-      await staysTrue(() => expectStillOld(second), { forMs: 1_500 });
-      if (how === 'killed') await expectTended(second);
+      await staysTrue(() => expectNotRestored(second), { forMs: 1_500 });
+      if (how === 'killed') await expectStillSupervised(second);
       first.start();
-      await expectAllAsBefore(how === 'killed' ? etcdPids.slice(0, 1) : []);
+      await expectUnchanged(how === 'killed' ? etcdPids.slice(0, 1) : []);
       await third.killE2d();
       third.start();
       rmSync(empty, { recursive: true });
@@ -150,15 +156,19 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
     'if a participant cannot fetch the snapshot and the operator %s',
     async (how) => {
       const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
-      const empty = await withoutSnapshots(third, first);
+      const empty = await restartWithEmptyStore(third, first);
       const from = first.log.length;
-      await requestRestoreWhenReady(first, rollbackRequestFor(past));
+      await requestRestoreWhenReady(first, rollbackRequestFor(history));
       if (how !== 'waits for it') {
         await waitUntil(async () => (await identityOf(second)).plan !== null, {
           what: 'the other participant has acknowledged the plan',
           withinMs: 30_000,
         });
-        await requestRestoreOn(first, { kind: 'callOff', snapshotId: null, lineage: past.lineage });
+        await requestRestoreOn(first, {
+          kind: 'callOff',
+          snapshotId: null,
+          lineage: history.lineage,
+        });
       }
       if (how === 'waits for it') {
         await first.hasLogged(/restoringFromSnapshot\.faltering","event"/, 60_000, from);
@@ -170,7 +180,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
       }
       await third.killE2d();
       third.start();
-      await expectAllAsBefore();
+      await expectUnchanged();
       for (const { dataDir } of [first, second]) {
         await waitUntil(async () => !existsSync(join(dataDir, 'restoring')), {
           what: 'the staged data is removed',
@@ -182,17 +192,17 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
   );
 
   /** Restarts a node with an empty backup store, and returns that directory. */
-  async function withoutSnapshots(node: TestNode, other: TestNode): Promise<string> {
+  async function restartWithEmptyStore(node: TestNode, other: TestNode): Promise<string> {
     const empty = mkdtempSync(join(tmpdir(), 'e2d-empty-store-'));
     await node.killE2d();
     node.start('--snapshot-backup-url', `file://${empty}`);
     await node.isSettled();
-    await seesPeersRunning(other);
+    await waitForRunningPeers(other);
     return empty;
   }
 
   /** Waits for gossip to catch up: a node refuses a restore while a peer appears to be down. */
-  async function seesPeersRunning(node: TestNode): Promise<void> {
+  async function waitForRunningPeers(node: TestNode): Promise<void> {
     await waitUntil(
       async () => {
         const { peers } = await node.report();
@@ -207,7 +217,7 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
    * Checks that a node bound to a dead coordinator's plan still restarts etcd, and that its next
    * e2d drops the plan.
    */
-  async function expectTended(node: TestNode): Promise<void> {
+  async function expectStillSupervised(node: TestNode): Promise<void> {
     await node.killEtcd();
     await node.isInState(/etcd\.up\.healthy.*standing\.voting/);
     await node.killBoth();
@@ -217,13 +227,13 @@ describe('a rollback request that cannot be carried out changes nothing', () => 
     await node.gateway.put('/app/bound', 'and served', 5_000);
   }
 
-  async function expectStillOld(node: TestNode): Promise<void> {
+  async function expectNotRestored(node: TestNode): Promise<void> {
     expect((await node.gateway.status()).revision).toBeLessThan(1_000_000_000);
   }
 
   test('and succeeds once nothing blocks it', async () => {
-    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(past));
-    const lineage = await hasLeft(cluster, past.lineage);
-    await expectRolledBack(cluster, past, lineage);
+    await requestRestoreWhenReady(cluster.node(0), rollbackRequestFor(history));
+    const lineage = await waitForNewLineage(cluster, history.lineage);
+    await expectRolledBack(cluster, history, lineage);
   });
 });

@@ -7,19 +7,19 @@ import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import { IsolatedNetwork } from '../../support/isolated-network.ts';
 import { awaitRemedies, runRemedy } from '../../support/remedies.ts';
 import { testStoreAt } from '../../support/shelf.ts';
-import { type Library, makeSnapshotLibrary } from '../../support/snapshot-library.ts';
+import { makeSnapshotLibrary, type SnapshotLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 const rootTest = test.skipIf(process.getuid?.() !== 0);
 
-function clusterOf(options: TestClusterOptions): TestCluster {
+function createCluster(options: TestClusterOptions): TestCluster {
   const cluster = new TestCluster(options);
   onTestFinished(() => cluster.destroy());
   return cluster;
 }
 
-async function settle(cluster: TestCluster, nodes = cluster.nodes): Promise<void> {
+async function waitUntilSettled(cluster: TestCluster, nodes = cluster.nodes): Promise<void> {
   await cluster.isHealthy(nodes, 90_000);
   await Promise.all(nodes.map((node) => node.isSettled()));
 }
@@ -27,7 +27,7 @@ async function settle(cluster: TestCluster, nodes = cluster.nodes): Promise<void
 describe('S28: the remedy that status prints ends the wait', () => {
   test('for missing nodes, a member that left, the removal limit, and lost disks', async () => {
     const flags = ['--bootstrap-timeout', '1s', '--max-removals-per-hour', '0'];
-    const cluster = clusterOf({ size: 3, flags });
+    const cluster = createCluster({ size: 3, flags });
     const [first, second, third] = cluster.nodes;
     first.start();
     expect(await awaitRemedies(first, 'deciding.overdue')).toMatchObject([
@@ -35,13 +35,13 @@ describe('S28: the remedy that status prints ends the wait', () => {
     ]);
     second.start();
     third.start();
-    await settle(cluster);
+    await waitUntilSettled(cluster);
 
     const left = await third.run('node', 'leave', '--yes', '--wait');
     expect(left, left.stderr).toMatchObject({ code: 0 });
     const [rejoin] = await awaitRemedies(third, 'deciding', /asked to leave/);
     await runRemedy(third, rejoin);
-    await settle(cluster);
+    await waitUntilSettled(cluster);
 
     await second.killBoth();
     await second.loseDisk();
@@ -50,7 +50,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
     expect(raiseLimit.text).toContain('--max-removals-per-hour');
     await second.killE2d();
     second.start('--max-removals-per-hour', '3');
-    await settle(cluster);
+    await waitUntilSettled(cluster);
 
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseMemberFolder()));
@@ -66,13 +66,13 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await Promise.all(cluster.nodes.map((node) => node.stop()));
     for (const node of cluster.nodes) await runRemedy(node, reset);
     cluster.start();
-    await settle(cluster);
+    await waitUntilSettled(cluster);
   });
 
   test('for a dead member that the removal limit keeps, and for a pause', async () => {
-    const cluster = clusterOf({ size: 3, flags: ['--max-removals-per-hour', '0'] });
+    const cluster = createCluster({ size: 3, flags: ['--max-removals-per-hour', '0'] });
     await cluster.startHealthy();
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     const dead = await cluster.follower();
     await dead.killBoth();
     const spare = cluster.addNode();
@@ -97,7 +97,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
       await node.killE2d();
       node.start('--max-removals-per-hour', '3');
     }
-    await settle(cluster, nodes);
+    await waitUntilSettled(cluster, nodes);
 
     const paused = await leader.run('cluster', 'pause', '--for', '1h', '--why', 'a test');
     expect(paused, paused.stderr).toMatchObject({ code: 0 });
@@ -106,15 +106,15 @@ describe('S28: the remedy that status prints ends the wait', () => {
     spare.start('--max-removals-per-hour', '3');
     const [resume] = await awaitRemedies(spare, 'active', /paused/);
     await runRemedy(spare, resume);
-    await settle(cluster, nodes);
+    await waitUntilSettled(cluster, nodes);
   });
 
   test('for rejected etcd flags, a full database, and the lost disk of a single node', async () => {
-    const cluster = clusterOf({ size: 1 });
+    const cluster = createCluster({ size: 1 });
     const node = cluster.node(0);
     const quota = `--etcd-extra-args=--quota-backend-bytes=${8 * 1024 * 1024}`;
     node.start(quota);
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     await node.stop();
 
     node.start('--etcd-extra-args=--auto-compaction-mode=never');
@@ -122,7 +122,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
     expect(correct).toMatchObject({ action: 'change-flags' });
     await node.stop();
     node.start(quota);
-    await settle(cluster);
+    await waitUntilSettled(cluster);
 
     let written = 0;
     await waitUntil(
@@ -149,12 +149,12 @@ describe('S28: the remedy that status prints ends the wait', () => {
     await node.stop();
     await runRemedy(node, reset);
     node.start();
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     expect(await node.gateway.list('/after')).toEqual([]);
   });
 
   rootTest('for a disk that cannot be written', async () => {
-    const cluster = clusterOf({ size: 1 });
+    const cluster = createCluster({ size: 1 });
     const node = cluster.node(0);
     mkdirSync(node.dataDir, { recursive: true });
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=200m', 'tmpfs', node.dataDir]);
@@ -163,7 +163,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
       execFileSync('umount', ['--lazy', node.dataDir]);
     });
     node.start();
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     await node.killBoth();
     // The next start has to write this file again.
     rmSync(join(node.dataDir, 'e2d', 'identity.json'));
@@ -172,7 +172,7 @@ describe('S28: the remedy that status prints ends the wait', () => {
     node.start();
     expect(await awaitRemedies(node, 'awaitingDisk')).toMatchObject([{ action: 'repair-disk' }]);
     rmSync(ballast);
-    await settle(cluster);
+    await waitUntilSettled(cluster);
   });
 
   rootTest('for two clusters that both accepted writes', async () => {
@@ -185,25 +185,27 @@ describe('S28: the remedy that status prints ends the wait', () => {
       rmSync(folder, { recursive: true, force: true });
     });
     await cluster.startHealthy();
-    await settle(cluster);
-    const [alone, ...majority] = cluster.nodes;
-    network.cut(alone.host);
+    await waitUntilSettled(cluster);
+    const [isolated, ...majority] = cluster.nodes;
+    network.cut(isolated.host);
     const recover = await waitUntil(
-      async () => (await awaitRemedies(alone, 'quorum.lost')).find(({ args }) => args),
-      { what: 'status offers a recovery', withinMs: 90_000, explain: () => alone.explain() },
+      async () => (await awaitRemedies(isolated, 'quorum.lost')).find(({ args }) => args),
+      { what: 'status offers a recovery', withinMs: 90_000, explain: () => isolated.explain() },
     );
-    await runRemedy(alone, recover);
-    await alone.gateway.put('/app/kept', 'by the recovered cluster', 10_000);
+    await runRemedy(isolated, recover);
+    await isolated.gateway.put('/app/kept', 'by the recovered cluster', 10_000);
     // The majority steps down automatically unless it has kept quorum alone for ten seconds.
     await waitUntil(
       async () => {
         const reports = await Promise.all(majority.map((node) => node.report()));
-        const silence = reports.map(({ members }) => members.find(({ name }) => name === 'n1'));
-        return silence.every((member) => member.silentMs > 20_000);
+        const isolatedMemberViews = reports.map(({ members }) =>
+          members.find(({ name }) => name === 'n1'),
+        );
+        return isolatedMemberViews.every((member) => member.silentMs > 20_000);
       },
       { what: 'the majority has served alone', withinMs: 90_000, explain: () => cluster.explain() },
     );
-    network.heal(alone.host);
+    network.heal(isolated.host);
 
     expect(await awaitRemedies(majority[0], 'succession.contested')).toMatchObject([
       { action: 'choose-cluster' },
@@ -213,13 +215,13 @@ describe('S28: the remedy that status prints ends the wait', () => {
       renameSync(join(node.dataDir, 'member'), join(node.dataDir, 'member.discarded'));
       node.start();
     }
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     for (const node of majority) expect(await node.gateway.list('/app/kept')).toHaveLength(1);
   });
 });
 
 describe('S28: on new machines, the remedy that status prints restores the backup', () => {
-  let library: Library;
+  let library: SnapshotLibrary;
 
   beforeAll(async () => {
     library = await makeSnapshotLibrary();
@@ -234,7 +236,7 @@ describe('S28: on new machines, the remedy that status prints restores the backu
   ])('in state %s with %j', async (state, flags) => {
     const { folder, remove } = library.copy();
     onTestFinished(remove);
-    const cluster = clusterOf({
+    const cluster = createCluster({
       size: 1,
       flags: [...testStoreAt(folder, folder, []).flags, ...flags],
     });
@@ -246,7 +248,7 @@ describe('S28: on new machines, the remedy that status prints restores the backu
       node,
       remedies.find(({ kind }) => kind === 'command'),
     );
-    await settle(cluster);
+    await waitUntilSettled(cluster);
     await expectSameKeys(cluster, library.newer);
   });
 });

@@ -2,24 +2,24 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   appPairs,
-  hasLeft,
   identityOf,
   prepareRollbackHistory,
   requestRestoreOn,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { isKilled, openScene } from './kills.ts';
+import { startKillFixture, waitUntilKilled } from './kills.ts';
 
 const rebuild = (lineage: string) => ({ kind: 'rebuild', snapshotId: null, lineage }) as const;
 
-async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void> {
-  const isTaken = () =>
+async function requestRebuild(node: TestNode, lineage: string): Promise<void> {
+  const isAccepted = () =>
     requestRestoreOn(node, rebuild(lineage)).then(
       () => true,
       () => false,
     );
-  await waitUntil(isTaken, {
+  await waitUntil(isAccepted, {
     what: 'the request is accepted',
     withinMs: 30_000,
     explain: () => node.explain(),
@@ -27,14 +27,14 @@ async function isOrderedToRebuild(node: TestNode, lineage: string): Promise<void
 }
 
 test('S15: an interrupted rebuild is abandoned if the lost machines return first', async () => {
-  const { cluster, shelf, switches } = await openScene();
-  const past = await prepareRollbackHistory(cluster, shelf);
+  const { cluster, shelf, switches } = await startKillFixture();
+  const history = await prepareRollbackHistory(cluster, shelf);
   const [survivor, ...lost] = cluster.nodes as [TestNode, ...TestNode[]];
   await Promise.all(lost.map((node) => node.killBoth()));
-  const [armed] = switches;
-  armed?.arm(/renamed .* to .*\.restored$/);
-  await isOrderedToRebuild(survivor, past.lineage);
-  if (armed !== undefined) await isKilled(survivor, armed);
+  const [killSwitch] = switches;
+  killSwitch?.arm(/renamed .* to .*\.restored$/);
+  await requestRebuild(survivor, history.lineage);
+  if (killSwitch !== undefined) await waitUntilKilled(survivor, killSwitch);
   await survivor.killBoth();
   for (const node of lost) node.start();
   // No spare node can replace the survivor, so it stays a member while it is down.
@@ -48,7 +48,7 @@ test('S15: an interrupted rebuild is abandoned if the lost machines return first
   for (const node of cluster.nodes) {
     expect(await appPairs(node.endpoint)).toContainEqual(['/app/since', 'they are back']);
   }
-  expect((await identityOf(survivor)).lineage).toBe(past.lineage);
+  expect((await identityOf(survivor)).lineage).toBe(history.lineage);
 });
 
 test('S15: of two clusters rebuilt from the same lineage, the one that starts later waits for an operator', async () => {
@@ -59,13 +59,13 @@ test('S15: of two clusters rebuilt from the same lineage, the one that starts la
   const [first, , third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const lineage = (await identityOf(first)).lineage ?? '';
   await Promise.all(cluster.nodes.slice(1).map((node) => node.killBoth()));
-  await isOrderedToRebuild(first, lineage);
-  await hasLeft(cluster, lineage, { nodes: [first] });
+  await requestRebuild(first, lineage);
+  await waitForNewLineage(cluster, lineage, { nodes: [first] });
   await first.killBoth();
   third.start();
   await third.isInState(/quorum\.lost/);
-  await isOrderedToRebuild(third, lineage);
-  await hasLeft(cluster, lineage, { nodes: [third] });
+  await requestRebuild(third, lineage);
+  await waitForNewLineage(cluster, lineage, { nodes: [third] });
   first.start();
   await waitUntil(
     async () => {

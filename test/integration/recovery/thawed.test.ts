@@ -2,7 +2,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { allPairs } from '../../support/keyspace.ts';
-import { expectIdentity, hasLeft, identityOf, requestRestoreOn } from '../../support/recovery.ts';
+import {
+  expectIdentity,
+  identityOf,
+  requestRestoreOn,
+  waitForNewLineage,
+} from '../../support/recovery.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -24,14 +29,14 @@ test('S15: a frozen majority that resumes after a rebuild steps down and joins t
       ),
     { what: 'the rebuild request is accepted', withinMs: 20_000, everyMs: 300 },
   );
-  await hasLeft(cluster, lineage, { nodes: [survivor] });
+  await waitForNewLineage(cluster, lineage, { nodes: [survivor] });
   await survivor.gateway.put('/app/after', 'recovered', 10_000);
 
   for (const node of others) node.thaw();
   await Promise.all(
     cluster.nodes.map((node) => node.hasLogged(/another cluster of the same origin/i, 10_000)),
   );
-  const successor = await hasLeft(cluster, lineage);
+  const successor = await waitForNewLineage(cluster, lineage);
   await cluster.isHealthy();
   for (const node of cluster.nodes) await expectIdentity(node, successor);
   for (const node of others) expect((await node.movedAside()).join()).toContain('superseded');

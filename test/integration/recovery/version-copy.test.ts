@@ -5,19 +5,19 @@ import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import {
-  expectOneAtATime,
-  hasLeft,
+  expectNoOverlappingWrites,
   identityOf,
   requestRestoreWhenReady,
+  waitForNewLineage,
 } from '../../support/recovery.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { isKilled, settles, unlessHungUp } from './kills.ts';
+import { ignoreLostConnection, waitForOutcome, waitUntilKilled } from './kills.ts';
 
 const [from, to] = ['3.5.30', '3.4.23'];
 
-async function runningCluster(killed?: KillSwitch) {
+async function runningCluster(killSwitch?: KillSwitch) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
   onTestFinished(() => void vi.unstubAllEnvs());
   // Clients write all the time, and no test here needs a new snapshot every second.
@@ -27,7 +27,7 @@ async function runningCluster(killed?: KillSwitch) {
   const block = new LoopbackBlock();
   const places = [0, 1, 2].map((at) => ({
     host: block.next(),
-    ...(at === 0 && killed !== undefined ? { commandPrefix: killed.commandPrefix } : {}),
+    ...(at === 0 && killSwitch !== undefined ? { commandPrefix: killSwitch.commandPrefix } : {}),
   }));
   const cluster = new TestCluster({ size: 3, flags, places });
   onTestFinished(() => cluster.destroy());
@@ -46,16 +46,16 @@ test('S2: a downgrade that must copy the keys keeps every acknowledged write', {
   );
   onTestFinished(async () => void (await Promise.all(writers.map((writer) => writer.stop()))));
   await Promise.all(writers.map((writer) => writer.hasWritten(100)));
-  const words = ['cluster', 'set', '--etcd-version', to, '--data-dir', cluster.node(1).dataDir];
-  const unsaid = await runE2d(...words, '--yes');
-  expect(unsaid.stderr).toContain(`--yes --lineage ${lineage}`);
-  const set = await runE2d(...words, '--yes', '--lineage', lineage);
-  expect(set, `${set.stdout}${set.stderr}`).toMatchObject({ code: 0 });
-  await hasLeft(cluster, lineage);
+  const args = ['cluster', 'set', '--etcd-version', to, '--data-dir', cluster.node(1).dataDir];
+  const withoutLineage = await runE2d(...args, '--yes');
+  expect(withoutLineage.stderr).toContain(`--yes --lineage ${lineage}`);
+  const result = await runE2d(...args, '--yes', '--lineage', lineage);
+  expect(result, `${result.stdout}${result.stderr}`).toMatchObject({ code: 0 });
+  await waitForNewLineage(cluster, lineage);
   await cluster.isHealthy();
   await Promise.all(writers.map((writer) => writer.hasWritten(100)));
   await Promise.all(writers.map((writer) => writer.stop()));
-  expectOneAtATime(writers);
+  expectNoOverlappingWrites(writers);
   for (const node of cluster.nodes) {
     expect(await node.gateway.status()).toMatchObject({ version: to });
     for (const writer of writers) {
@@ -65,7 +65,7 @@ test('S2: a downgrade that must copy the keys keeps every acknowledged write', {
 });
 
 /** The points at which the coordinating e2d is killed, in order. */
-const moments = [
+const killSteps = [
   ['before clients are shut out', /"id":"secureBeforeRestore","src"/],
   ['while clients are shut out', /renamed .* to .*restoring\/last$/],
   ['once the copy is in the store', /"xstate.done.actor.chooseSnapshot"/],
@@ -79,36 +79,36 @@ const moments = [
  * After a completed copy the request cannot be repeated, so the last kill point needs another
  * cluster.
  */
-test.for([moments.slice(0, -1), moments.slice(-1)])(
+test.for([killSteps.slice(0, -1), killSteps.slice(-1)])(
   'S2: clients keep writing and nothing is lost wherever the coordinating e2d is killed (%#)',
-  async (toTry) => {
-    const killed = new KillSwitch();
-    onTestFinished(() => killed.remove());
-    const { cluster, lineage } = await runningCluster(killed);
+  async (steps) => {
+    const killSwitch = new KillSwitch();
+    onTestFinished(() => killSwitch.remove());
+    const { cluster, lineage } = await runningCluster(killSwitch);
     const writer = cluster.writer();
     await writer.hasWritten(100);
-    const order = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
+    const request = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
     const node = cluster.node(0);
-    const meetsOthers = async () => {
+    const seesBothPeers = async () => {
       const { peers } = await node.report();
       return peers.filter(({ status }) => status === 'running').length === 2;
     };
-    for (const [name, moment] of toTry) {
-      await waitUntil(meetsOthers, {
+    for (const [name, step] of steps) {
+      await waitUntil(seesBothPeers, {
         what: `${node.name} sees both peers running`,
         withinMs: 20_000,
       });
-      killed.arm(moment);
-      await requestRestoreWhenReady(node, order).catch(unlessHungUp);
-      await isKilled(node, killed);
+      killSwitch.arm(step);
+      await requestRestoreWhenReady(node, request).catch(ignoreLostConnection);
+      await waitUntilKilled(node, killSwitch);
       // Before the commit, the other nodes must not need the killed one to come back.
       const isCommitted = /committed|aside/.test(name);
       if (isCommitted) node.start();
-      await writer.hasWritten(20, 90_000).catch(async (problem) => {
-        throw new Error(`killed ${name}: ${problem}\n${await cluster.explain()}`);
+      await writer.hasWritten(20, 90_000).catch(async (error) => {
+        throw new Error(`killed ${name}: ${error}\n${await cluster.explain()}`);
       });
       if (!isCommitted) node.start();
-      const isCopied = (await settles(cluster, { lineage })) === 'gone back';
+      const isCopied = (await waitForOutcome(cluster, { lineage })) === 'gone back';
       // The other nodes may have seen the commit, and then complete the copy.
       if (name !== 'having committed') expect(isCopied, name).toBe(isCommitted);
       await cluster.isHealthy();

@@ -6,16 +6,20 @@ import { callE2d } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill } from '../../support/keyspace.ts';
 import type { Fault } from '../../support/s3-server/s3-server.ts';
-import { fillBucket, s3Shelf } from '../../support/shelf.ts';
-import { type Library, makeSnapshotLibrary, presumeLost } from '../../support/snapshot-library.ts';
+import { fillBucket, s3TestStore } from '../../support/shelf.ts';
+import {
+  makeSnapshotLibrary,
+  presumeLost,
+  type SnapshotLibrary,
+} from '../../support/snapshot-library.ts';
 import type { TestNode } from '../../support/test-node.ts';
-import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
+import { expectNewLineageSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
-const data = { operation: 'GetObject', key: /etcd\.backup\.gz$/ } as const;
+const snapshotDownload = { operation: 'GetObject', key: /etcd\.backup\.gz$/ } as const;
 
 describe('a restore from S3 onto empty disks succeeds when', () => {
-  let library: Library;
+  let library: SnapshotLibrary;
 
   beforeAll(async () => {
     library = await makeSnapshotLibrary();
@@ -25,7 +29,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
 
   async function prepare(size: number) {
     const source = library.copy();
-    const { server, shelf } = await s3Shelf(presumeLost);
+    const { server, shelf } = await s3TestStore(presumeLost);
     onTestFinished(() => server.close());
     await fillBucket(server, source.shelf);
     source.remove();
@@ -36,7 +40,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
       await cluster.isHealthy();
       const lineage = await newLineage(cluster, library.lineage);
       await expectSameKeys(cluster, library.newer);
-      await expectOwnSnapshot(shelf, lineage, { fingerprints });
+      await expectNewLineageSnapshot(shelf, lineage, { fingerprints });
       return lineage;
     };
     return { server, shelf, cluster, comesBack };
@@ -55,7 +59,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     await expect.poll(waitingFor).toMatchObject({ rule: 'S1' });
   }
 
-  const starting: readonly { readonly what: string; readonly fault: Fault }[] = [
+  const startupFaults: readonly { readonly what: string; readonly fault: Fault }[] = [
     { what: 'refuses (403)', fault: { status: 403 } },
     { what: 'has no such bucket (404)', fault: { status: 404, code: 'NoSuchBucket' } },
     { what: 'fails (500)', fault: { status: 500 } },
@@ -63,17 +67,20 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     { what: 'hangs', fault: { delayMs: 120_000 } },
   ];
 
-  test.each(starting)('the backup store $what at startup and then recovers', async ({ fault }) => {
-    const { server, cluster, comesBack } = await prepare(1);
-    const heal = server.faults.add(fault);
-    cluster.start();
-    const node = cluster.node(0);
-    await node.isInState(/deciding/);
-    await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-    await expectWaitingForStore(node);
-    heal();
-    await comesBack();
-  });
+  test.each(startupFaults)(
+    'the backup store $what at startup and then recovers',
+    async ({ fault }) => {
+      const { server, cluster, comesBack } = await prepare(1);
+      const removeFault = server.faults.add(fault);
+      cluster.start();
+      const node = cluster.node(0);
+      await node.isInState(/deciding/);
+      await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
+      await expectWaitingForStore(node);
+      removeFault();
+      await comesBack();
+    },
+  );
 
   test('the backup store is down while three nodes start, and then recovers', async () => {
     const { server, cluster, comesBack } = await prepare(3);
@@ -86,29 +93,35 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     await comesBack();
   });
 
-  const cuts: readonly { readonly what: string; readonly fault: Fault }[] = [
-    { what: 'resets the connection', fault: { ...data, times: 12, cutDownloadAfterBytes: 5_000 } },
-    { what: 'ends too early', fault: { ...data, times: 12, endDownloadAfterBytes: 5_000 } },
-    { what: 'gives too little', fault: { ...data, times: 2, truncateToBytes: 5_000 } },
-    { what: 'fails in mid-download', fault: { ...data, times: 8, status: 500 } },
+  const downloadFaults: readonly { readonly what: string; readonly fault: Fault }[] = [
+    {
+      what: 'resets the connection',
+      fault: { ...snapshotDownload, times: 12, cutDownloadAfterBytes: 5_000 },
+    },
+    {
+      what: 'ends too early',
+      fault: { ...snapshotDownload, times: 12, endDownloadAfterBytes: 5_000 },
+    },
+    { what: 'gives too little', fault: { ...snapshotDownload, times: 2, truncateToBytes: 5_000 } },
+    { what: 'fails in mid-download', fault: { ...snapshotDownload, times: 8, status: 500 } },
   ];
 
-  test.each(cuts)('the backup store $what a few times', async ({ fault }) => {
+  test.each(downloadFaults)('the backup store $what a few times', async ({ fault }) => {
     const { server, cluster, comesBack } = await prepare(1);
     server.faults.add(fault);
     cluster.start();
     await comesBack();
-    const asked = server.requests.filter(({ key, operation }) => {
+    const downloads = server.requests.filter(({ key, operation }) => {
       return (
         operation === 'GetObject' && key.endsWith(`${library.newer.snapshot.id}/etcd.backup.gz`)
       );
     });
-    expect(asked.length, 'it was asked again').toBeGreaterThan(1);
+    expect(downloads.length, 'it was asked again').toBeGreaterThan(1);
   });
 
   test('three nodes get truncated downloads for a while, and no older snapshot is used', async () => {
     const { server, cluster, comesBack } = await prepare(3);
-    server.faults.add({ ...data, times: 5, truncateToBytes: 5_000 });
+    server.faults.add({ ...snapshotDownload, times: 5, truncateToBytes: 5_000 });
     cluster.start();
     await comesBack();
   });
@@ -137,7 +150,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
 
   test('the backup store goes down during the download for three nodes, and then recovers', async () => {
     const { server, cluster, comesBack } = await prepare(3);
-    const hurry = server.faults.add({ ...data, bytesPerSecond: 10_000 });
+    const unthrottle = server.faults.add({ ...snapshotDownload, bytesPerSecond: 10_000 });
     cluster.start();
     await waitUntil(
       () => cluster.nodes.some(({ log }) => log.includes('restoringFromSnapshot.choosing')),
@@ -145,7 +158,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     );
     await server.goDown();
     await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-    hurry();
+    unthrottle();
     await server.comeUp();
     await comesBack();
   });

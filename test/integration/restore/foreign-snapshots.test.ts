@@ -7,13 +7,13 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { allPairs, clientPairs, type Pair } from '../../support/keyspace.ts';
 import {
+  type BackupStoreView,
   fileTestStore,
-  type Shelf,
-  s3Shelf,
+  s3TestStore,
   testStoreAt,
-  writeSingle,
+  writeGoSnapshot,
 } from '../../support/shelf.ts';
-import { expectOwnSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
+import { expectNewLineageSnapshot, expectSameKeys, newLineage } from '../../support/total-loss.ts';
 
 const run = promisify(execFile);
 const fixtures = new URL('../../fixtures/e2d-go-snapshots/', import.meta.url);
@@ -29,7 +29,7 @@ function pairsOf(name: string): Pair[] {
 }
 
 /** Writes the DER fixture as a PEM file, which is the form that operators have. */
-function caKeyIn(folder: string): string {
+function writeCaKey(folder: string): string {
   const base64 = readFileSync(new URL('ca-key.der', fixtures)).toString('base64');
   const lines = base64.match(/.{1,64}/g) ?? [];
   const path = join(folder, 'ca.key');
@@ -38,16 +38,19 @@ function caKeyIn(folder: string): string {
   return path;
 }
 
-async function expectRestoredFrom(shelf: Shelf, size: number, pairs: readonly Pair[]) {
+async function expectRestoredFrom(shelf: BackupStoreView, size: number, pairs: readonly Pair[]) {
   const fingerprints = await shelf.fingerprints();
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const lineage = await newLineage(cluster, null);
   await expectSameKeys(cluster, { pairs });
-  const own = (await allPairs(cluster.node(0).endpoint)).map(([key]) => key);
-  expect(own.filter((key) => key.startsWith('/_e2d'))).toEqual(['/_e2d/cluster', '/_e2d/snapshot']);
-  await expectOwnSnapshot(shelf, lineage, { fingerprints });
+  const keysInEtcd = (await allPairs(cluster.node(0).endpoint)).map(([key]) => key);
+  expect(keysInEtcd.filter((key) => key.startsWith('/_e2d'))).toEqual([
+    '/_e2d/cluster',
+    '/_e2d/snapshot',
+  ]);
+  await expectNewLineageSnapshot(shelf, lineage, { fingerprints });
 }
 
 describe('a snapshot of the first e2d is restored onto empty disks and left unchanged', () => {
@@ -60,14 +63,14 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
     onTestFinished(remove);
     const file = join(folder, 'etcd.snapshot');
     copyFileSync(new URL(name, fixtures), file);
-    const keys = name === 'encrypted' ? ['--ca-key', caKeyIn(folder)] : [];
+    const keys = name === 'encrypted' ? ['--ca-key', writeCaKey(folder)] : [];
     await expectRestoredFrom(testStoreAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
   });
 
   test('from a single object in a bucket', async () => {
-    const { server, shelf } = await s3Shelf();
+    const { server, shelf } = await s3TestStore();
     onTestFinished(() => server.close());
-    await writeSingle(server, readFileSync(new URL('gzip', fixtures)));
+    await writeGoSnapshot(server, readFileSync(new URL('gzip', fixtures)));
     await expectRestoredFrom(shelf, 1, pairsOf('gzip'));
   });
 });

@@ -13,7 +13,7 @@ import { fillAndSnapshot, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Removes all disks of a cluster, waits for the automatic restore, and writes one more key. */
-async function restoredWithoutItsDisks(size = 3) {
+async function restoreWithoutDisks(size = 3) {
   const { shelf, remove, folder } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: shelf.flags });
@@ -31,14 +31,14 @@ async function restoredWithoutItsDisks(size = 3) {
   return { cluster, lineage, shelf, folder };
 }
 
-async function putFormerDiskBack(node: TestNode): Promise<void> {
+async function reattachOldDisk(node: TestNode): Promise<void> {
   await node.killBoth();
   await node.loseDisk();
   renameSync(`${node.dataDir}.former`, node.dataDir);
 }
 
 /** Returns the lineages that an operator discarded in favour of this node's cluster. */
-async function givenUpFor({ endpoint }: TestNode): Promise<readonly string[]> {
+async function discardedLineages({ endpoint }: TestNode): Promise<readonly string[]> {
   await loadEtcd3();
   const pool = createEndpointPool();
   try {
@@ -49,11 +49,11 @@ async function givenUpFor({ endpoint }: TestNode): Promise<readonly string[]> {
   }
 }
 
-async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<void> {
+async function waitForOperatorPrompt(node: TestNode, rule: string, pattern: RegExp): Promise<void> {
   await waitUntil(
     async () => {
       const { waitingFor } = await node.report();
-      return waitingFor?.rule === rule && sentence.test(waitingFor.sentence);
+      return waitingFor?.rule === rule && pattern.test(waitingFor.sentence);
     },
     {
       what: `${node.name} waits for an operator (rule ${rule})`,
@@ -64,9 +64,9 @@ async function asks(node: TestNode, rule: string, sentence: RegExp): Promise<voi
 }
 
 test('S15: members whose old disks return one at a time join the restored cluster', async () => {
-  const { cluster, lineage } = await restoredWithoutItsDisks();
+  const { cluster, lineage } = await restoreWithoutDisks();
   for (const node of cluster.nodes.slice(0, 2)) {
-    await putFormerDiskBack(node);
+    await reattachOldDisk(node);
     node.start();
     await cluster.isHealthy();
   }
@@ -77,42 +77,50 @@ test('S15: members whose old disks return one at a time join the restored cluste
 });
 
 test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores the later lineage', async () => {
-  const { cluster, lineage, shelf, folder } = await restoredWithoutItsDisks();
+  const { cluster, lineage, shelf, folder } = await restoreWithoutDisks();
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
   await third.killBoth();
-  for (const node of [first, second]) await putFormerDiskBack(node);
+  for (const node of [first, second]) await reattachOldDisk(node);
   // An election after the first kill can cause one more snapshot.
   const [newest] = await shelf.restorable();
   for (const node of [first, second]) node.start();
-  for (const node of [first, second]) await asks(node, 'S2', /an old or wrong disk is mounted/);
+  for (const node of [first, second])
+    await waitForOperatorPrompt(node, 'S2', /an old or wrong disk is mounted/);
   expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
-  const where = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
-  const seen = await runE2d('recover', '--dry-run', ...where);
-  expect(seen.stdout).toContain(`the cluster later continued as lineage ${lineage}`);
-  expect(seen.stdout).toContain(`Recommended: ${newest?.id}`);
-  const blind = await runE2d('recover', '--yes', '--lineage', lineage, '--data-dir', first.dataDir);
-  expect(blind.code, blind.stderr).toBe(0);
+  const targetFlags = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const dryRun = await runE2d('recover', '--dry-run', ...targetFlags);
+  expect(dryRun.stdout).toContain(`the cluster later continued as lineage ${lineage}`);
+  expect(dryRun.stdout).toContain(`Recommended: ${newest?.id}`);
+  const withoutStoreFlag = await runE2d(
+    'recover',
+    '--yes',
+    '--lineage',
+    lineage,
+    '--data-dir',
+    first.dataDir,
+  );
+  expect(withoutStoreFlag.code, withoutStoreFlag.stderr).toBe(0);
   expect(await clientPairs(first.endpoint)).toContainEqual(['/app/since', 'the restore']);
-  expect(await givenUpFor(first)).toContain(lineage);
+  expect(await discardedLineages(first)).toContain(lineage);
 });
 
 test('S2: the old disk of a single node is used only after an operator confirms it', async () => {
-  const { cluster, lineage, shelf } = await restoredWithoutItsDisks(1);
+  const { cluster, lineage, shelf } = await restoreWithoutDisks(1);
   const node = cluster.node(0);
   await shelf.hasSnapshot(await fill(node.gateway, 5, 'since'), { cluster });
-  await putFormerDiskBack(node);
+  await reattachOldDisk(node);
   node.start();
-  await asks(node, 'S2', /an old or wrong disk is mounted/);
+  await waitForOperatorPrompt(node, 'S2', /an old or wrong disk is mounted/);
   expect(node.etcdPids).toEqual([]);
   expect(node.log).toContain(`e2d recover --data-dir ${node.dataDir}`);
-  const where = ['--data-dir', node.dataDir, '--source', 'this-node'];
-  const done = await runE2d('recover', '--yes', '--lineage', lineage, ...where);
+  const targetFlags = ['--data-dir', node.dataDir, '--source', 'this-node'];
+  const done = await runE2d('recover', '--yes', '--lineage', lineage, ...targetFlags);
   expect(done.code, done.stderr).toBe(0);
   const keys = (await clientPairs(node.endpoint)).map(([key]) => key);
   expect(keys.length).toBeGreaterThan(0);
   expect(keys).not.toContain('/app/since');
-  expect(await givenUpFor(node)).toContain(lineage);
+  expect(await discardedLineages(node)).toContain(lineage);
 });
 
 test('S15: a cluster that was replaced on other machines waits for an operator when it returns', async () => {
@@ -133,7 +141,8 @@ test('S15: a cluster that was replaced on other machines waits for an operator w
   await fresh.startHealthy();
   await fill(fresh.node(0).gateway, 5, 'since');
   for (const node of former) node.start();
-  for (const node of former) await asks(node, 'S15', /accepts writes on other machines/);
+  for (const node of former)
+    await waitForOperatorPrompt(node, 'S15', /accepts writes on other machines/);
   // A member that lost quorum before it could step down may keep running.
   await waitUntil(() => former.filter(({ etcdPids }) => etcdPids.length > 0).length < 2, {
     what: 'the former cluster has no quorum',
@@ -144,8 +153,8 @@ test('S15: a cluster that was replaced on other machines waits for an operator w
 
   // All nodes lose power, and the old machines start first.
   for (const node of former) {
-    const remembers = async () => (await identityOf(node)).supersededBy !== undefined;
-    await waitUntil(remembers, {
+    const hasRecordedSuccessor = async () => (await identityOf(node)).supersededBy !== undefined;
+    await waitUntil(hasRecordedSuccessor, {
       what: `${node.host} has recorded which cluster replaced its own`,
       withinMs: 20_000,
     });

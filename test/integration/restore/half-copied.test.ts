@@ -8,14 +8,14 @@ import { runE2d } from '../../support/test-node.ts';
 import {
   expectSameKeys,
   fillAndSnapshot,
-  haveRecorded,
+  longTimeoutFlags,
   loseAll,
-  patiently,
+  waitForMarkers,
 } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** This is longer than the interval between two reads of the backup store. */
-const longEnoughMs = 3_000;
+const observeMs = 3_000;
 
 test.each([1, 3])(
   'S1: if the newest snapshot is missing, a cluster of %i restores only on request',
@@ -29,18 +29,18 @@ test.each([1, 3])(
     const revision = await fill(cluster.node(0).gateway, 20, 'since');
     const newer = await shelf.hasSnapshot(revision, { cluster });
     expect(await clientPairs(cluster.node(0).endpoint)).not.toEqual(older.pairs);
-    await haveRecorded(cluster, newer);
+    await waitForMarkers(cluster, newer);
     await loseAll(cluster, shelf, older);
     for (const { id } of await shelf.restorable()) {
       if (id > older.snapshot.id) rmSync(join(folder, id), { recursive: true });
     }
 
     cluster.start();
-    const doubts = () =>
+    const waitingMessages = () =>
       Promise.all(cluster.nodes.map(async (node) => (await node.report()).waitingFor?.sentence));
     await waitUntil(
       async () =>
-        (await doubts()).some((sentence) => sentence?.includes('is missing or truncated')),
+        (await waitingMessages()).some((message) => message?.includes('is missing or truncated')),
       {
         what: 'a node reports that the newest snapshot is missing',
         withinMs: 60_000,
@@ -48,16 +48,16 @@ test.each([1, 3])(
       },
     );
     const isIdle = () => expect(cluster.nodes.flatMap(({ etcdPids }) => etcdPids)).toEqual([]);
-    await staysTrue(isIdle, { forMs: longEnoughMs });
+    await staysTrue(isIdle, { forMs: observeMs });
 
     const { dataDir } = cluster.node(0);
     const { snapshot, lineage } = older;
-    const ordered = await runE2d(
+    const result = await runE2d(
       ...['restore', snapshot.id, '--yes', '--lineage', lineage, '--data-dir', dataDir],
       ...shelf.flags.slice(0, 2),
-      ...patiently,
+      ...longTimeoutFlags,
     );
-    expect(ordered, ordered.stderr).toMatchObject({ code: 0 });
+    expect(result, result.stderr).toMatchObject({ code: 0 });
     await cluster.isHealthy();
     await expectSameKeys(cluster, older);
   },
@@ -71,18 +71,18 @@ test('S1: e2d waits for a newest snapshot that has its full size but not yet its
   await cluster.startHealthy();
   await fillAndSnapshot(cluster, shelf, 20);
   const filled = await fillAndSnapshot(cluster, shelf, 20);
-  await haveRecorded(cluster, filled.snapshot);
+  await waitForMarkers(cluster, filled.snapshot);
   const newest = await loseAll(cluster, shelf, filled);
   const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');
-  const whole = readFileSync(file);
-  writeFileSync(file, Buffer.alloc(whole.length));
+  const content = readFileSync(file);
+  writeFileSync(file, Buffer.alloc(content.length));
 
   cluster.start();
   await cluster
     .node(0)
     .hasLogged(new RegExp(`the newer snapshot ${newest.snapshot.id} cannot be used`), 30_000);
   expect(cluster.node(0).etcdPids).toEqual([]);
-  writeFileSync(file, whole);
+  writeFileSync(file, content);
   await cluster.isHealthy();
   await expectSameKeys(cluster, newest);
 });

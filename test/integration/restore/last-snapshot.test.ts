@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { restoreTestSchema } from '../../../src/backup/catalogue/snapshot-record.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs } from '../../support/keyspace.ts';
 import { fileTestStore } from '../../support/shelf.ts';
@@ -8,12 +8,12 @@ import { newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** With this interval, no periodic snapshot contains the test's writes. */
-const seldom = ['--snapshot-interval', '1h'];
+const hourlySnapshots = ['--snapshot-interval', '1h'];
 
 test.each([1, 3])(
   'the last write survives when all %i nodes stop gracefully and then lose their disks',
   async (size) => {
-    const { shelf, remove } = fileTestStore(seldom);
+    const { shelf, remove } = fileTestStore(hourlySnapshots);
     onTestFinished(remove);
     const cluster = new TestCluster({ size, flags: shelf.flags });
     onTestFinished(() => cluster.destroy());
@@ -41,16 +41,18 @@ test('continuous backup is on by default, is restore-tested, and keeps the last 
   await shelf.hasSnapshot(0, { cluster });
   const leader = await cluster.leader();
   // The change log continues from the snapshot before this one.
-  await askE2d('snapshot', 'save', ...shelf.access, '--host', leader.host);
+  await callE2dJson('snapshot', 'save', ...shelf.access, '--host', leader.host);
   await leader.gateway.put('/app/first', 'proven');
   const { revision } = await leader.gateway.status();
-  const isProven = async () =>
+  const isVerified = async () =>
     [...(await shelf.objects())]
       .filter(([key]) => key.includes('e2d.proof-'))
       .map(([, bytes]) => restoreTestSchema.parse(JSON.parse(String(bytes))))
-      .some((proof) => proof.outcome === 'proven' && (proof.revision ?? 0) >= revision);
+      .some(
+        (testResult) => testResult.outcome === 'proven' && (testResult.revision ?? 0) >= revision,
+      );
   const explain = () => cluster.explain();
-  await waitUntil(isProven, {
+  await waitUntil(isVerified, {
     what: 'a restore test has verified the change',
     withinMs: 60_000,
     explain,

@@ -10,22 +10,22 @@ test('leftovers of a restore or restore test are removed when etcd or e2d starts
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const node = cluster.node(0);
-  const leave = async (folder: string, file: string) => {
-    await mkdir(folder);
-    await writeFile(join(folder, file), 'a whole database');
+  const createLeftover = async (directory: string, file: string) => {
+    await mkdir(directory);
+    await writeFile(join(directory, file), 'a whole database');
   };
-  const isGone = (folder: string) =>
-    waitUntil(() => !existsSync(folder), { what: `${folder} is gone`, withinMs: 20_000 });
+  const waitUntilRemoved = (directory: string) =>
+    waitUntil(() => !existsSync(directory), { what: `${directory} is gone`, withinMs: 20_000 });
 
-  const fetched = join(node.dataDir, 'restoring');
-  await leave(fetched, 'fetched');
+  const restoringDir = join(node.dataDir, 'restoring');
+  await createLeftover(restoringDir, 'fetched');
   await node.killEtcd();
-  await isGone(fetched);
+  await waitUntilRemoved(restoringDir);
   expect(existsSync(join(node.dataDir, 'member'))).toBe(true);
 
-  const proving = join(node.dataDir, 'e2d', 'proving');
+  const restoreTestDir = join(node.dataDir, 'e2d', 'proving');
   await node.killE2d();
-  await leave(proving, 'content');
+  await createLeftover(restoreTestDir, 'content');
   node.start();
-  await isGone(proving);
+  await waitUntilRemoved(restoreTestDir);
 });

@@ -20,19 +20,20 @@ test('S2: a restored cluster that loses two of three disks before it serves is r
     for (const one of switches) one.remove();
   });
   // The coordinator lives on: the others hear from it that the plan is launched.
-  const byAnother = /"output":\{"nodeId":"(\w+)".*"coordinator":"(?!\1").*"id":"installSnapshot"/;
-  for (const one of switches) one.arm(byAnother);
+  const participantInstall =
+    /"output":\{"nodeId":"(\w+)".*"coordinator":"(?!\1").*"id":"installSnapshot"/;
+  for (const one of switches) one.arm(participantInstall);
   cluster.start();
-  const died = () => cluster.nodes.filter((node) => node.e2dPid === null);
-  await waitUntil(() => died().length === 2, {
+  const killedNodes = () => cluster.nodes.filter((node) => node.e2dPid === null);
+  await waitUntil(() => killedNodes().length === 2, {
     what: 'two nodes are killed while they install the restored data',
     withinMs: 60_000,
     explain: () => cluster.explain(),
   });
   for (const one of switches) one.disarm();
-  const others = died();
-  const left = cluster.nodes.find((node) => !others.includes(node));
-  await left?.isInState(/quorum\.lost/);
+  const others = killedNodes();
+  const survivor = cluster.nodes.find((node) => !others.includes(node));
+  await survivor?.isInState(/quorum\.lost/);
   for (const node of others) await node.killBoth();
   for (const node of others) {
     await node.loseDisk();
@@ -41,5 +42,5 @@ test('S2: a restored cluster that loses two of three disks before it serves is r
   await cluster.isHealthy();
   await newLineage(cluster, library.lineage);
   await expectSameKeys(cluster, library.newer);
-  expect((await left?.movedAside())?.join()).toContain('unfollowed');
+  expect((await survivor?.movedAside())?.join()).toContain('unfollowed');
 });

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { shuffled } from '../../../src/gossip/random.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import { hasLeft, identityOf } from '../../support/recovery.ts';
+import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import {
   argumentsFor,
   Checker,
@@ -21,7 +21,7 @@ import {
 import { randomRuns } from '../../support/samples.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
-import { patiently } from '../../support/total-loss.ts';
+import { longTimeoutFlags } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Recorded times are accurate to one second, so a time to ask for is further from any write. */
@@ -75,9 +75,9 @@ class Run {
 
   async post(path: string, body: object): Promise<number> {
     const request = { method: 'POST', body: JSON.stringify(body) };
-    const answer = await fetch(`http://${this.node.endpoint}/v3/${path}`, request);
-    const text = await answer.text();
-    expect(answer.status, text).toBe(200);
+    const response = await fetch(`http://${this.node.endpoint}/v3/${path}`, request);
+    const text = await response.text();
+    expect(response.status, text).toBe(200);
     return Number(JSON.parse(text).header.revision);
   }
 
@@ -152,7 +152,7 @@ class Run {
 
   /** Waits for the next lineage, which must have exactly these keys. */
   async isRestoredWith(keys: Keys): Promise<void> {
-    this.lineage = await hasLeft(this.cluster, this.lineage);
+    this.lineage = await waitForNewLineage(this.cluster, this.lineage);
     await this.cluster.isHealthy();
     await this.node.isSettled();
     expect(await keysOf(this.node)).toEqual(keys);
@@ -165,7 +165,7 @@ class Run {
       'restore',
       ...argumentsFor(point),
       ...confirmation,
-      ...patiently,
+      ...longTimeoutFlags,
     );
     expect(exit, err).toBe(0);
     await this.isRestoredWith(point.state?.keys ?? {});
@@ -219,14 +219,14 @@ async function changeRolesThenRestoreAndUndo(run: Run): Promise<void> {
   await run.restoreTo(last);
 }
 
-async function loseStoreForAWhile(run: Run): Promise<void> {
+async function loseStoreTemporarily(run: Run): Promise<void> {
   const { folder } = run.store;
-  const away = join(run.cluster.folder, 'store-away');
-  await rename(folder, away);
+  const movedStoreDir = join(run.cluster.folder, 'store-away');
+  await rename(folder, movedStoreDir);
   await run.writeRandomly();
   const time = await run.quietTime();
   await run.writeRandomly();
-  await rename(away, folder);
+  await rename(movedStoreDir, folder);
   await run.isStored();
   time.isCovered = true;
 }
@@ -288,7 +288,7 @@ async function loseDiskWhileStoreIsFull(run: Run): Promise<void> {
   for (const command of quickCommands) await run.checker.check(command, time, k);
 }
 
-async function checkAnswers({ model, checker, random }: Run): Promise<void> {
+async function checkQueries({ model, checker, random }: Run): Promise<void> {
   const times = model.points.filter(({ kind }) => kind === 'time');
   const covered = model.points.filter(({ isCovered }) => isCovered);
   const others = model.points.filter((point) => !point.isCovered && point.kind !== 'time');
@@ -314,7 +314,7 @@ async function checkAnswers({ model, checker, random }: Run): Promise<void> {
 
 const steps = [
   changeRolesThenRestoreAndUndo,
-  loseStoreForAWhile,
+  loseStoreTemporarily,
   crash,
   loseFourthSegment,
   loseDiskWhileStoreIsFull,
@@ -334,5 +334,5 @@ test.each(seeds)('every answer equals the model or is a refusal (seed %i)', asyn
     await run.coveredTime();
     await run.checker.check(run.random.pick(quickCommands), run.model.latest(true));
   }
-  await checkAnswers(run);
+  await checkQueries(run);
 });

@@ -1,17 +1,17 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { fileTestStore, type Shelf } from '../../support/shelf.ts';
+import { type BackupStoreView, fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-function newMachines(size: number, flags: readonly string[]): TestCluster {
+function createCluster(size: number, flags: readonly string[]): TestCluster {
   const cluster = new TestCluster({ size, flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
 }
 
 /** Sends SIGTERM to all nodes at once while a client writes to each of them. */
-async function stopUnderLoad(cluster: TestCluster, shelf: Shelf) {
+async function stopUnderLoad(cluster: TestCluster, shelf: BackupStoreView) {
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   await shelf.hasSnapshot(0, { cluster });
   const writer = cluster.writer(cluster.nodes, 5);
@@ -24,7 +24,7 @@ async function stopUnderLoad(cluster: TestCluster, shelf: Shelf) {
   return writer;
 }
 
-function isFenced(node: TestNode): Promise<unknown> {
+function waitUntilFenced(node: TestNode): Promise<unknown> {
   return waitUntil(async () => (await node.report()).waitingFor?.sentence.includes('took over'), {
     what: `${node.host} says that new machines took over`,
     withinMs: 30_000,
@@ -35,49 +35,49 @@ function isFenced(node: TestNode): Promise<unknown> {
 test('S29: three new machines restore every acknowledged write, and the old ones stay down', async () => {
   const { shelf, remove } = fileTestStore();
   onTestFinished(remove);
-  const evening = newMachines(3, shelf.access);
-  await evening.startHealthy();
-  const writer = await stopUnderLoad(evening, shelf);
+  const oldCluster = createCluster(3, shelf.access);
+  await oldCluster.startHealthy();
+  const writer = await stopUnderLoad(oldCluster, shelf);
 
-  const morning = newMachines(3, shelf.access);
-  morning.start();
-  await morning.isHealthy(morning.nodes, 120_000);
-  await writer.assertAllAcknowledged(morning.node(0).gateway);
+  const newCluster = createCluster(3, shelf.access);
+  newCluster.start();
+  await newCluster.isHealthy(newCluster.nodes, 120_000);
+  await writer.assertAllAcknowledged(newCluster.node(0).gateway);
 
   // With the new machines down, the old member can learn of them only from the claim.
-  await Promise.all(morning.nodes.map((node) => node.killBoth()));
-  const old = evening.node(0);
+  await Promise.all(newCluster.nodes.map((node) => node.killBoth()));
+  const old = oldCluster.node(0);
   old.start();
-  await isFenced(old);
+  await waitUntilFenced(old);
   expect(old.etcdPids).toEqual([]);
 });
 
 test('S29: one node without a change log: a restart invalidates the shutdown record, and the next stop writes a new one', async () => {
   const { shelf, remove } = fileTestStore(['--snapshot-interval', '1h']);
   onTestFinished(remove);
-  const evening = newMachines(1, shelf.flags);
-  await evening.startHealthy();
-  await evening.node(0).isSettled();
-  await shelf.hasSnapshot(0, { cluster: evening });
-  await evening.node(0).stop();
-  await evening.startHealthy();
+  const oldCluster = createCluster(1, shelf.flags);
+  await oldCluster.startHealthy();
+  await oldCluster.node(0).isSettled();
+  await shelf.hasSnapshot(0, { cluster: oldCluster });
+  await oldCluster.node(0).stop();
+  await oldCluster.startHealthy();
   const claims = [...(await shelf.objects())].filter(([key]) => key.endsWith('/claim.json'));
   expect(claims.map(([, bytes]) => JSON.parse(String(bytes)).by)).toEqual(['member']);
-  const writer = await stopUnderLoad(evening, shelf);
+  const writer = await stopUnderLoad(oldCluster, shelf);
 
   const [last] = await shelf.snapshots();
   expect(last?.content.sizeBytes).toBeLessThan(8 * 1024 * 1024);
 
-  const morning = newMachines(1, shelf.flags);
-  morning.start();
-  await morning.isHealthy(morning.nodes, 120_000);
-  await writer.assertAllAcknowledged(morning.node(0).gateway);
+  const newCluster = createCluster(1, shelf.flags);
+  newCluster.start();
+  await newCluster.isHealthy(newCluster.nodes, 120_000);
+  await writer.assertAllAcknowledged(newCluster.node(0).gateway);
 
   // The operator declares the new machine lost, and runs the command that the old one suggests.
-  await morning.node(0).killBoth();
-  const old = evening.node(0);
+  await newCluster.node(0).killBoth();
+  const old = oldCluster.node(0);
   old.start();
-  await isFenced(old);
+  await waitUntilFenced(old);
   const lineage = (await shelf.snapshots()).at(-1)?.lineage ?? '';
   const recovered = await old.run(
     'recover',
@@ -88,6 +88,6 @@ test('S29: one node without a change log: a restart invalidates the shutdown rec
     lineage,
   );
   expect(recovered.code, recovered.stderr).toBe(0);
-  await evening.isHealthy();
+  await oldCluster.isHealthy();
   await writer.assertAllAcknowledged(old.gateway);
 });

@@ -4,11 +4,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { fileTestStore, testStoreAt } from '../../support/shelf.ts';
-import { expectSameKeys, haveRecorded, newLineage } from '../../support/total-loss.ts';
+import { expectSameKeys, newLineage, waitForMarkers } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** This is longer than the interval between two reads of the backup store. */
-const longEnoughMs = 3_000;
+const observeMs = 3_000;
 
 test('after a disk is reverted, written to and lost, the latest writes are restored once the share is mounted', async () => {
   const { folder, shelf, remove } = fileTestStore();
@@ -24,12 +24,12 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   cpSync(node.dataDir, copy, { recursive: true, filter: (path) => !path.endsWith('.sock') });
   cluster.start();
   await cluster.isHealthy();
-  const mark = join(folder, 'e2d.store.json');
+  const markerFile = join(folder, 'e2d.store.json');
   await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
-  const marked = readFileSync(mark, 'utf8');
-  rmSync(mark);
+  const markerContent = readFileSync(markerFile, 'utf8');
+  rmSync(markerFile);
   const abandoned = await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned, too'));
-  expect(readFileSync(mark, 'utf8')).toBe(marked);
+  expect(readFileSync(markerFile, 'utf8')).toBe(markerContent);
 
   // S24: status must report a missing backup store even when there is nothing to write.
   const isMissing = async () =>
@@ -63,15 +63,15 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
       explain: () => cluster.explain(),
     },
   );
-  const isTold = () => node.log.includes('The cluster was rolled back');
-  await waitUntil(isTold, { what: 'the log reports the rollback', withinMs: 20_000, explain });
+  const isLogged = () => node.log.includes('The cluster was rolled back');
+  await waitUntil(isLogged, { what: 'the log reports the rollback', withinMs: 20_000, explain });
   const isWarned = async () =>
     (await node.report()).warnings
       .join()
       .includes(`discard all writes since, run "e2d restore ${abandoned.id}"`);
   await waitUntil(isWarned, { what: 'status reports the rollback', withinMs: 20_000, explain });
   const pairs = await clientPairs(node.endpoint);
-  await haveRecorded(cluster, latest);
+  await waitForMarkers(cluster, latest);
 
   await node.killBoth();
   await node.loseDisk();
@@ -80,7 +80,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   cluster.start();
   await node.isInState(/deciding/);
   await expect.poll(async () => (await node.report()).waitingFor?.sentence).toContain('mounted');
-  await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: longEnoughMs });
+  await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: observeMs });
   const { waitingFor } = await node.report();
   expect(waitingFor).toMatchObject({ rule: 'S1', sentence: expect.stringContaining('mounted') });
   expect(readdirSync(folder)).toEqual([]);

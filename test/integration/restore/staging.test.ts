@@ -11,7 +11,7 @@ import { readDataEnd } from '../../../src/etcd/data-dir/data-end.ts';
 import { binaries, type Snapshot, takeSnapshot } from './offline/snapshots.ts';
 
 const { signal } = new AbortController();
-const own = { name: 'n1', peerUrl: 'http://127.0.0.1:2380' };
+const localMember = { name: 'n1', peerUrl: 'http://127.0.0.1:2380' };
 let snapshot: Snapshot;
 let sha256: string;
 
@@ -23,11 +23,11 @@ beforeAll(async () => {
 });
 afterAll(() => snapshot.clear());
 
-async function stagings(programs = binaries) {
+async function createStaging(etcdBinaries = binaries) {
   const dataDir = await mkdtemp(join(tmpdir(), 'e2d-staging-'));
   onTestFinished(() => rm(dataDir, { recursive: true, force: true }));
   const open = () =>
-    new RestoreStaging({ dataDir, clock: systemClock, binaries: async () => programs });
+    new RestoreStaging({ dataDir, clock: systemClock, binaries: async () => etcdBinaries });
   const staging = open();
   await staging.ensureDirectory();
   const fetched = join(staging.folder, 'fetched');
@@ -36,41 +36,41 @@ async function stagings(programs = binaries) {
 }
 
 function planOf(id: string): BootstrapPlan {
-  const members = [{ nodeId: 'a', ...own }];
+  const members = [{ nodeId: 'a', ...localMember }];
   return { id, coordinator: 'a', members, snapshot: { id: 'one', sha256, revision: 1 } };
 }
 
 test('the downloaded snapshot is removed once it is staged, and the staged data stays', async () => {
-  const { staging, fetched } = await stagings();
+  const { staging, fetched } = await createStaging();
   await staging.keep(fetched, sha256);
   expect(await staging.admit({ id: 'one', sha256 }, { signal })).toMatchObject({
     sha256,
   });
   expect(await staging.hasContent(sha256)).toBe(true);
   const plan = planOf('p-1');
-  await staging.stage({ plan, ...own }, { signal });
+  await staging.stage({ plan, ...localMember }, { signal });
   expect(await staging.hasContent(sha256)).toBe(false);
   expect(await readdir(staging.folder)).toEqual(['p-1']);
   // The plan is already staged, so the downloaded snapshot is not needed.
-  await staging.stage({ plan, ...own }, { signal });
+  await staging.stage({ plan, ...localMember }, { signal });
 });
 
 test('a new process distrusts an earlier download, but reuses earlier staged data (S4)', async () => {
-  const { open, staging, fetched } = await stagings();
+  const { open, staging, fetched } = await createStaging();
   await staging.keep(fetched, sha256);
   const later = open();
   expect(await later.hasContent(sha256)).toBe(false);
-  await expect(later.stage({ plan: planOf('p-1'), ...own }, { signal })).rejects.toThrow(
+  await expect(later.stage({ plan: planOf('p-1'), ...localMember }, { signal })).rejects.toThrow(
     'is not staged',
   );
-  await staging.stage({ plan: planOf('p-1'), ...own }, { signal });
+  await staging.stage({ plan: planOf('p-1'), ...localMember }, { signal });
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
   await later.discard(planOf('p-1'));
   expect(await later.hasStaged(planOf('p-1'))).toBe(true);
 });
 
 /** Returns binaries like those of etcd 3.5.9, whose tool cannot bump revisions. */
-async function olderPrograms() {
+async function olderBinaries() {
   const dir = await mkdtemp(join(tmpdir(), 'e2d-older-'));
   onTestFinished(() => rm(dir, { recursive: true, force: true }));
   const etcdutl = join(dir, 'etcdutl');
@@ -81,27 +81,27 @@ async function olderPrograms() {
 }
 
 test('S5: the plan decides whether all members bump revisions or none', async () => {
-  const [newer, older] = [await stagings(), await stagings(await olderPrograms())];
+  const [newer, older] = [await createStaging(), await createStaging(await olderBinaries())];
   for (const { staging, fetched } of [newer, older]) await staging.keep(fetched, sha256);
   const chosen = await older.staging.admit({ id: 'one', sha256 }, { signal });
   expect(chosen.jumps).toBe(0);
   expect(await newer.staging.admit({ id: 'one', sha256 }, { signal })).not.toHaveProperty('jumps');
-  await expect(older.staging.stage({ plan: planOf('p-1'), ...own }, { signal })).rejects.toThrow(
-    'does not support --bump-revision',
-  );
+  await expect(
+    older.staging.stage({ plan: planOf('p-1'), ...localMember }, { signal }),
+  ).rejects.toThrow('does not support --bump-revision');
   const plan = { ...planOf('p-2'), snapshot: chosen };
   for (const { staging } of [newer, older]) {
-    await staging.stage({ plan, ...own }, { signal });
+    await staging.stage({ plan, ...localMember }, { signal });
     const { revision } = await readDataEnd(join(staging.folder, plan.id, 'member'));
     expect(revision).toBe(chosen.revision);
   }
 });
 
 test('S5: a rebuild from data older than a restore bumps past all revisions seen since', async () => {
-  const { dataDir, staging, fetched } = await stagings();
+  const { dataDir, staging, fetched } = await createStaging();
   await staging.keep(fetched, sha256);
   const plan = { ...planOf('p-1'), snapshot: { id: 'one', sha256, revision: 1, jumps: 0 } };
-  await staging.stage({ plan, ...own }, { signal });
+  await staging.stage({ plan, ...localMember }, { signal });
   await staging.install(plan);
   await staging.ensureDirectory();
   const revisionsSeen = async () => [1_000_000_084];

@@ -4,7 +4,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { clientPairs, fill } from '../../support/keyspace.ts';
 import { identityOf } from '../../support/recovery.ts';
-import { fileTestStore, s3Shelf } from '../../support/shelf.ts';
+import { fileTestStore, s3TestStore } from '../../support/shelf.ts';
 import { makeSnapshotLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys, expectUntouched, fillAndSnapshot } from '../../support/total-loss.ts';
 
@@ -12,7 +12,7 @@ describe('a power loss with intact disks and an older snapshot in the backup sto
   test.each([1, 3])(
     '%i nodes restart from their disks without using the backup store',
     async (size) => {
-      const { server, shelf } = await s3Shelf();
+      const { server, shelf } = await s3TestStore();
       onTestFinished(() => server.close());
       const cluster = new TestCluster({ size, flags: shelf.flags });
       onTestFinished(() => cluster.destroy());
@@ -36,14 +36,16 @@ describe('a power loss with intact disks and an older snapshot in the backup sto
         expect(states.filter((state) => state.includes('restoringFromSnapshot'))).toEqual([]);
         expect(await node.movedAside()).toEqual([]);
       }
-      const [asked] = [server.requests.length];
+      const [requestCount] = [server.requests.length];
       server.faults.clear();
       await server.comeUp();
       const { revision } = await cluster.node(0).gateway.status();
       expect((await shelf.hasSnapshot(revision)).lineage).toBe(lineage);
-      const later = server.requests.slice(asked);
-      const data = (key: string) => settled.has(key) && key.endsWith('etcd.backup.gz');
-      expect(later.filter(({ key }) => data(key.replace('prod/etcd/', '')))).toEqual([]);
+      const later = server.requests.slice(requestCount);
+      const isOldSnapshotData = (key: string) => settled.has(key) && key.endsWith('etcd.backup.gz');
+      expect(later.filter(({ key }) => isOldSnapshotData(key.replace('prod/etcd/', '')))).toEqual(
+        [],
+      );
       await expectUntouched(shelf, settled);
     },
   );
@@ -51,7 +53,7 @@ describe('a power loss with intact disks and an older snapshot in the backup sto
 
 describe('a new cluster with its own data that uses the backup store of an old cluster', () => {
   /** The retention is minimal, so pruning removes everything that it may. */
-  const greedy = [
+  const minimalRetention = [
     ...['--snapshot-keep-all', '1s', '--snapshot-keep-hourly', '1s'],
     ...['--snapshot-keep-daily', '1s', '--snapshot-keep-count', '2'],
   ];
@@ -59,7 +61,7 @@ describe('a new cluster with its own data that uses the backup store of an old c
   test('writes and prunes only its own lineage', async () => {
     const library = await makeSnapshotLibrary();
     onTestFinished(library.remove);
-    const { shelf, remove } = library.copy(undefined, greedy);
+    const { shelf, remove } = library.copy(undefined, minimalRetention);
     onTestFinished(remove);
     const old = await shelf.fingerprints();
     const cluster = new TestCluster({ size: 1 });

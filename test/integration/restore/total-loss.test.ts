@@ -3,17 +3,17 @@ import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { fileTestStore, type Shelf, s3Shelf } from '../../support/shelf.ts';
+import { type BackupStoreView, fileTestStore, s3TestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
 import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-loss.ts';
 
-function clusterOn(shelf: Shelf, size: number): TestCluster {
+function createCluster(shelf: BackupStoreView, size: number): TestCluster {
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   return cluster;
 }
 
-function folderShelf(flags: readonly string[] = []) {
+function tempFileStore(flags: readonly string[] = []) {
   const shelf = fileTestStore(flags);
   onTestFinished(shelf.remove);
   return shelf;
@@ -21,8 +21,8 @@ function folderShelf(flags: readonly string[] = []) {
 
 describe('a cluster that loses every process and disk is restored automatically', () => {
   test.each([3, 1, 5])('with size %i, from a directory', async (size) => {
-    const { shelf } = folderShelf();
-    const cluster = clusterOn(shelf, size);
+    const { shelf } = tempFileStore();
+    const cluster = createCluster(shelf, size);
     await cluster.startHealthy();
     const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     cluster.start();
@@ -30,8 +30,8 @@ describe('a cluster that loses every process and disk is restored automatically'
   });
 
   test('with unnamed nodes, as docs/install.md starts them', async () => {
-    const { shelf } = folderShelf();
-    const cluster = clusterOn(shelf, 3);
+    const { shelf } = tempFileStore();
+    const cluster = createCluster(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
     await cluster.startHealthy();
     const filled = await fillAndSnapshot(cluster, shelf);
@@ -55,21 +55,21 @@ describe('a cluster that loses every process and disk is restored automatically'
   });
 
   test.each([3, 1])('with size %i, from S3, encrypted with a key file', async (size) => {
-    const { folder } = folderShelf();
+    const { folder } = tempFileStore();
     const keyFile = join(folder, 'key');
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const encrypted = ['--snapshot-encryption', '--snapshot-encryption-key-file', keyFile];
-    const { server, shelf } = await s3Shelf(encrypted);
+    const { server, shelf } = await s3TestStore(encrypted);
     onTestFinished(() => server.close());
-    const cluster = clusterOn(shelf, size);
+    const cluster = createCluster(shelf, size);
     await cluster.startHealthy();
     const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     expect(lost.snapshot.encryptionKeyId).not.toBeNull();
-    const asked = server.requests.length;
+    const requestCount = server.requests.length;
     cluster.start();
     await expectRestored(cluster, shelf, lost);
     const fetches = server.requests
-      .slice(asked)
+      .slice(requestCount)
       .filter(({ key }) => key.endsWith(`${lost.snapshot.id}/etcd.backup.gz`));
     expect(fetches, 'each node fetched it once').toHaveLength(size);
   });
@@ -78,18 +78,18 @@ describe('a cluster that loses every process and disk is restored automatically'
     { from: 1, to: 3 },
     { from: 3, to: 1 },
   ])('from a cluster of $from into a cluster of $to', async ({ from, to }) => {
-    const { shelf } = folderShelf(['--snapshot-compression', ...presumeLost]);
-    const before = clusterOn(shelf, from);
+    const { shelf } = tempFileStore(['--snapshot-compression', ...presumeLost]);
+    const before = createCluster(shelf, from);
     await before.startHealthy();
     const lost = await loseAll(before, shelf, await fillAndSnapshot(before, shelf));
-    const after = clusterOn(shelf, to);
+    const after = createCluster(shelf, to);
     after.start();
     await expectRestored(after, shelf, lost);
   });
 
   test('twice, the second time from the restored cluster’s backups', async () => {
-    const { shelf } = folderShelf();
-    const cluster = clusterOn(shelf, 3);
+    const { shelf } = tempFileStore();
+    const cluster = createCluster(shelf, 3);
     await cluster.startHealthy();
     const first = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
     cluster.start();

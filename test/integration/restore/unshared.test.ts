@@ -30,15 +30,15 @@ test('S4: nodes whose backup directories share a path but differ in content wait
     await cluster.destroy();
     rmSync(root, { recursive: true });
   });
-  const shelves = machines.map((machine) => join(machine, 'backup'));
+  const backupDirs = machines.map((machine) => join(machine, 'backup'));
   /** Returns the newest complete snapshot on any machine. */
   const newest = () =>
-    shelves
-      .flatMap((shelf) => readdirSync(shelf, { recursive: true, encoding: 'utf8' }))
+    backupDirs
+      .flatMap((backupDir) => readdirSync(backupDir, { recursive: true, encoding: 'utf8' }))
       .filter((path) => path.endsWith('_etcd_backup.meta'))
       .sort()
       .at(-1) ?? '';
-  const isShelved = (revision: number) =>
+  const waitForSnapshot = (revision: number) =>
     waitUntil(() => Number(/Z-0*(\d+)-/.exec(newest())?.[1] ?? 0) >= revision, {
       what: `one machine has a snapshot of revision ${revision}`,
       withinMs: 20_000,
@@ -46,15 +46,15 @@ test('S4: nodes whose backup directories share a path but differ in content wait
     });
   /** Simulates a manual or nightly copy between the machines. */
   const copyToAll = () => {
-    for (const from of shelves) {
-      for (const to of shelves) if (from !== to) cpSync(from, to, { recursive: true });
+    for (const from of backupDirs) {
+      for (const to of backupDirs) if (from !== to) cpSync(from, to, { recursive: true });
     }
   };
 
   await cluster.startHealthy();
-  await isShelved(await fill(cluster.node(0).gateway, 20, 'copied'));
+  await waitForSnapshot(await fill(cluster.node(0).gateway, 20, 'copied'));
   copyToAll();
-  await isShelved(await fill(cluster.node(0).gateway, 20, 'later'));
+  await waitForSnapshot(await fill(cluster.node(0).gateway, 20, 'later'));
   const pairs = await clientPairs(cluster.node(0).endpoint);
   await Promise.all(cluster.nodes.map((node) => node.killBoth()));
   await Promise.all(cluster.nodes.map((node) => node.loseDisk()));

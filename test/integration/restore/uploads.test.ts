@@ -6,11 +6,11 @@ import { gunzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { fill, revisionInFile } from '../../support/keyspace.ts';
-import { type Shelf, s3Shelf } from '../../support/shelf.ts';
+import { type BackupStoreView, s3TestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 async function prepare(size: number) {
-  const { server, shelf } = await s3Shelf();
+  const { server, shelf } = await s3TestStore();
   onTestFinished(() => server.close());
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -18,19 +18,19 @@ async function prepare(size: number) {
 }
 
 /** Checks that every listed snapshot matches its record, and that etcd's own tool opens it. */
-async function expectAllWhole(shelf: Shelf): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-whole-'));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+async function expectAllIntact(shelf: BackupStoreView): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-whole-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   // An upload may finish between the two reads, so the list comes first.
   const snapshots = await shelf.snapshots();
   const objects = await shelf.objects();
   expect(snapshots.length).toBeGreaterThan(1);
   for (const { id, stored, content, revision } of snapshots) {
-    const packed = objects.get(`${id}/etcd.backup.gz`) ?? Buffer.alloc(0);
-    expect(packed.length, id).toBe(stored.sizeBytes);
-    const database = gunzipSync(packed);
+    const compressed = objects.get(`${id}/etcd.backup.gz`) ?? Buffer.alloc(0);
+    expect(compressed.length, id).toBe(stored.sizeBytes);
+    const database = gunzipSync(compressed);
     expect(createHash('sha256').update(database).digest('hex'), id).toBe(content.sha256);
-    const file = join(folder, `${id}.db`);
+    const file = join(directory, `${id}.db`);
     writeFileSync(file, database);
     expect(await revisionInFile(file), id).toBeGreaterThanOrEqual(revision);
   }
@@ -43,16 +43,16 @@ describe('snapshots during failures', () => {
     const { gateway } = cluster.node(0);
     await shelf.hasSnapshot(await fill(gateway));
     const leader = await cluster.leader();
-    const slow = server.faults.add({
+    const unthrottle = server.faults.add({
       method: 'PUT',
       key: /etcd\.backup\.gz$/,
       bytesPerSecond: 8_000,
     });
     await fill(leader.gateway, 40, 'again');
     await leader.isInState(/backup\.taking/);
-    const begun = new Set((await shelf.snapshots()).map(({ id }) => id));
+    const existingIds = new Set((await shelf.snapshots()).map(({ id }) => id));
     leader.freeze();
-    slow();
+    unthrottle();
     const others = cluster.nodes.filter((node) => node !== leader);
     const next = await waitUntil(
       async () => {
@@ -70,9 +70,9 @@ describe('snapshots during failures', () => {
     await cluster.isHealthy();
     const last = await fill(next.gateway, 40, 'after all');
     await shelf.hasSnapshot(last);
-    await expectAllWhole(shelf);
+    await expectAllIntact(shelf);
     const snapshots = await shelf.snapshots();
-    expect(snapshots.filter(({ id }) => !begun.has(id)).length).toBeGreaterThan(1);
+    expect(snapshots.filter(({ id }) => !existingIds.has(id)).length).toBeGreaterThan(1);
     expect(new Set(snapshots.map(({ lineage }) => lineage)).size).toBe(1);
   });
 
@@ -85,7 +85,7 @@ describe('snapshots during failures', () => {
     const lifecycle = (state: string) => state.replace(/ (backup|proof|succession)\.\w+/g, '');
     const before = await node.report();
     const from = node.log.length;
-    const heal = server.faults.add({ status: 403 });
+    const removeFault = server.faults.add({ status: 403 });
     const written = await fill(node.gateway, 40, 'meanwhile');
     const failing = await node.isInState(/backup\.failing/);
     expect(failing.snapshots).toMatchObject({ state: 'failing' });
@@ -94,7 +94,7 @@ describe('snapshots during failures', () => {
     expect(failing.warnings.join()).toMatch(/S19/);
     expect(lifecycle(failing.node.state)).toBe(lifecycle(before.node.state));
     expect(failing.etcd.pid).toBe(before.etcd.pid);
-    heal();
+    removeFault();
     await shelf.hasSnapshot(written);
     const after = await waitUntil(
       async () => {
@@ -106,6 +106,6 @@ describe('snapshots during failures', () => {
     expect(after.warnings.join()).not.toMatch(/S19/);
     const states = node.log.slice(from).match(/"to":"[^"]*/g) ?? [];
     expect([...new Set(states.map(lifecycle))]).toEqual([`"to":"${lifecycle(before.node.state)}`]);
-    await expectAllWhole(shelf);
+    await expectAllIntact(shelf);
   });
 });

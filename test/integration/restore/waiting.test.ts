@@ -3,29 +3,29 @@ import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import { type FileTestStore, type Shelf, testStoreAt } from '../../support/shelf.ts';
+import { type BackupStoreView, type FileTestStore, testStoreAt } from '../../support/shelf.ts';
 import {
   type Damage,
   damages,
-  type Library,
   makeSnapshotLibrary,
   presumeLost,
-  type Volume,
+  type SnapshotLibrary,
+  type SnapshotWithKeys,
 } from '../../support/snapshot-library.ts';
 import { runE2d } from '../../support/test-node.ts';
 import {
-  expectOwnSnapshot,
+  expectNewLineageSnapshot,
   expectSameKeys,
+  longTimeoutFlags,
   newLineage,
-  patiently,
 } from '../../support/total-loss.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 /** This is longer than the interval between two reads of the backup store. */
-const longEnoughMs = 3_000;
+const observeMs = 3_000;
 
 describe('with empty disks and no snapshot that can be restored automatically', () => {
-  let library: Library;
+  let library: SnapshotLibrary;
 
   beforeAll(async () => {
     library = await makeSnapshotLibrary();
@@ -34,16 +34,20 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   afterAll(() => library.remove());
 
   function copyOf(
-    of: Library,
-    volumes?: readonly Volume[],
+    source: SnapshotLibrary,
+    volumes?: readonly SnapshotWithKeys[],
     flags?: readonly string[],
   ): FileTestStore {
-    const copy = of.copy(volumes, flags);
+    const copy = source.copy(volumes, flags);
     onTestFinished(copy.remove);
     return copy;
   }
 
-  function started(shelf: Shelf, size = 1, flags: readonly string[] = []): TestCluster {
+  function startCluster(
+    shelf: BackupStoreView,
+    size = 1,
+    flags: readonly string[] = [],
+  ): TestCluster {
     const cluster = new TestCluster({ size, flags: [...shelf.flags, ...flags] });
     onTestFinished(() => cluster.destroy());
     cluster.start();
@@ -51,19 +55,19 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   }
 
   /** Checks that no node starts etcd or creates data while the backup store is unchanged. */
-  async function staysEmpty(cluster: TestCluster): Promise<void> {
+  async function expectStaysEmpty(cluster: TestCluster): Promise<void> {
     const check = () => {
       for (const node of cluster.nodes) {
         expect(node.etcdPids).toEqual([]);
-        expect(folderOf(node.dataDir).filter((name) => name.startsWith('member'))).toEqual([]);
+        expect(listDirectory(node.dataDir).filter((name) => name.startsWith('member'))).toEqual([]);
         expect(node.e2dPid, node.log).not.toBeNull();
       }
     };
-    await staysTrue(check, { forMs: longEnoughMs });
+    await staysTrue(check, { forMs: observeMs });
   }
 
   /** Checks that the node waits because of `rule`, and returns its reason and remedy. */
-  async function waits(cluster: TestCluster, rule: string) {
+  async function expectWaiting(cluster: TestCluster, rule: string) {
     const [node] = [cluster.node(0)];
     // It may first wait because of other rules, such as for its peers or to read the backup store.
     await waitUntil(async () => (await node.report()).waitingFor?.rule === rule, {
@@ -72,90 +76,94 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       explain: () => node.explain(),
     });
     await node.isInState(/deciding/);
-    await staysEmpty(cluster);
+    await expectStaysEmpty(cluster);
     const { waitingFor } = await node.report();
     expect(waitingFor?.rule, JSON.stringify(waitingFor)).toBe(rule);
     return waitingFor;
   }
 
-  async function comesBack(cluster: TestCluster, shelf: Shelf, volume: Volume): Promise<void> {
+  async function expectRestored(
+    cluster: TestCluster,
+    shelf: BackupStoreView,
+    volume: SnapshotWithKeys,
+  ): Promise<void> {
     const fingerprints = await shelf.fingerprints();
     await cluster.isHealthy();
     const lineage = await newLineage(cluster, library.lineage);
     await expectSameKeys(cluster, volume);
-    await expectOwnSnapshot(shelf, lineage, { fingerprints });
+    await expectNewLineageSnapshot(shelf, lineage, { fingerprints });
   }
 
   test('a missing directory: e2d waits (S1), and restores once it exists', async () => {
     const { folder, shelf } = copyOf(library);
     renameSync(folder, `${folder}.away`);
-    const cluster = started(shelf);
-    await waits(cluster, 'S1');
+    const cluster = startCluster(shelf);
+    await expectWaiting(cluster, 'S1');
     renameSync(`${folder}.away`, folder);
-    await comesBack(cluster, shelf, library.newer);
+    await expectRestored(cluster, shelf, library.newer);
   });
 
   test.each([1, 3])(
     'restore policy manual, %i nodes: e2d waits for the restore command (S4)',
     async (size) => {
       const { shelf } = copyOf(library);
-      const cluster = started(shelf, size, ['--restore-policy', 'manual']);
+      const cluster = startCluster(shelf, size, ['--restore-policy', 'manual']);
       await cluster.node(0).hasLogged(/restore policy is manual/, 30_000);
-      const waiting = await waits(cluster, 'S4');
+      const waiting = await expectWaiting(cluster, 'S4');
       expect(waiting?.command).toContain('e2d restore');
       const { dataDir } = cluster.node(0);
       const { id } = library.older.snapshot;
       const approved = await runE2d(
         ...['restore', id, '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
-        ...patiently,
+        ...longTimeoutFlags,
         ...shelf.flags.slice(0, 2),
       );
       expect(approved, approved.stderr).toMatchObject({ code: 0 });
-      await comesBack(cluster, shelf, library.older);
+      await expectRestored(cluster, shelf, library.older);
       // The history that the operator discarded must not count as a second lineage to choose from.
       await Promise.all(cluster.nodes.map((node) => node.killBoth()));
       await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
       cluster.start();
-      expect((await waits(cluster, 'S4'))?.sentence).toContain('restore policy is manual');
+      expect((await expectWaiting(cluster, 'S4'))?.sentence).toContain('restore policy is manual');
     },
   );
 
   test('a drill restored alongside a live cluster is never mistaken for that cluster', async () => {
     const { folder, shelf } = copyOf(library, [library.older]);
-    const cluster = started(shelf, 3, ['--restore-policy', 'manual']);
-    await waits(cluster, 'S4');
+    const cluster = startCluster(shelf, 3, ['--restore-policy', 'manual']);
+    await expectWaiting(cluster, 'S4');
     const { dataDir } = cluster.node(0);
     const approved = await runE2d(
       ...['restore', 'latest', '--yes', '--lineage', library.lineage, '--data-dir', dataDir],
-      ...patiently,
+      ...longTimeoutFlags,
     );
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
     const later = copyOf(library, [library.newer]);
     cpSync(later.folder, folder, { recursive: true });
-    await comesBack(cluster, shelf, library.older);
+    await expectRestored(cluster, shelf, library.older);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
     // Delete the machines' own records, which would tell them that they belong to the drill.
     for (const { dataDir } of cluster.nodes)
       rmSync(join(dataDir, '../machine'), { recursive: true, force: true });
     cluster.start();
-    expect((await waits(cluster, 'S6'))?.sentence).toContain('several lineages');
+    expect((await expectWaiting(cluster, 'S6'))?.sentence).toContain('several lineages');
   });
 
   test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
     const { folder } = copyOf(library);
-    const waiting = await waits(started(testStoreAt(folder, folder, [])), 'S2');
+    const waiting = await expectWaiting(startCluster(testStoreAt(folder, folder, [])), 'S2');
     expect(waiting?.sentence).toContain('may still have data');
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
   test('snapshots of two lineages: e2d asks which one to restore (S6)', async () => {
     const { folder, shelf } = copyOf(library);
-    const stranger = await makeSnapshotLibrary();
-    onTestFinished(stranger.remove);
-    const other = copyOf(stranger, [stranger.older]);
+    const otherLibrary = await makeSnapshotLibrary();
+    onTestFinished(otherLibrary.remove);
+    const other = copyOf(otherLibrary, [otherLibrary.older]);
     cpSync(other.folder, folder, { recursive: true });
-    const waiting = await waits(started(shelf), 'S6');
+    const waiting = await expectWaiting(startCluster(shelf), 'S6');
     expect(waiting?.sentence).toContain('several lineages');
     expect(waiting?.command).toContain('e2d restore ID');
   });
@@ -166,9 +174,9 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       const { folder, shelf } = copyOf(library, [library.newer]);
       damages[damage](join(folder, library.newer.snapshot.id));
       const before = await shelf.fingerprints();
-      const cluster = started(shelf);
+      const cluster = startCluster(shelf);
       await cluster.node(0).isInState(/deciding|restoring/);
-      await staysEmpty(cluster);
+      await expectStaysEmpty(cluster);
       const { node, waitingFor } = await waitUntil(
         async () => {
           const report = await cluster.node(0).report();
@@ -194,17 +202,17 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       const { folder, shelf } = copyOf(library);
       const { id } = library.newer.snapshot;
       damages[damage](join(folder, id));
-      const cluster = started(shelf);
+      const cluster = startCluster(shelf);
       await cluster.node(0).isInState(/awaitingOperator/);
-      const waiting = await waits(cluster, 'S1');
+      const waiting = await expectWaiting(cluster, 'S1');
       expect(waiting?.sentence).toContain(id);
       expect(waiting?.command).toContain('e2d restore');
       const older = library.older.snapshot.id;
       const restored = await cluster
         .node(0)
-        .run('restore', older, '--yes', '--lineage', library.lineage, ...patiently);
+        .run('restore', older, '--yes', '--lineage', library.lineage, ...longTimeoutFlags);
       expect(restored, restored.stderr).toMatchObject({ code: 0 });
-      await comesBack(cluster, shelf, library.older);
+      await expectRestored(cluster, shelf, library.older);
     },
   );
 
@@ -214,8 +222,8 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       const { folder, shelf } = copyOf(library);
       const { id } = library.newer.snapshot;
       damages[damage](join(folder, id));
-      const cluster = started(shelf);
-      await comesBack(cluster, shelf, library.older);
+      const cluster = startCluster(shelf);
+      await expectRestored(cluster, shelf, library.older);
       expect(cluster.node(0).log).toMatch(new RegExp(`(Skipped|Ignoring) snapshot ${id}: [^"]+`));
     },
   );
@@ -223,8 +231,8 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   test('the newest is damaged: three nodes agree on the previous one', async () => {
     const { folder, shelf } = copyOf(library);
     damages.flipped(join(folder, library.newer.snapshot.id));
-    const cluster = started(shelf, 3);
-    await comesBack(cluster, shelf, library.older);
+    const cluster = startCluster(shelf, 3);
+    await expectRestored(cluster, shelf, library.older);
   });
 
   test('all snapshots use another key: e2d waits, and restores once it has that key', async () => {
@@ -233,27 +241,27 @@ describe('with empty disks and no snapshot that can be restored automatically', 
       return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(folder, name)];
     };
     const { folder } = copyOf(library, []);
-    const secret = await makeSnapshotLibrary(keyFile('right', folder));
-    onTestFinished(secret.remove);
-    const copy = copyOf(secret);
+    const encryptedLibrary = await makeSnapshotLibrary(keyFile('right', folder));
+    onTestFinished(encryptedLibrary.remove);
+    const copy = copyOf(encryptedLibrary);
     const shelf = testStoreAt(copy.folder, copy.folder, [
       ...presumeLost,
       ...keyFile('wrong', folder),
     ]);
-    const cluster = started(shelf);
-    await waits(cluster, 'S1');
+    const cluster = startCluster(shelf);
+    await expectWaiting(cluster, 'S1');
     // R17: the remedy must name the key, not the backup store.
     await cluster.node(0).hasLogged(/Pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
     cpSync(join(folder, 'right'), join(folder, 'wrong'));
     cluster.start();
     await cluster.isHealthy();
-    await newLineage(cluster, secret.lineage);
-    await expectSameKeys(cluster, secret.newer);
+    await newLineage(cluster, encryptedLibrary.lineage);
+    await expectSameKeys(cluster, encryptedLibrary.newer);
   });
 });
 
-function folderOf(path: string): string[] {
+function listDirectory(path: string): string[] {
   try {
     return readdirSync(path);
   } catch {

@@ -6,8 +6,8 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import {
   expectSameKeys,
   fillAndSnapshot,
+  longTimeoutFlags,
   newLineage,
-  patiently,
 } from '../../support/total-loss.ts';
 
 test('S6: a drill that wrote to the backup store is not mistaken for the lost idle cluster', async () => {
@@ -18,12 +18,12 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
     onTestFinished(() => cluster.destroy());
     return cluster;
   };
-  const living = clusterWith();
-  await living.startHealthy();
-  const { snapshot, pairs, lineage } = await fillAndSnapshot(living, shelf);
+  const liveCluster = clusterWith();
+  await liveCluster.startHealthy();
+  const { snapshot, pairs, lineage } = await fillAndSnapshot(liveCluster, shelf);
   const restore = async ({ dataDir }: TestNode) => {
-    const word = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
-    const approved = await runE2d('restore', snapshot.id, ...word, ...patiently);
+    const confirmFlags = ['--yes', '--lineage', lineage, '--data-dir', dataDir];
+    const approved = await runE2d('restore', snapshot.id, ...confirmFlags, ...longTimeoutFlags);
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
   };
 
@@ -39,18 +39,18 @@ test('S6: a drill that wrote to the backup store is not mistaken for the lost id
   });
   await drill.destroy();
 
-  const node = living.node(0);
+  const node = liveCluster.node(0);
   await node.killBoth();
   await node.loseDisk();
-  living.start();
+  liveCluster.start();
   await node.isInState(/awaitingOperator/);
   expect((await node.report()).waitingFor).toMatchObject({
     rule: 'S6',
     sentence: expect.stringContaining('several lineages'),
   });
   await restore(node);
-  await living.isHealthy();
-  await expectSameKeys(living, { pairs });
+  await liveCluster.isHealthy();
+  await expectSameKeys(liveCluster, { pairs });
 });
 
 test('S1: a node that lost its data and has no backup URL waits instead of starting an empty cluster', async () => {

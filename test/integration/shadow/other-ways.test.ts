@@ -4,35 +4,35 @@ import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts'
 import {
   type EtcdCluster,
   type EtcdProcess,
-  healthy,
   startEtcdCluster,
+  waitUntilEtcdHealthy,
 } from '../../support/etcd-launcher.ts';
-import { Shadow } from '../../support/shadow.ts';
+import { ObserverNode } from '../../support/shadow.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-async function clusterOf(size: number): Promise<EtcdCluster> {
+async function startCluster(size: number): Promise<EtcdCluster> {
   const cluster = await startEtcdCluster(size);
   onTestFinished(() => cluster.stop());
   return cluster;
 }
 
-function shadowOf(member: EtcdProcess): Shadow {
-  const shadow = new Shadow(member);
+function createShadow(member: EtcdProcess): ObserverNode {
+  const shadow = new ObserverNode(member);
   onTestFinished(() => shadow.destroy());
   return shadow;
 }
 
-async function disagreements(...shadows: readonly Shadow[]): Promise<string> {
+async function disagreements(...shadows: readonly ObserverNode[]): Promise<string> {
   const logs = shadows.map(({ stateDir }) => join(stateDir, 'events'));
   const { stdout, stderr } = await runE2d('replay', '--disagreements', ...logs);
   return `${stdout}${stderr}`;
 }
 
 test('reports that it would have replaced a dead member with a spare, and that the member returned', async () => {
-  const cluster = await clusterOf(3);
+  const cluster = await startCluster(3);
   await cluster.addBlank();
-  const shadows = cluster.members.map(shadowOf);
+  const shadows = cluster.members.map(createShadow);
   const [first, second, third, fourth] = shadows;
   const victim = cluster.member(1);
   if (!first || !second || !third || !fourth) throw new Error('the cluster is too small');
@@ -57,29 +57,29 @@ test('reports that it would have replaced a dead member with a spare, and that t
     explain: () => `${first.log}\n${third.log}\n${fourth.log}`,
   });
   expect((await etcd.memberList({ timeoutMs: 30_000 })).members).toHaveLength(3);
-  const outwaited = performance.now() + 6_000;
-  await waitUntil(() => performance.now() > outwaited, { what: 'a while', withinMs: 7_000 });
+  const deadline = performance.now() + 6_000;
+  await waitUntil(() => performance.now() > deadline, { what: 'a while', withinMs: 7_000 });
   victim.restart();
-  await healthy(victim);
-  const told = () => disagreements(first, second, third, fourth);
+  await waitUntilEtcdHealthy(victim);
+  const readDisagreements = () => disagreements(first, second, third, fourth);
   await waitUntil(
-    async () => /had not done so by \S+, when the member came back/.test(await told()),
+    async () => /had not done so by \S+, when the member came back/.test(await readDisagreements()),
     {
       what: 'the log shows that the member is back',
       withinMs: 20_000,
       everyMs: 2_000,
-      explain: told,
+      explain: readDisagreements,
     },
   );
-  expect(await told()).toMatch(
+  expect(await readDisagreements()).toMatch(
     /e2d would have removed member m1: all checks have shown member m1 as down for/,
   );
 });
 
 test('reports an empty cluster that replaced a lost one, and then observes it', async () => {
-  const cluster = await clusterOf(1);
+  const cluster = await startCluster(1);
   const only = cluster.member(0);
-  const shadow = shadowOf(only);
+  const shadow = createShadow(only);
   shadow.start('-n', '1');
   await shadow.isInState(/standing\.voting/);
   const before = await shadow.report();
@@ -90,12 +90,12 @@ test('reports an empty cluster that replaced a lost one, and then observes it', 
     await only.wipe();
   });
   await shadow.isInState(/awaitingOperator/);
-  const outwaited = performance.now() + 7_000;
-  await waitUntil(() => performance.now() > outwaited, { what: 'a while', withinMs: 8_000 });
+  const deadline = performance.now() + 7_000;
+  await waitUntil(() => performance.now() > deadline, { what: 'a while', withinMs: 8_000 });
   const token = ['--initial-cluster-token', 'another'];
   await shadow.frozenDuring(async () => {
     only.start('new', `${only.name}=${only.peerUrl}`, token);
-    await healthy(only);
+    await waitUntilEtcdHealthy(only);
   });
   await waitUntil(
     async () => {

@@ -12,20 +12,20 @@ import { examineTrust, readTrustedCas } from '../../../src/certificates/trusted-
 import { systemClock } from '../../../src/clock/clock.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
-const [before, now] = [new CertificateAuthority('before'), new CertificateAuthority('now')];
+const [oldCa, newCa] = [new CertificateAuthority('before'), new CertificateAuthority('now')];
 const roles = ['server', 'peer', 'client'] as const;
 
 /**
  * Starts a fake peer. It presents a certificate from `authority`, and requires one from `trusted`.
  */
-async function member(
-  authority: CertificateAuthority,
-  trusted = authority,
+async function startPeer(
+  issuer: CertificateAuthority,
+  trusted = issuer,
   maxVersion: SecureVersion = 'TLSv1.3',
 ) {
-  const { certificate: cert, key } = authority.issue('peer', ['127.0.0.1']);
+  const { certificate: cert, key } = issuer.issue('peer', ['127.0.0.1']);
   const options = { cert, key, ca: trusted.certificate, requestCert: true, maxVersion };
-  const server = createServer(options, (_, answer) => answer.end('{}'));
+  const server = createServer(options, (_, response) => response.end('{}'));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   onTestFinished(() => void server.close());
@@ -34,13 +34,13 @@ async function member(
 }
 
 /** A node whose etcd still runs with the old files, and whose e2d no longer has quorum. */
-async function node() {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-half-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const ca = join(folder, 'ca');
+async function createNode() {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-half-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ca = join(directory, 'ca');
   const pairOf = (role: string) => ({
-    certFile: join(folder, role),
-    keyFile: join(folder, `${role}.key`),
+    certFile: join(directory, role),
+    keyFile: join(directory, `${role}.key`),
   });
   const tls = {
     caCertFile: ca,
@@ -51,16 +51,16 @@ async function node() {
     peer: pairOf('peer'),
     client: pairOf('client'),
   };
-  const deploy = async (authority: CertificateAuthority, names: readonly string[]) => {
-    if (names.includes('ca')) await writeFile(ca, authority.certificate);
-    if (names.includes('both')) await writeFile(ca, before.certificate + now.certificate);
+  const deploy = async (issuer: CertificateAuthority, names: readonly string[]) => {
+    if (names.includes('ca')) await writeFile(ca, issuer.certificate);
+    if (names.includes('both')) await writeFile(ca, oldCa.certificate + newCa.certificate);
     for (const role of roles.filter((one) => names.includes(one))) {
-      const { certificate, key } = authority.issue(role, ['127.0.0.1']);
-      await writeFile(join(folder, role), certificate);
-      await writeFile(join(folder, `${role}.key`), key);
+      const { certificate, key } = issuer.issue(role, ['127.0.0.1']);
+      await writeFile(join(directory, role), certificate);
+      await writeFile(join(directory, `${role}.key`), key);
     }
   };
-  await deploy(before, ['ca', ...roles]);
+  await deploy(oldCa, ['ca', ...roles]);
   const inEtcd = await readTrustedCas(tls);
   const [clientUrl, peerUrl] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
   const urls = {
@@ -69,7 +69,7 @@ async function node() {
     peerListen: [peerUrl],
     peerAdvertise: peerUrl,
   };
-  const wouldBeAlone = async (others: Awaited<ReturnType<typeof member>>[]) => {
+  const wouldBeAlone = async (others: Awaited<ReturnType<typeof startPeer>>[]) => {
     const manager = new FileCertificateManager({
       tls,
       caKeyFile: null,
@@ -82,7 +82,7 @@ async function node() {
     manager.noteStarted(inEtcd);
     return (await firstValueFrom(manager.readings$())).refusesOthers === true;
   };
-  const examine = (members: Awaited<ReturnType<typeof member>>[]) =>
+  const examine = (members: Awaited<ReturnType<typeof startPeer>>[]) =>
     examineTrust(
       members.map((one) => ({ ...one, name: '', clientUrls: [], learner: false })),
       { tls, inEtcd, signal: AbortSignal.timeout(5_000) },
@@ -91,21 +91,21 @@ async function node() {
 }
 
 test('S14: etcd keeps its old CA until the new files are complete and a quorum has them', async () => {
-  const { deploy, wouldBeAlone } = await node();
-  const [old, renewed] = [await member(before), await member(now)];
-  const silent = { id: 'silent', peerUrls: ['https://127.0.0.1:1'] };
-  await deploy(now, ['ca', 'client']);
+  const { deploy, wouldBeAlone } = await createNode();
+  const [old, renewed] = [await startPeer(oldCa), await startPeer(newCa)];
+  const unreachable = { id: 'silent', peerUrls: ['https://127.0.0.1:1'] };
+  await deploy(newCa, ['ca', 'client']);
   expect(await wouldBeAlone([renewed, renewed])).toBe(true);
-  await deploy(now, ['server', 'peer']);
-  expect(await wouldBeAlone([old, silent])).toBe(true);
+  await deploy(newCa, ['server', 'peer']);
+  expect(await wouldBeAlone([old, unreachable])).toBe(true);
   expect(await wouldBeAlone([])).toBe(true);
-  expect(await wouldBeAlone([renewed, silent])).toBe(false);
+  expect(await wouldBeAlone([renewed, unreachable])).toBe(false);
 });
 
 test('S14: a member that refuses the new certificate does not count, even if its own is trusted', async () => {
-  const { deploy, wouldBeAlone, examine } = await node();
-  const [old, other] = [await member(before), await member(before)];
-  await deploy(now, ['both', ...roles]);
+  const { deploy, wouldBeAlone, examine } = await createNode();
+  const [old, other] = [await startPeer(oldCa), await startPeer(oldCa)];
+  await deploy(newCa, ['both', ...roles]);
   expect(await wouldBeAlone([old, other])).toBe(true);
   const { refusal } = await examine([old]);
   expect(refusal?.sentence).toContain("rejects this node's current certificate");
@@ -114,15 +114,15 @@ test('S14: a member that refuses the new certificate does not count, even if its
 test.each(['TLSv1.2', 'TLSv1.3'] as const)(
   'S14: with %s, a member with the new files counts before its etcd has loaded them',
   async (version) => {
-    const { deploy, wouldBeAlone, examine } = await node();
-    await deploy(now, ['ca', ...roles]);
-    const running = await member(now, before, version);
-    const [restarted, stranger] = [await member(now), await member(before, before, version)];
+    const { deploy, wouldBeAlone, examine } = await createNode();
+    await deploy(newCa, ['ca', ...roles]);
+    const running = await startPeer(newCa, oldCa, version);
+    const [restarted, oldCaPeer] = [await startPeer(newCa), await startPeer(oldCa, oldCa, version)];
     expect(await examine([running, restarted])).toEqual({
       refusal: null,
       trustedAnew: [restarted.id],
     });
-    expect(await wouldBeAlone([running, stranger])).toBe(false);
-    expect(await wouldBeAlone([stranger, { ...stranger, id: 'other' }])).toBe(true);
+    expect(await wouldBeAlone([running, oldCaPeer])).toBe(false);
+    expect(await wouldBeAlone([oldCaPeer, { ...oldCaPeer, id: 'other' }])).toBe(true);
   },
 );

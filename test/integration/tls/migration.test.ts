@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Member } from '../../../machines/facts.ts';
-import { reachOverTls } from '../../support/client-access.ts';
+import { registerTlsEndpoint } from '../../support/client-access.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { ClusterTls } from '../../support/cluster-tls.ts';
@@ -24,7 +24,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   const before = await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const recorder = cluster.recorder();
-  const inPlain = cluster.writer();
+  const plainWriter = cluster.writer();
   const [first] = cluster.nodes;
   if (first === undefined) throw new Error('the cluster has no nodes');
 
@@ -34,7 +34,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     await node.stop();
     startAt(node, ...step);
   };
-  const secure = () => cluster.nodes.map(({ endpoint }) => new EtcdGateway(endpoint));
+  const tlsGateways = () => cluster.nodes.map(({ endpoint }) => new EtcdGateway(endpoint));
 
   // Skipping the prepare step is refused, because the other members could no longer reach this
   // node.
@@ -43,36 +43,36 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   expect(first.log).toMatch(/The other members connect to this node only over plain HTTP/);
 
   startAt(first, '--tls-migration', 'prepare');
-  await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
+  await waitUntilListed(cluster, (one) => peerSchemes(one) === 'http,https', [first]);
   const peerLiveness = async () => (await first.report()).peers.map(({ liveness }) => liveness);
   await expect.poll(peerLiveness).toEqual(['alive', 'alive']);
   for (const node of cluster.nodes.slice(1)) {
     await restartAt(node, '--tls-migration', 'prepare');
-    await isListed(cluster, (one) => peerSchemes(one) === 'http,https', [node]);
+    await waitUntilListed(cluster, (one) => peerSchemes(one) === 'http,https', [node]);
   }
-  await hasWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
+  await waitForWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
 
   // A node with certificates from another CA is refused, because no member could talk to it.
-  const stranger = new ClusterTls(join(cluster.folder, 'n1'));
+  const foreignTls = new ClusterTls(join(cluster.folder, 'n1'));
   await first.stop();
-  first.start(...stranger.flagsFor(first.host), '--tls-migration', 'switch');
+  first.start(...foreignTls.flagsFor(first.host), '--tls-migration', 'switch');
   await first.hasLogged(/This node and n\d and n\d have certificates from different CAs/, 20_000);
   await first.hasExited(20_000);
   startAt(first, '--tls-migration', 'prepare');
   await first.isInState(/voting/);
 
-  for (const { endpoint } of cluster.nodes) reachOverTls(endpoint, tls.client);
+  for (const { endpoint } of cluster.nodes) registerTlsEndpoint(endpoint, tls.client);
   const endpoints = cluster.nodes.map(({ endpoint }) => endpoint);
-  const overTls = new ContinuousWriter(endpoints, 50, '/over-tls/');
-  onTestFinished(() => overTls.stop());
+  const tlsWriter = new ContinuousWriter(endpoints, 50, '/over-tls/');
+  onTestFinished(() => tlsWriter.stop());
   for (const node of cluster.nodes) {
     await restartAt(node, '--tls-migration', 'switch');
-    await isListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
-    await answers(new EtcdGateway(node.endpoint));
+    await waitUntilListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
+    await waitForTls(new EtcdGateway(node.endpoint));
   }
-  await hasWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
-  await inPlain.hasWritten(5);
-  await inPlain.stop();
+  await waitForWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
+  await plainWriter.hasWritten(5);
+  await plainWriter.stop();
 
   for (const node of cluster.nodes) {
     await restartAt(node);
@@ -88,7 +88,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
       },
     );
   }
-  await waitUntil(() => cluster.nodes.every((node) => !existsSync(registerOf(node))), {
+  await waitUntil(() => cluster.nodes.every((node) => !existsSync(migrationFileOf(node))), {
     what: 'every node has finished the migration',
     withinMs: 20_000,
     explain: explain(cluster),
@@ -96,13 +96,13 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   expect((await first.report()).warnings.join()).not.toMatch(/TLS migration/);
   await expect(first.gateway.status()).rejects.toThrow();
 
-  await overTls.hasWritten(5);
-  for (const gateway of secure()) {
-    expect(await inPlain.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
-    expect(await overTls.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
+  await tlsWriter.hasWritten(5);
+  for (const gateway of tlsGateways()) {
+    expect(await plainWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
+    expect(await tlsWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
   }
-  await expectEqualData(secure().map((gateway) => ({ gateway })));
-  expect(Math.max(inPlain.longestGapMs(), overTls.longestGapMs())).toBeLessThan(electionMs);
+  await expectEqualData(tlsGateways().map((gateway) => ({ gateway })));
+  expect(Math.max(plainWriter.longestGapMs(), tlsWriter.longestGapMs())).toBeLessThan(electionMs);
   expect([...recorder.clusterIds]).toEqual([before.clusterId]);
   expect([...recorder.memberIds].sort()).toEqual(before.members.map(({ id }) => id).sort());
 });
@@ -121,9 +121,9 @@ function peerSchemes(member: Member | undefined): string {
  * Waits until each node's own member matches. It asks over plain HTTP, which etcd still serves in
  * the earlier steps.
  */
-async function isListed(
+async function waitUntilListed(
   cluster: TestCluster,
-  isSo: (member: Member) => boolean,
+  predicate: (member: Member) => boolean,
   nodes: readonly TestNode[],
 ): Promise<void> {
   await waitUntil(
@@ -134,7 +134,7 @@ async function isListed(
           return members.find(({ name }) => name === node.name);
         }),
       );
-      return lists.every((member) => member !== undefined && isSo(member));
+      return lists.every((member) => member !== undefined && predicate(member));
     },
     {
       what: `the member list shows the expected URLs for ${nodes.map(({ name }) => name)}`,
@@ -144,14 +144,14 @@ async function isListed(
   );
 }
 
-async function answers(gateway: EtcdGateway): Promise<void> {
+async function waitForTls(gateway: EtcdGateway): Promise<void> {
   await waitUntil(() => gateway.readLinearizably().then(() => true), {
     what: `${gateway.endpoint} answers over TLS`,
     withinMs: 20_000,
   });
 }
 
-async function hasWarning(node: TestNode, pattern: RegExp): Promise<void> {
+async function waitForWarning(node: TestNode, pattern: RegExp): Promise<void> {
   await waitUntil(async () => pattern.test((await node.report()).warnings.join('\n')), {
     what: `the status of ${node.name} matches ${pattern}`,
     withinMs: 20_000,
@@ -159,7 +159,7 @@ async function hasWarning(node: TestNode, pattern: RegExp): Promise<void> {
   });
 }
 
-function registerOf(node: TestNode): string {
+function migrationFileOf(node: TestNode): string {
   return join(node.dataDir, 'e2d', 'tls-migration.json');
 }
 

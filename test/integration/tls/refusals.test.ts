@@ -7,7 +7,7 @@ import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
 const dayMs = 86_400_000;
-const daysAway = (count: number) => new Date(Date.now() + count * dayMs);
+const daysFromNow = (count: number) => new Date(Date.now() + count * dayMs);
 
 let cluster: TestCluster;
 let node: TestNode;
@@ -30,19 +30,19 @@ function requireTls({ tls: found }: TestCluster): ClusterTls {
 
 /** Runs e2d with `changed` appended, which overrides the valid flags. */
 function start(...changed: readonly string[]) {
-  const here = ['--data-dir', node.dataDir, '--host', node.host, '--log-format', 'pretty'];
-  return runE2d('run', ...here, ...flags, ...changed);
+  const nodeFlags = ['--data-dir', node.dataDir, '--host', node.host, '--log-format', 'pretty'];
+  return runE2d('run', ...nodeFlags, ...flags, ...changed);
 }
 
 /** Overrides the CA key with one that signed nothing here. */
-function withoutItsKey(): readonly string[] {
+function wrongCaKeyFlags(): readonly string[] {
   return ['--ca-key', tls.file('another.key', new CertificateAuthority('another').key)];
 }
 
-type Issue = Parameters<CertificateAuthority['issue']>[2];
+type IssueOptions = Parameters<CertificateAuthority['issue']>[2];
 
-function pair(role: 'server' | 'peer' | 'client', issue: Issue, authority = tls.authority) {
-  return tls.pairFlags(role, tls.pairFiles('bad', authority.issue('bad', [node.host], issue)));
+function pair(role: 'server' | 'peer' | 'client', issue: IssueOptions, ca = tls.authority) {
+  return tls.pairFlags(role, tls.pairFiles('bad', ca.issue('bad', [node.host], issue)));
 }
 
 describe('an unusable set of certificates is refused before anything starts', () => {
@@ -103,9 +103,9 @@ describe('an unusable set of certificates is refused before anything starts', ()
       () => ['--peer-addr', '127.9.9.9:2380'],
       /The certificate \S+-peer\.crt is not valid for 127\.9\.9\.9: /,
     ],
-  ])('%s', async (_, changed, sentence) => {
+  ])('%s', async (_, changed, message) => {
     const { code, stderr } = await start(...changed());
-    expect(stderr).toMatch(sentence);
+    expect(stderr).toMatch(message);
     expect(code).toBe(1);
     expect(node.etcdPids).toEqual([]);
     expect(existsSync(join(node.dataDir, 'member'))).toBe(false);
@@ -113,7 +113,7 @@ describe('an unusable set of certificates is refused before anything starts', ()
 
   test('all problems are reported at once', async () => {
     const { code, stderr } = await start(
-      ...pair('server', { to: daysAway(-1 / 24), usages: ['client'] }),
+      ...pair('server', { to: daysFromNow(-1 / 24), usages: ['client'] }),
       ...['--peer-key', tls.caKeyFile],
     );
     expect(code).toBe(1);
@@ -131,16 +131,16 @@ describe('an unusable set of certificates is refused before anything starts', ()
 });
 
 describe('a certificate outside its validity period', () => {
-  test.each<readonly [string, Issue, RegExp]>([
-    ['expired', { to: daysAway(-1 / 24) }, /bad\.crt expired on \d{4}-\d\d-\d\dT[\d:]+Z\./],
+  test.each<readonly [string, IssueOptions, RegExp]>([
+    ['expired', { to: daysFromNow(-1 / 24) }, /bad\.crt expired on \d{4}-\d\d-\d\dT[\d:]+Z\./],
     [
       'not yet valid',
-      { from: daysAway(1 / 24) },
+      { from: daysFromNow(1 / 24) },
       /bad\.crt is not valid before \S+Z, and this machine's clock shows \S+Z\./,
     ],
-  ])('exits with 1 if %s, so that a supervisor retries', async (_, issue, sentence) => {
-    const { code, stderr } = await start(...pair('server', issue), ...withoutItsKey());
-    expect(stderr).toMatch(sentence);
+  ])('exits with 1 if %s, so that a supervisor retries', async (_, issue, message) => {
+    const { code, stderr } = await start(...pair('server', issue), ...wrongCaKeyFlags());
+    expect(stderr).toMatch(message);
     expect(code).toBe(1);
     expect(node.etcdPids).toEqual([]);
   });
@@ -151,7 +151,7 @@ describe('a certificate outside its validity period', () => {
     const { etcdPid } = node;
     await node.killE2d();
     const from = node.log.length;
-    const expired = [...pair('server', { to: daysAway(-1 / 24) }), ...withoutItsKey()];
+    const expired = [...pair('server', { to: daysFromNow(-1 / 24) }), ...wrongCaKeyFlags()];
     node.start(...expired);
     await node.hasLogged(/"level":"error".*bad\.crt expired on /, 20_000, from);
     await node.isInState(/etcd\.up/);
@@ -164,7 +164,7 @@ describe('a certificate outside its validity period', () => {
 
   test('is renewed if the CA key is available', async () => {
     const from = node.log.length;
-    node.start(...pair('server', { to: daysAway(-1 / 24) }));
+    node.start(...pair('server', { to: daysFromNow(-1 / 24) }));
     await node.hasLogged(/Renewed the expired certificates \(server\)/, 20_000, from);
     await cluster.isHealthy();
   });

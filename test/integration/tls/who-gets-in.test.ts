@@ -10,7 +10,7 @@ import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 
-interface Shown {
+interface ClientCert {
   readonly certificate: string;
   readonly key: string;
 }
@@ -25,13 +25,17 @@ async function oneNode(options: Partial<TestClusterOptions>) {
 }
 
 /** Returns whether a port answers HTTP to a client with this certificate, or with none if null. */
-function getsIn(node: TestNode, port: number, shown: Shown | null): Promise<boolean> {
+function canConnect(
+  node: TestNode,
+  port: number,
+  credentials: ClientCert | null,
+): Promise<boolean> {
   return new Promise((settle) => {
     const socket = connect({
       host: node.host,
       port,
       rejectUnauthorized: false,
-      ...(shown === null ? {} : { cert: shown.certificate, key: shown.key }),
+      ...(credentials === null ? {} : { cert: credentials.certificate, key: credentials.key }),
     });
     socket.setTimeout(60_000, () => socket.destroy());
     socket.on('error', () => settle(false)).on('close', () => settle(false));
@@ -45,7 +49,7 @@ function getsIn(node: TestNode, port: number, shown: Shown | null): Promise<bool
 
 const [clientPort, peerPort] = [2379, 2380];
 
-function clientOf({ client }: ClusterTls): Shown {
+function clientOf({ client }: ClusterTls): ClientCert {
   return {
     certificate: readFileSync(client.certificate, 'utf8'),
     key: readFileSync(client.key, 'utf8'),
@@ -57,9 +61,9 @@ describe('with a separate peer CA', () => {
     const { node, tls } = await oneNode({ tls: { separatePeers: true } });
     const client = clientOf(tls);
     const member = tls.peerAuthority.issue('another member', ['127.0.0.1']);
-    const ports = async (shown: Shown | null) => [
-      await getsIn(node, clientPort, shown),
-      await getsIn(node, peerPort, shown),
+    const ports = async (credentials: ClientCert | null) => [
+      await canConnect(node, clientPort, credentials),
+      await canConnect(node, peerPort, credentials),
     ];
     expect(await ports(client)).toEqual([true, false]);
     expect(await ports(member)).toEqual([false, true]);
@@ -70,8 +74,8 @@ describe('with a separate peer CA', () => {
 describe('with --client-cert-auth=false', () => {
   test('clients need no certificate, members still do, and e2d warns about it', async () => {
     const { node } = await oneNode({ flags: ['--client-cert-auth=false'] });
-    expect(await getsIn(node, clientPort, null)).toBe(true);
-    expect(await getsIn(node, peerPort, null)).toBe(false);
+    expect(await canConnect(node, clientPort, null)).toBe(true);
+    expect(await canConnect(node, peerPort, null)).toBe(false);
     const warning = /etcd does not require client certificates/;
     expect(node.log).toMatch(warning);
     expect((await node.report()).warnings).toEqual([expect.stringMatching(warning)]);
@@ -79,18 +83,18 @@ describe('with --client-cert-auth=false', () => {
 });
 
 /** Queries the node as e2d does before it joins a cluster, and returns the error. */
-async function faultOfAsking(node: TestNode, tls?: EndpointTls) {
+async function memberListError(node: TestNode, tls?: EndpointTls) {
   const endpoint = createEtcdEndpoint(`https://${node.host}:${clientPort}`, tls && { tls });
   onTestFinished(() => endpoint.close());
-  return plainErrorOf(await endpoint.memberList().catch((problem: unknown) => problem));
+  return plainErrorOf(await endpoint.memberList().catch((error: unknown) => error));
 }
 
 test('commands that talk to etcd use TLS', async () => {
   const { node, tls } = await oneNode({});
   const foreign = new CertificateAuthority('foreign');
   const [ca, foreignCa] = [readFileSync(tls.caFile), Buffer.from(foreign.certificate)];
-  for (const shown of [undefined, { ca: foreignCa }, { ca }]) {
-    expect(await faultOfAsking(node, shown)).toSatisfy(isCertificateError);
+  for (const credentials of [undefined, { ca: foreignCa }, { ca }]) {
+    expect(await memberListError(node, credentials)).toSatisfy(isCertificateError);
   }
   await node.gateway.put('kept', 'yes', 60_000);
   const file = join(node.dataDir, 'saved.db');
@@ -99,8 +103,8 @@ test('commands that talk to etcd use TLS', async () => {
   const saved = await save(...tls.flagsFor(node.host));
   expect(saved.code, saved.stderr).toBe(0);
   expect(readFileSync(file).includes('kept')).toBe(true);
-  const stranger = new CertificateAuthority('stranger').issue('x', [], { usages: ['client'] });
-  const bad = tls.pairFlags('client', tls.pairFiles('stranger', stranger));
+  const foreignPair = new CertificateAuthority('stranger').issue('x', [], { usages: ['client'] });
+  const bad = tls.pairFlags('client', tls.pairFiles('stranger', foreignPair));
   const refused = await save(...tls.flagsFor(node.host), ...bad);
   expect(refused.code).toBe(1);
   expect(refused.stderr).toMatch(

@@ -1,6 +1,6 @@
 import { onTestFinished, test } from 'vitest';
 import { fileTestStore } from '../../support/shelf.ts';
-import { WholeLife } from '../../support/whole-life.ts';
+import { ClusterLifecycle } from '../../support/whole-life.ts';
 
 const cases = [
   { size: 1, tls: { separatePeers: true } },
@@ -13,7 +13,7 @@ test.each(cases)(
   async ({ size, tls }) => {
     const { shelf, remove } = fileTestStore();
     onTestFinished(remove);
-    const life = new WholeLife(shelf, { size, tls });
+    const life = new ClusterLifecycle(shelf, { size, tls });
     onTestFinished(() => life.cluster.destroy());
     await life.bootstraps();
     await life.adopts();

@@ -1,40 +1,40 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { GuardedCluster } from './guarded-cluster.ts';
+import { AuthCluster } from './guarded-cluster.ts';
 
-async function codeOf(answer: Promise<unknown>): Promise<string> {
-  return answer.then(
+async function codeOf(promise: Promise<unknown>): Promise<string> {
+  return promise.then(
     () => 'ok',
-    (problem) => plainErrorOf(problem).code,
+    (error) => plainErrorOf(error).code,
   );
 }
 
 /** The tests run in order on one cluster. */
 describe('a cluster that enables authentication', () => {
-  let guarded: GuardedCluster;
+  let authCluster: AuthCluster;
   let members: readonly string[];
-  const node = (index: number) => guarded.cluster.node(index);
+  const node = (index: number) => authCluster.cluster.node(index);
   const auth = (action: string, ...more: readonly string[]) =>
-    askE2d('etcd', 'auth', action, ...more, ...guarded.ownFlags(node(0)));
+    callE2dJson('etcd', 'auth', action, ...more, ...authCluster.ownFlags(node(0)));
 
   beforeAll(async () => {
-    guarded = new GuardedCluster();
-    guarded.cluster.start();
-    members = await guarded.isWhole();
-    await guarded.isRegistered();
+    authCluster = new AuthCluster();
+    authCluster.cluster.start();
+    members = await authCluster.isWhole();
+    await authCluster.isRegistered();
   });
-  afterAll(() => guarded.destroy());
+  afterAll(() => authCluster.destroy());
 
   test('completes it although every attempt but the last is killed', async () => {
     const steps: string[] = [];
     const killedAt = killPoints([2, 4, 5]);
     for (const [run, step] of killedAt.entries()) {
-      const told = await guarded.enableKilledAt(step, node(run));
+      const announced = await authCluster.enableKilledAt(step, node(run));
       // The last step was announced but not taken, so the next attempt announces it again.
-      steps.push(...told.slice(0, -1));
+      steps.push(...announced.slice(0, -1));
       expect(await auth('status')).toMatchObject({ enabled: false });
     }
     const enabled = { enabled: true, wasEnabled: false, e2dUsers: ['etcd client'] };
@@ -52,22 +52,28 @@ describe('a cluster that enables authentication', () => {
   });
 
   test('gives an ordinary user access only to its prefix', async () => {
-    const added = await callE2d('etcd', 'user-add', 'shop', '/shop/', ...guarded.ownFlags(node(0)));
+    const added = await callE2d(
+      'etcd',
+      'user-add',
+      'shop',
+      '/shop/',
+      ...authCluster.ownFlags(node(0)),
+    );
     expect(added).toEqual({ exit: 0, out: '', err: '' });
-    for (const at of guarded.cluster.nodes) {
-      const shop = await guarded.as('shop', at);
+    for (const at of authCluster.cluster.nodes) {
+      const shop = await authCluster.as('shop', at);
       expect(await codeOf(shop.put('/shop/a', 'kept'))).toBe('ok');
       expect((await shop.get('/shop/a'))?.value).toBe('kept');
       expect(await codeOf(shop.put('/shop', 'x'))).toBe('permission');
       expect(await codeOf(shop.get('/_e2d/cluster'))).toBe('permission');
       expect(await codeOf(shop.remove(members[0] ?? ''))).toBe('permission');
     }
-    const nobody = await guarded.as('nobody', node(0));
-    expect(await codeOf(nobody.get('/shop/a'))).toBe('permission');
+    const unknownUser = await authCluster.as('nobody', node(0));
+    expect(await codeOf(unknownUser.get('/shop/a'))).toBe('permission');
   });
 
   test('keeps a member whose e2d has no etcd user, and admits it with --e2d-user', async () => {
-    const { tls } = guarded;
+    const { tls } = authCluster;
     const pair = tls.authority.issue('stranger', [], { usages: ['client'] });
     const asAnonymous = tls.pairFlags('client', tls.pairFiles('stranger', pair));
     await node(2).stop();
@@ -78,7 +84,7 @@ describe('a cluster that enables authentication', () => {
 
     const enabled = await auth('enable', '--e2d-user', 'stranger', ...asAnonymous);
     expect(enabled).toMatchObject({ wasEnabled: true, e2dUsers: ['etcd client', 'stranger'] });
-    expect(await guarded.isWhole()).toEqual(members);
+    expect(await authCluster.isWhole()).toEqual(members);
   });
 
   test('replaces a member that has lost its disk', async () => {
@@ -87,7 +93,7 @@ describe('a cluster that enables authentication', () => {
     node(1).start();
     const after = await waitUntil(
       async () => {
-        const ids = await guarded.isWhole();
+        const ids = await authCluster.isWhole();
         return ids.some((id) => !members.includes(id)) ? ids : null;
       },
       { what: 'the lost member is replaced', withinMs: 60_000 },
@@ -97,10 +103,16 @@ describe('a cluster that enables authentication', () => {
   });
 
   test('can have its snapshots taken and restore-tested', async () => {
-    const flags = [...guarded.ownFlags(node(0)), ...guarded.storeFlags];
-    const { record } = await askE2d('snapshot', 'save', ...flags);
+    const flags = [...authCluster.ownFlags(node(0)), ...authCluster.storeFlags];
+    const { record } = await callE2dJson('snapshot', 'save', ...flags);
     const { id } = record as { readonly id: string };
-    const { verdicts } = await askE2d('snapshot', 'verify', '--restore', id, ...guarded.storeFlags);
+    const { verdicts } = await callE2dJson(
+      'snapshot',
+      'verify',
+      '--restore',
+      id,
+      ...authCluster.storeFlags,
+    );
     expect(verdicts).toEqual([
       expect.objectContaining({
         id,
@@ -111,19 +123,19 @@ describe('a cluster that enables authentication', () => {
   });
 
   test('still has authentication after a restore from total loss', async () => {
-    const revision = Number(await (await guarded.as('shop', node(0))).put('/shop/a', 'last'));
-    const { cluster } = guarded;
-    const { lineage } = await guarded.shelf.hasSnapshot(revision, { cluster });
-    await Promise.all(guarded.cluster.nodes.map((one) => one.killBoth()));
-    await Promise.all(guarded.cluster.nodes.map((one) => one.loseDisk()));
-    guarded.cluster.start();
-    expect((await guarded.isWhole()).some((id) => members.includes(id))).toBe(false);
-    const root = await guarded.as('root', node(0));
+    const revision = Number(await (await authCluster.as('shop', node(0))).put('/shop/a', 'last'));
+    const { cluster } = authCluster;
+    const { lineage } = await authCluster.shelf.hasSnapshot(revision, { cluster });
+    await Promise.all(authCluster.cluster.nodes.map((one) => one.killBoth()));
+    await Promise.all(authCluster.cluster.nodes.map((one) => one.loseDisk()));
+    authCluster.cluster.start();
+    expect((await authCluster.isWhole()).some((id) => members.includes(id))).toBe(false);
+    const root = await authCluster.as('root', node(0));
     const marker = async () => JSON.parse((await root.get('/_e2d/snapshot'))?.value ?? '{}');
     await expect.poll(marker).toMatchObject({ from: lineage });
-    const shop = await guarded.as('shop', node(1));
+    const shop = await authCluster.as('shop', node(1));
     expect((await shop.get('/shop/a'))?.value).toBe('last');
     expect(await codeOf(shop.get('/_e2d/snapshot'))).toBe('permission');
-    await guarded.isRegistered();
+    await authCluster.isRegistered();
   });
 });

@@ -9,18 +9,18 @@ import { prefixRange } from '../../../src/etcd/users/key-range.ts';
 import { serverKeyOf } from '../../../src/etcd/users/server-key.ts';
 import type { Permission } from '../../../src/etcd/users/user-admin.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { GuardedEtcd, type GuardedOptions } from './guarded-etcd.ts';
+import { AuthEtcd, type AuthEtcdOptions } from './guarded-etcd.ts';
 
 const bounds = { timeoutMs: 5_000 };
 
-async function guarded(options?: GuardedOptions): Promise<GuardedEtcd> {
-  const etcd = await GuardedEtcd.start(options);
+async function startAuthEtcd(options?: AuthEtcdOptions): Promise<AuthEtcd> {
+  const etcd = await AuthEtcd.start(options);
   onTestFinished(() => etcd.stop());
   return etcd;
 }
 
-function request(etcd: GuardedEtcd, over: Partial<EnableAuth> = {}): EnableAuth {
-  const ownUser = over.ownUser ?? 'etcd peer';
+function request(etcd: AuthEtcd, overrides: Partial<EnableAuth> = {}): EnableAuth {
+  const ownUser = overrides.ownUser ?? 'etcd peer';
   return {
     endpoint: etcd.as(ownUser),
     admin: etcd.admin(ownUser),
@@ -32,13 +32,13 @@ function request(etcd: GuardedEtcd, over: Partial<EnableAuth> = {}): EnableAuth 
     moreUsers: [],
     bounds,
     onStep: () => undefined,
-    ...over,
+    ...overrides,
   };
 }
 
 /** Registers the user as each member's e2d does. With another key, it simulates an impostor. */
 async function register(
-  { serverKey: own }: GuardedEtcd,
+  { serverKey: own }: AuthEtcd,
   endpoint: EtcdEndpoint,
   user: string,
   serverKey: Buffer | string = own,
@@ -48,20 +48,20 @@ async function register(
   }
 }
 
-async function codeOf(answer: Promise<unknown>): Promise<string> {
-  return answer.then(
+async function codeOf(result: Promise<unknown>): Promise<string> {
+  return result.then(
     () => 'ok',
-    (problem) => plainErrorOf(problem).code,
+    (error) => plainErrorOf(error).code,
   );
 }
 
 describe('etcd with authentication', () => {
-  let etcd: GuardedEtcd;
+  let etcd: AuthEtcd;
   /** The number of runs that were needed, given that each is killed after one step. */
   let runs = 0;
 
   beforeAll(async () => {
-    etcd = await GuardedEtcd.start();
+    etcd = await AuthEtcd.start();
     await register(etcd, etcd.as('etcd peer'), 'etcd peer');
     await etcd.as('etcd peer').put('/foreign', 'value');
   });
@@ -71,15 +71,15 @@ describe('etcd with authentication', () => {
     const steps: string[] = [];
     for (let isDone = false; !isDone && runs < 30; runs += 1) {
       let taken = 0;
-      const onStep = (sentence: string) => {
+      const onStep = (message: string) => {
         taken += 1;
         if (taken > 1) throw new Error('killed');
-        steps.push(sentence);
+        steps.push(message);
       };
       isDone = await enableAuth(request(etcd, { onStep })).then(
         () => true,
-        (problem: Error) => {
-          if (problem.message !== 'killed') throw problem;
+        (error: Error) => {
+          if (error.message !== 'killed') throw error;
           return false;
         },
       );
@@ -95,7 +95,7 @@ describe('etcd with authentication', () => {
 
   test('is left unchanged by another run, except for new users', async () => {
     const steps: string[] = [];
-    const onStep = (sentence: string) => steps.push(sentence);
+    const onStep = (message: string) => steps.push(message);
     const again = await enableAuth(request(etcd, { onStep }));
     expect({ again, steps }).toEqual({
       again: { wasEnabled: true, e2dUsers: ['etcd peer'] },
@@ -116,17 +116,17 @@ describe('etcd with authentication', () => {
   });
 
   test('answers health checks from an unknown user, and refuses everything else', async () => {
-    const nobody = etcd.as('nobody');
-    expect(await codeOf(nobody.linearizableRead())).toBe('ok');
-    expect(await codeOf(nobody.serializableRead())).toBe('ok');
-    await expect(nobody.get('/foreign')).rejects.toMatchObject({
+    const unknownUser = etcd.as('nobody');
+    expect(await codeOf(unknownUser.linearizableRead())).toBe('ok');
+    expect(await codeOf(unknownUser.serializableRead())).toBe('ok');
+    await expect(unknownUser.get('/foreign')).rejects.toMatchObject({
       code: 'permission',
       message: expect.stringContaining('use a --client-cert whose CN is a user'),
     });
-    expect(await codeOf(nobody.remove('1'))).toBe('unauthenticated');
-    expect(await codeOf(nobody.hashKv(1))).toBe('unauthenticated');
+    expect(await codeOf(unknownUser.remove('1'))).toBe('unauthenticated');
+    expect(await codeOf(unknownUser.hashKv(1))).toBe('unauthenticated');
     const { signal } = new AbortController();
-    expect(await codeOf(nobody.snapshot({ signal }))).toBe('unauthenticated');
+    expect(await codeOf(unknownUser.snapshot({ signal }))).toBe('unauthenticated');
     expect(await etcd.admin('nobody').isEnabled()).toBe(true);
   });
 
@@ -186,17 +186,17 @@ describe('etcd with authentication', () => {
 });
 
 describe('authentication is not enabled, and no user is created, if', () => {
-  async function expectRefused(etcd: GuardedEtcd, over: Partial<EnableAuth>, sentence: RegExp) {
-    await expect(enableAuth(request(etcd, over))).rejects.toMatchObject({
+  async function expectRefused(etcd: AuthEtcd, overrides: Partial<EnableAuth>, message: RegExp) {
+    await expect(enableAuth(request(etcd, overrides))).rejects.toMatchObject({
       code: 'E2D_AUTH_UNSAFE',
-      message: expect.stringMatching(sentence),
+      message: expect.stringMatching(message),
     });
     expect(await etcd.admin('x').users()).toEqual([]);
     expect(await etcd.admin('x').isEnabled()).toBe(false);
   }
 
   test('an e2d has not registered, has no CN, or has the CN root', async () => {
-    const etcd = await guarded();
+    const etcd = await startAuthEtcd();
     await expectRefused(
       etcd,
       {},
@@ -215,24 +215,24 @@ describe('authentication is not enabled, and no user is created, if', () => {
   });
 
   test('clients need no certificate', async () => {
-    const etcd = await guarded({ clientCertAuth: false });
+    const etcd = await startAuthEtcd({ clientCertAuth: false });
     await register(etcd, etcd.as('x'), 'etcd peer');
     await expectRefused(etcd, {}, /m0 does not require a client certificate/);
   });
 
   test('a member serves the JSON gateway, which would expose e2d’s permissions', async () => {
-    const etcd = await guarded({ gateway: true });
+    const etcd = await startAuthEtcd({ gateway: true });
     await register(etcd, etcd.as('x'), 'etcd peer');
     await expectRefused(etcd, {}, /m0 serves the JSON gateway/);
   });
 
   test('a member is down or quorum is lost', async () => {
-    const etcd = await guarded({ size: 3 });
+    const etcd = await startAuthEtcd({ size: 3 });
     const [second, third] = [etcd.cluster.member(1), etcd.cluster.member(2)];
     await register(etcd, etcd.as('x'), 'etcd peer');
     await third.kill();
-    const leads = () => codeOf(etcd.as('x').linearizableRead());
-    await waitUntil(async () => (await leads()) === 'ok', {
+    const readCode = () => codeOf(etcd.as('x').linearizableRead());
+    await waitUntil(async () => (await readCode()) === 'ok', {
       what: 'the other two have a leader',
       withinMs: 20_000,
     });
@@ -242,17 +242,17 @@ describe('authentication is not enabled, and no user is created, if', () => {
 
     second.restart();
     third.restart();
-    const awake = async () => (await enableAuth(request(etcd))).e2dUsers;
-    await waitUntil(awake, { what: 'authentication is enabled', withinMs: 20_000 });
+    const tryEnable = async () => (await enableAuth(request(etcd))).e2dUsers;
+    await waitUntil(tryEnable, { what: 'authentication is enabled', withinMs: 20_000 });
     // A follower forwards a promotion to the leader without the caller's identity, so it keeps
     // retrying until the deadline.
-    const asked = etcd.cluster.clientUrls.map(async (url) => {
+    const promotions = etcd.cluster.clientUrls.map(async (url) => {
       const e2d = etcd.as('etcd peer', url);
       const { memberId, leaderId } = await e2d.status();
-      const answer = await codeOf(e2d.promote('1', { timeoutMs: 2_000 }));
-      return [memberId === leaderId ? 'leader' : 'follower', answer];
+      const result = await codeOf(e2d.promote('1', { timeoutMs: 2_000 }));
+      return [memberId === leaderId ? 'leader' : 'follower', result];
     });
-    expect((await Promise.all(asked)).sort()).toEqual([
+    expect((await Promise.all(promotions)).sort()).toEqual([
       ['follower', 'deadline'],
       ['follower', 'deadline'],
       ['leader', 'not-found'],

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { fileTestStore } from '../../support/shelf.ts';
@@ -15,12 +15,12 @@ const main = resolve(import.meta.dirname, '../../../dist/src/cli/main.js');
 const flags = ['--health-check-timeout', '30s', '--max-removals-per-hour', '100'];
 
 /** Three nodes with certificates and a backup store, and clients that connect as etcd users. */
-export class GuardedCluster {
-  readonly #shelf = fileTestStore();
-  readonly shelf = this.#shelf.shelf;
-  readonly storeFlags = ['--snapshot-backup-url', `file://${this.#shelf.folder}`];
+export class AuthCluster {
+  readonly #store = fileTestStore();
+  readonly shelf = this.#store.shelf;
+  readonly storeFlags = ['--snapshot-backup-url', `file://${this.#store.folder}`];
   readonly cluster: TestCluster;
-  readonly #shown = new Map<string, { readonly certificate: Buffer; readonly key: Buffer }>();
+  readonly #credentials = new Map<string, { readonly certificate: Buffer; readonly key: Buffer }>();
   readonly #opened: EtcdEndpoint[] = [];
 
   constructor(more: readonly string[] = []) {
@@ -34,7 +34,7 @@ export class GuardedCluster {
   async destroy(): Promise<void> {
     for (const one of this.#opened) one.close();
     await this.cluster.destroy();
-    this.#shelf.remove();
+    this.#store.remove();
   }
 
   get tls(): ClusterTls {
@@ -44,9 +44,9 @@ export class GuardedCluster {
 
   /** Connects as `user`, with a certificate from `e2d etcd issue`. */
   async as(user: string, node: TestNode): Promise<EtcdEndpoint> {
-    const shown = this.#shown.get(user) ?? (await this.#issued(user));
-    this.#shown.set(user, shown);
-    const tls = { ca: readFileSync(this.tls.caFile), ...shown };
+    const credentials = this.#credentials.get(user) ?? (await this.#issue(user));
+    this.#credentials.set(user, credentials);
+    const tls = { ca: readFileSync(this.tls.caFile), ...credentials };
     const endpoint = createEtcdEndpoint(`https://${node.endpoint}`, { tls });
     this.#opened.push(endpoint);
     return endpoint;
@@ -64,9 +64,9 @@ export class GuardedCluster {
       async () => {
         const lists = nodes.map(async (node) => (await this.as('root', node)).memberList());
         const [list, ...others] = (await Promise.all(lists)).map(({ members }) => members);
-        const isWell = (members: typeof list) =>
+        const hasThreeVoters = (members: typeof list) =>
           members?.length === 3 && members.every(({ learner, name }) => !learner && name !== '');
-        return [list, ...others].every(isWell) ? list?.map(({ id }) => id).sort() : null;
+        return [list, ...others].every(hasThreeVoters) ? list?.map(({ id }) => id).sort() : null;
       },
       { what: 'all three are voters', withinMs: 45_000, explain: () => this.cluster.explain() },
     );
@@ -81,9 +81,9 @@ export class GuardedCluster {
     await waitUntil(
       async () => {
         const { members } = await (await this.as('root', first)).memberList();
-        const { e2d } = await askE2d('etcd', 'auth', 'status', ...this.ownFlags(first));
-        const told = (e2d as { readonly memberId: string }[]).map(({ memberId }) => memberId);
-        return members.every(({ id }) => told.includes(id));
+        const { e2d } = await callE2dJson('etcd', 'auth', 'status', ...this.ownFlags(first));
+        const reported = (e2d as { readonly memberId: string }[]).map(({ memberId }) => memberId);
+        return members.every(({ id }) => reported.includes(id));
       },
       { what: 'every e2d has registered its user', withinMs: 20_000 },
     );
@@ -99,23 +99,23 @@ export class GuardedCluster {
         if (++steps === ${step}) process.kill(process.pid, 'SIGKILL');
       };`;
     const preload = `data:text/javascript,${encodeURIComponent(code)}`;
-    const words = ['etcd', 'auth', 'enable', ...this.ownFlags(node)];
-    const child = spawn(process.execPath, ['--import', preload, main, ...words], {
+    const args = ['etcd', 'auth', 'enable', ...this.ownFlags(node)];
+    const child = spawn(process.execPath, ['--import', preload, main, ...args], {
       stdio: ['ignore', 'inherit', 'pipe'],
     });
-    let told = '';
+    let reported = '';
     child.stderr.on('data', (chunk) => {
-      told += chunk;
+      reported += chunk;
     });
     const signal = await new Promise((done) => child.on('close', (_, by) => done(by)));
-    if (signal !== 'SIGKILL') throw new Error(`it was not killed: ${told}`);
-    return told.trimEnd().split('\n');
+    if (signal !== 'SIGKILL') throw new Error(`it was not killed: ${reported}`);
+    return reported.trimEnd().split('\n');
   }
 
-  async #issued(user: string) {
-    const authority = ['--ca-cert', this.tls.caFile, '--ca-key', this.tls.caKeyFile];
+  async #issue(user: string) {
+    const caFlags = ['--ca-cert', this.tls.caFile, '--ca-key', this.tls.caKeyFile];
     const command = user === 'root' ? ['root-issue'] : ['issue', '-ttl=1h', user];
-    const { out } = await callE2d('etcd', ...command, ...authority);
+    const { out } = await callE2d('etcd', ...command, ...caFlags);
     const { certificate, private_key: key } = JSON.parse(out) as Record<string, string>;
     return { certificate: Buffer.from(certificate ?? ''), key: Buffer.from(key ?? '') };
   }

@@ -12,7 +12,7 @@ import {
 } from '../../support/etcd-launcher.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-export interface GuardedOptions {
+export interface AuthEtcdOptions {
   readonly size?: number;
   /** If false, clients need no certificate. */
   readonly clientCertAuth?: boolean;
@@ -20,10 +20,10 @@ export interface GuardedOptions {
 }
 
 /** Plain etcd without e2d, which identifies its clients by their certificates. */
-export class GuardedEtcd {
+export class AuthEtcd {
   readonly cluster: EtcdCluster;
   readonly folder: string;
-  readonly #authority = new CertificateAuthority();
+  readonly #ca = new CertificateAuthority();
   readonly #issued = new Map<string, KeyPair>();
   readonly #opened: { close(): void }[] = [];
   /** The private key of the servers. No client has it. */
@@ -34,16 +34,16 @@ export class GuardedEtcd {
     this.folder = folder;
   }
 
-  static async start(options: GuardedOptions = {}): Promise<GuardedEtcd> {
+  static async start(options: AuthEtcdOptions = {}): Promise<AuthEtcd> {
     const { size = 1, clientCertAuth = true, gateway = false } = options;
     const folder = await mkdtemp(join(tmpdir(), 'e2d-guarded-'));
     const cluster = await emptyEtcdCluster();
-    const etcd = new GuardedEtcd(cluster, folder);
+    const etcd = new AuthEtcd(cluster, folder);
     for (let index = 0; index < size; index += 1) await cluster.addBlank('https');
     const names = cluster.clientUrls.map((url) => new URL(url).hostname);
-    const server = etcd.#authority.issue('server', names);
+    const server = etcd.#ca.issue('server', names);
     etcd.serverKey = server.key;
-    const files = { ca: etcd.#authority.certificate, crt: server.certificate, key: server.key };
+    const files = { ca: etcd.#ca.certificate, crt: server.certificate, key: server.key };
     for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
     const flags = [
       ...['--cert-file', join(folder, 'crt'), '--key-file', join(folder, 'key')],
@@ -68,21 +68,21 @@ export class GuardedEtcd {
 
   /** Returns the TLS files of a client with this CN. For null, there is no client certificate. */
   tls(user: string | null) {
-    const ca = Buffer.from(this.#authority.certificate);
+    const ca = Buffer.from(this.#ca.certificate);
     if (user === null) return { ca };
     const known = this.#issued.get(user);
-    const pair = known ?? this.#authority.issue(user, [], { usages: ['client'] });
+    const pair = known ?? this.#ca.issue(user, [], { usages: ['client'] });
     this.#issued.set(user, pair);
     const { certificate, key } = pair;
     return { ca, certificate: Buffer.from(certificate), key: Buffer.from(key) };
   }
 
   as(user: string | null, url = this.url): EtcdEndpoint {
-    return this.#owned(createEtcdEndpoint(url, { tls: this.tls(user) }));
+    return this.#track(createEtcdEndpoint(url, { tls: this.tls(user) }));
   }
 
   admin(user: string): UserAdmin {
-    return this.#owned(openUserAdmin(this.url, { tls: this.tls(user) }));
+    return this.#track(openUserAdmin(this.url, { tls: this.tls(user) }));
   }
 
   async stop(): Promise<void> {
@@ -91,7 +91,7 @@ export class GuardedEtcd {
     await rm(this.folder, { recursive: true, force: true });
   }
 
-  #owned<T extends { close(): void }>(opened: T): T {
+  #track<T extends { close(): void }>(opened: T): T {
     this.#opened.push(opened);
     return opened;
   }

@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import {
-  type CloudAnswer,
   type CloudRequest,
+  type CloudResponse,
   type CloudServer,
   rangeOf,
   startCloudServer,
@@ -23,17 +23,18 @@ export interface AzureServer {
 export async function startAzureServer(): Promise<AzureServer> {
   const blocks = new Map<string, Buffer>();
   const server = await startCloudServer((request, { objects }) => {
-    if (!isSigned(request)) return refusal(403, 'AuthenticationFailed');
+    if (!isSigned(request)) return errorResponse(403, 'AuthenticationFailed');
     const { method, url } = request;
     const [, , container, ...path] = url.pathname.split('/').map(decodeURIComponent);
-    if (container !== 'backups') return refusal(404, 'ContainerNotFound');
+    if (container !== 'backups') return errorResponse(404, 'ContainerNotFound');
     if (url.searchParams.get('comp') === 'list') return listing(url, server);
     const name = path.join('/');
     if (method === 'PUT') return write(name, { request, server, blocks });
     const found = objects.get(name);
-    if (found === undefined) return refusal(404, 'BlobNotFound');
-    const wanted = request.headers['if-match'];
-    if (wanted !== undefined && wanted !== found.version) return refusal(412, 'ConditionNotMet');
+    if (found === undefined) return errorResponse(404, 'BlobNotFound');
+    const ifMatch = request.headers['if-match'];
+    if (ifMatch !== undefined && ifMatch !== found.version)
+      return errorResponse(412, 'ConditionNotMet');
     if (method === 'DELETE') {
       objects.delete(name);
       return { status: 202 };
@@ -48,36 +49,36 @@ export async function startAzureServer(): Promise<AzureServer> {
   return { server, connection: `DefaultEndpointsProtocol=http;${access};${endpoint}` };
 }
 
-interface Writing {
+interface WriteContext {
   readonly request: CloudRequest;
   readonly server: CloudServer;
   /** The uploaded blocks, by blob name and block ID. */
   readonly blocks: Map<string, Buffer>;
 }
 
-function write(name: string, { request, server, blocks }: Writing): CloudAnswer {
+function write(name: string, { request, server, blocks }: WriteContext): CloudResponse {
   const { url, headers, body } = request;
   const md5 = headers['content-md5'] ?? headers['x-ms-blob-content-md5'];
-  const isSame = createHash('md5').update(body).digest('base64') === md5;
-  const what = url.searchParams.get('comp');
-  if (md5 !== undefined && !isSame) return refusal(400, 'Md5Mismatch');
-  if (what === 'block') {
+  const md5Matches = createHash('md5').update(body).digest('base64') === md5;
+  const operation = url.searchParams.get('comp');
+  if (md5 !== undefined && !md5Matches) return errorResponse(400, 'Md5Mismatch');
+  if (operation === 'block') {
     blocks.set(`${name} ${url.searchParams.get('blockid')}`, body);
     return { status: 201 };
   }
   const ids = [...body.toString().matchAll(/<Latest>(.*?)<\/Latest>/g)].map(([, id]) => id);
-  const parts = what === 'blocklist' ? ids.map((id) => blocks.get(`${name} ${id}`)) : [body];
-  const known = parts.filter((part) => part !== undefined);
-  if (known.length < parts.length) return refusal(400, 'InvalidBlockList');
+  const parts = operation === 'blocklist' ? ids.map((id) => blocks.get(`${name} ${id}`)) : [body];
+  const foundParts = parts.filter((part) => part !== undefined);
+  if (foundParts.length < parts.length) return errorResponse(400, 'InvalidBlockList');
   const metadata = Object.fromEntries(
     Object.entries(headers).filter(([header]) => header.startsWith('x-ms-meta-')),
   ) as Record<string, string>;
   const isNew = headers['if-none-match'] === '*';
-  const isWritten = server.put(name, { bytes: Buffer.concat(known), metadata }, isNew);
-  return isWritten ? { status: 201 } : refusal(409, 'BlobAlreadyExists');
+  const isWritten = server.put(name, { bytes: Buffer.concat(foundParts), metadata }, isNew);
+  return isWritten ? { status: 201 } : errorResponse(409, 'BlobAlreadyExists');
 }
 
-function listing({ searchParams }: URL, server: CloudServer): CloudAnswer {
+function listing({ searchParams }: URL, server: CloudServer): CloudResponse {
   const from = searchParams.get('marker') || searchParams.get('startFrom') || '';
   const { names, next = '' } = server.page(searchParams.get('prefix') ?? '', from);
   const blobs = names.map((name) => {
@@ -91,7 +92,7 @@ function listing({ searchParams }: URL, server: CloudServer): CloudAnswer {
   return { status: 200, headers: { 'content-type': 'application/xml' }, body };
 }
 
-function refusal(status: number, code: string): CloudAnswer {
+function errorResponse(status: number, code: string): CloudResponse {
   const headers = { 'x-ms-error-code': code, 'content-type': 'application/xml' };
   return { status, headers, body: `<?xml version="1.0"?><Error><Code>${code}</Code></Error>` };
 }
@@ -108,11 +109,11 @@ const signedHeaders = [
 /** Implements Azure's "Authorize with Shared Key". */
 function isSigned({ method, url, headers }: CloudRequest): boolean {
   const values = signedHeaders.map((name) => String(headers[name] ?? '').replace(/^0$/, ''));
-  const own = Object.keys(headers).filter((name) => name.startsWith('x-ms-'));
+  const msHeaders = Object.keys(headers).filter((name) => name.startsWith('x-ms-'));
   const query = [...url.searchParams].map(([name, value]) => `\n${name.toLowerCase()}:${value}`);
   const text = [
     ...[method, ...values],
-    ...own.sort().map((name) => `${name}:${headers[name]}`),
+    ...msHeaders.sort().map((name) => `${name}:${headers[name]}`),
     `/${account}${url.pathname}${query.sort().join('')}`,
   ].join('\n');
   const signature = createHmac('sha256', Buffer.from(key, 'base64')).update(text).digest('base64');

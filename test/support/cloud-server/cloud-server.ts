@@ -14,7 +14,7 @@ export interface CloudRequest {
   readonly body: Buffer;
 }
 
-export interface CloudAnswer {
+export interface CloudResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string | number>>;
   readonly body?: string | Buffer;
@@ -24,7 +24,7 @@ export interface CloudAnswer {
 export interface CloudFault {
   readonly on: RegExp;
   /** Sent instead of handling the request. */
-  readonly answer?: CloudAnswer;
+  readonly answer?: CloudResponse;
   /** Handles the request, but resets the connection instead of answering. */
   readonly loseAnswer?: true;
   /** Resets the connection after this many bytes of the answer. */
@@ -50,10 +50,10 @@ export class CloudServer {
   pageSize = 1_000;
   #versions = 0;
   #faults: readonly CloudFault[] = [];
-  readonly #handle: (request: CloudRequest, server: CloudServer) => CloudAnswer;
-  readonly #server = createServer((incoming, res) => void this.#answer(incoming, res));
+  readonly #handle: (request: CloudRequest, server: CloudServer) => CloudResponse;
+  readonly #server = createServer((incoming, res) => void this.#respond(incoming, res));
 
-  constructor(host: string, handle: (request: CloudRequest, server: CloudServer) => CloudAnswer) {
+  constructor(host: string, handle: (request: CloudRequest, server: CloudServer) => CloudResponse) {
     this.url = `http://${host}:9000`;
     this.#handle = handle;
   }
@@ -89,20 +89,20 @@ export class CloudServer {
     this.#server.closeAllConnections();
   }
 
-  async #answer(incoming: IncomingMessage, res: ServerResponse): Promise<void> {
+  async #respond(incoming: IncomingMessage, res: ServerResponse): Promise<void> {
     const { method = 'GET', headers } = incoming;
     const url = new URL(incoming.url ?? '/', this.url);
     const line = `${method} ${url.pathname}${url.search}`;
     this.requests.push(line);
     const fault = this.#faults.find(({ on }) => on.test(line));
     this.#faults = this.#faults.filter((one) => one !== fault);
-    const pieces: Buffer[] = [];
+    const chunks: Buffer[] = [];
     try {
-      for await (const piece of incoming) pieces.push(piece);
+      for await (const chunk of incoming) chunks.push(chunk);
     } catch {
       return;
     }
-    const body = Buffer.concat(pieces);
+    const body = Buffer.concat(chunks);
     if (fault?.flipBit) body.writeUInt8(body.readUInt8(0) ^ 1, 0);
     const answer = fault?.answer ?? this.#handle({ method, url, headers, body }, this);
     const bytes = Buffer.from(answer.body ?? '');
@@ -115,7 +115,7 @@ export class CloudServer {
 
 /** Starts a mock cloud server on loopback. It implements what e2d uses, and can inject faults. */
 export async function startCloudServer(
-  handle: (request: CloudRequest, server: CloudServer) => CloudAnswer,
+  handle: (request: CloudRequest, server: CloudServer) => CloudResponse,
 ): Promise<CloudServer> {
   const server = new CloudServer(new LoopbackBlock().next(), handle);
   await server.open();

@@ -2,9 +2,9 @@ import { createHash, randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
-  type CloudAnswer,
   type CloudObject,
   type CloudRequest,
+  type CloudResponse,
   type CloudServer,
   rangeOf,
   startCloudServer,
@@ -28,21 +28,21 @@ export async function startGoogleServer(): Promise<CloudServer> {
     if (url.pathname === '/token') return token(body);
     if (headers.authorization !== `Bearer ${accessToken}`) return json(401, {});
     const { pathname, searchParams } = url;
-    if (pathname.startsWith('/session/')) return send(request, { server, sessions });
+    if (pathname.startsWith('/session/')) return uploadChunk(request, { server, sessions });
     const [, bucket, name] = /\/storage\/v1\/b\/([^/]+)\/o\/?(.*)$/.exec(pathname) ?? [];
     if (bucket !== 'backups') return json(404, {});
-    if (method === 'POST') return begin(request, { server, sessions });
+    if (method === 'POST') return startUpload(request, { server, sessions });
     if (!name) return listing(searchParams, server);
     const key = decodeURIComponent(name);
     const found = server.objects.get(key);
     if (found === undefined) return json(404, {});
-    const wanted = searchParams.get('ifGenerationMatch');
-    if (wanted !== null && wanted !== found.version) return json(412, {});
+    const requiredGeneration = searchParams.get('ifGenerationMatch');
+    if (requiredGeneration !== null && requiredGeneration !== found.version) return json(412, {});
     if (method === 'DELETE') {
       server.objects.delete(key);
       return { status: 204 };
     }
-    if (searchParams.get('alt') !== 'media') return json(200, factsOf(found));
+    if (searchParams.get('alt') !== 'media') return json(200, objectResource(found));
     const read = { 'x-goog-generation': found.version, 'content-type': 'application/octet-stream' };
     const status = headers.range === undefined ? 200 : 206;
     return { status, headers: read, body: rangeOf(found.bytes, headers.range) };
@@ -50,8 +50,8 @@ export async function startGoogleServer(): Promise<CloudServer> {
 }
 
 /** Writes a workload identity file for GOOGLE_APPLICATION_CREDENTIALS. */
-export async function writeCredentials(folder: string, { url }: CloudServer): Promise<string> {
-  const file = join(folder, 'identity');
+export async function writeCredentials(directory: string, { url }: CloudServer): Promise<string> {
+  const file = join(directory, 'identity');
   await writeFile(file, identity);
   const credentials = {
     type: 'external_account',
@@ -61,14 +61,14 @@ export async function writeCredentials(folder: string, { url }: CloudServer): Pr
     token_url: `${url}/token`,
     credential_source: { file },
   };
-  const path = join(folder, 'credentials.json');
+  const path = join(directory, 'credentials.json');
   await writeFile(path, JSON.stringify(credentials));
   return path;
 }
 
-function token(body: Buffer): CloudAnswer {
-  const given = new URLSearchParams(body.toString()).get('subject_token');
-  if (given !== identity) return json(400, { error: 'invalid_grant' });
+function token(body: Buffer): CloudResponse {
+  const subjectToken = new URLSearchParams(body.toString()).get('subject_token');
+  if (subjectToken !== identity) return json(400, { error: 'invalid_grant' });
   return json(200, { access_token: accessToken, expires_in: 3600, token_type: 'Bearer' });
 }
 
@@ -77,7 +77,7 @@ interface Uploads {
   readonly sessions: Map<string, Session>;
 }
 
-function begin({ url, body }: CloudRequest, { server, sessions }: Uploads): CloudAnswer {
+function startUpload({ url, body }: CloudRequest, { server, sessions }: Uploads): CloudResponse {
   const name = url.searchParams.get('name') ?? '';
   const onlyIfNone = url.searchParams.get('ifGenerationMatch') === '0';
   if (onlyIfNone && server.objects.has(name)) return json(412, {});
@@ -91,7 +91,7 @@ function begin({ url, body }: CloudRequest, { server, sessions }: Uploads): Clou
   return { status: 200, headers: { location: `${server.url}/session/${id}` } };
 }
 
-function send({ method, url, headers, body }: CloudRequest, to: Uploads): CloudAnswer {
+function uploadChunk({ method, url, headers, body }: CloudRequest, to: Uploads): CloudResponse {
   const { server, sessions } = to;
   const id = url.pathname.replace('/session/', '');
   const session = sessions.get(id);
@@ -103,7 +103,7 @@ function send({ method, url, headers, body }: CloudRequest, to: Uploads): CloudA
   const [, first, total] =
     /^bytes (?:(\d+)-\d+|\*)\/(\d+|\*)$/.exec(headers['content-range'] ?? '') ?? [];
   const written = server.objects.get(session.name);
-  if (written?.metadata === session.metadata) return json(200, factsOf(written));
+  if (written?.metadata === session.metadata) return json(200, objectResource(written));
   if (first !== undefined && Number(first) !== session.bytes.length) return json(400, {});
   if (total === '*' && body.length % (256 * 1024) !== 0) return json(400, {});
   session.bytes = Buffer.concat([session.bytes, body]);
@@ -113,10 +113,10 @@ function send({ method, url, headers, body }: CloudRequest, to: Uploads): CloudA
   }
   if (!server.put(name, { bytes, metadata }, onlyIfNone)) return json(412, {});
   const object = server.objects.get(name);
-  return object === undefined ? json(500, {}) : json(200, factsOf(object));
+  return object === undefined ? json(500, {}) : json(200, objectResource(object));
 }
 
-function listing(params: URLSearchParams, server: CloudServer): CloudAnswer {
+function listing(params: URLSearchParams, server: CloudServer): CloudResponse {
   const from = params.get('pageToken') ?? params.get('startOffset') ?? '';
   const { names, next } = server.page(params.get('prefix') ?? '', from);
   const items = names.map((name) => ({
@@ -127,11 +127,11 @@ function listing(params: URLSearchParams, server: CloudServer): CloudAnswer {
   return json(200, { kind, nextPageToken: next, ...(items.length > 0 ? { items } : {}) });
 }
 
-function factsOf({ version: generation, metadata, bytes }: CloudObject) {
+function objectResource({ version: generation, metadata, bytes }: CloudObject) {
   return { generation, metadata, md5Hash: createHash('md5').update(bytes).digest('base64') };
 }
 
-function json(status: number, body: unknown): CloudAnswer {
+function json(status: number, body: unknown): CloudResponse {
   const headers = { 'content-type': 'application/json' };
   return { status, headers, body: JSON.stringify(body) };
 }

@@ -2,7 +2,7 @@ import { closeSync, createReadStream, openSync, rmSync, writeSync } from 'node:f
 import { join } from 'node:path';
 
 /** Larger bodies go to a file, so that the server's memory use does not grow with object size. */
-const KEPT_IN_MEMORY_BYTES = 256 * 1024;
+const MAX_IN_MEMORY_BYTES = 256 * 1024;
 const READ_BYTES = 256 * 1024;
 
 /** Stored bytes. */
@@ -33,30 +33,30 @@ function inFile(path: string, sizeBytes: number): Blob {
 }
 
 export class Blobs {
-  readonly #folder: string;
+  readonly #directory: string;
   #written = 0;
 
-  constructor(folder: string) {
-    this.#folder = folder;
+  constructor(directory: string) {
+    this.#directory = directory;
   }
 
   /** Leaves nothing behind if reading the body fails. */
   async write(body: AsyncIterable<Buffer>): Promise<Blob> {
-    const pieces: Buffer[] = [];
+    const chunks: Buffer[] = [];
     let sizeBytes = 0;
     let file: { readonly path: string; readonly fd: number } | null = null;
     try {
-      for await (const piece of body) {
-        sizeBytes += piece.length;
-        if (file === null && sizeBytes <= KEPT_IN_MEMORY_BYTES) {
-          pieces.push(piece);
+      for await (const chunk of body) {
+        sizeBytes += chunk.length;
+        if (file === null && sizeBytes <= MAX_IN_MEMORY_BYTES) {
+          chunks.push(chunk);
           continue;
         }
         if (file === null) {
           file = this.#create();
-          for (const earlier of pieces.splice(0)) writeSync(file.fd, earlier);
+          for (const earlier of chunks.splice(0)) writeSync(file.fd, earlier);
         }
-        writeSync(file.fd, piece);
+        writeSync(file.fd, chunk);
       }
     } catch (error) {
       if (file !== null) rmSync(file.path, { force: true });
@@ -64,12 +64,12 @@ export class Blobs {
     } finally {
       if (file !== null) closeSync(file.fd);
     }
-    return file === null ? inMemory(Buffer.concat(pieces)) : inFile(file.path, sizeBytes);
+    return file === null ? inMemory(Buffer.concat(chunks)) : inFile(file.path, sizeBytes);
   }
 
   #create() {
     this.#written += 1;
-    const path = join(this.#folder, `blob-${this.#written}`);
+    const path = join(this.#directory, `blob-${this.#written}`);
     return { path, fd: openSync(path, 'wx') };
   }
 }

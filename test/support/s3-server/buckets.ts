@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { Blob } from './blobs.ts';
-import { S3Refusal } from './s3-answer.ts';
+import { S3ErrorResponse } from './s3-answer.ts';
 
-export interface KeptObject {
+export interface BucketObject {
   readonly key: string;
   readonly sizeBytes: number;
   readonly etag: string;
@@ -13,53 +13,53 @@ export interface KeptObject {
   readonly blobs: readonly Blob[];
 }
 
-export interface KeptPart {
+export interface UploadedPart {
   readonly etag: string;
   readonly blob: Blob;
 }
 
-export interface KeptUpload {
+export interface MultipartUpload {
   readonly id: string;
   readonly key: string;
   readonly initiatedAt: Date;
   readonly headers: Readonly<Record<string, string>>;
-  readonly parts: Map<number, KeptPart>;
+  readonly parts: Map<number, UploadedPart>;
 }
 
 export class Bucket {
-  readonly objects = new Map<string, KeptObject>();
-  readonly uploads = new Map<string, KeptUpload>();
-  #frozen: readonly KeptObject[] | null = null;
+  readonly objects = new Map<string, BucketObject>();
+  readonly uploads = new Map<string, MultipartUpload>();
+  #staleListing: readonly BucketObject[] | null = null;
 
   /** What a listing shows, sorted as S3 sorts. */
-  listed(prefix: string): readonly KeptObject[] {
-    const objects = this.#frozen ?? [...this.objects.values()];
+  listed(prefix: string): readonly BucketObject[] {
+    const objects = this.#staleListing ?? [...this.objects.values()];
     return objects
       .filter((each) => each.key.startsWith(prefix))
       .sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
   }
 
   freezeListing(isStale: boolean): void {
-    this.#frozen = isStale ? [...this.objects.values()] : null;
+    this.#staleListing = isStale ? [...this.objects.values()] : null;
   }
 
-  object(key: string): KeptObject {
+  object(key: string): BucketObject {
     const found = this.objects.get(key);
-    if (found === undefined) throw new S3Refusal(404, 'NoSuchKey');
+    if (found === undefined) throw new S3ErrorResponse(404, 'NoSuchKey');
     return found;
   }
 
-  upload(id: string, key: string): KeptUpload {
+  upload(id: string, key: string): MultipartUpload {
     const found = this.uploads.get(id);
-    if (found === undefined || found.key !== key) throw new S3Refusal(404, 'NoSuchUpload');
+    if (found === undefined || found.key !== key) throw new S3ErrorResponse(404, 'NoSuchUpload');
     return found;
   }
 
   /** Atomic, so exactly one of several conditional writers wins. */
-  put(object: KeptObject, onlyIfNone: boolean): void {
+  put(object: BucketObject, onlyIfNone: boolean): void {
     const before = this.objects.get(object.key);
     if (before !== undefined && onlyIfNone) {
-      throw new S3Refusal(412, 'PreconditionFailed', 'the object exists');
+      throw new S3ErrorResponse(412, 'PreconditionFailed', 'the object exists');
     }
     this.objects.set(object.key, object);
     for (const blob of before?.blobs ?? []) blob.drop();
@@ -87,7 +87,7 @@ export class Buckets {
 
   get(name: string): Bucket {
     const bucket = this.#buckets.get(name);
-    if (bucket === undefined) throw new S3Refusal(404, 'NoSuchBucket');
+    if (bucket === undefined) throw new S3ErrorResponse(404, 'NoSuchBucket');
     return bucket;
   }
 
@@ -103,7 +103,7 @@ export function newEtag(): string {
 
 /** Reads an object from `start` up to but excluding `end`. */
 export async function* readObject(
-  object: KeptObject,
+  object: BucketObject,
   start: number,
   end: number,
 ): AsyncGenerator<Buffer> {

@@ -16,45 +16,45 @@ async function* cutAfter(
   bytes: number,
   gracefully: boolean,
 ): AsyncGenerator<Buffer> {
-  let left = bytes;
-  for await (const piece of body) {
-    if (piece.length >= left) {
-      yield piece.subarray(0, left);
+  let remainingBytes = bytes;
+  for await (const chunk of body) {
+    if (chunk.length >= remainingBytes) {
+      yield chunk.subarray(0, remainingBytes);
       throw new ConnectionCut(gracefully);
     }
-    left -= piece.length;
-    yield piece;
+    remainingBytes -= chunk.length;
+    yield chunk;
   }
 }
 
-async function* slowed(
+async function* throttled(
   body: AsyncIterable<Buffer>,
   bytesPerSecond: number,
 ): AsyncGenerator<Buffer> {
   const step = Math.max(1, Math.ceil(bytesPerSecond / 20));
-  for await (const piece of body) {
-    for (let at = 0; at < piece.length; at += step) {
-      const slice = piece.subarray(at, at + step);
+  for await (const chunk of body) {
+    for (let at = 0; at < chunk.length; at += step) {
+      const slice = chunk.subarray(at, at + step);
       await pause((slice.length / bytesPerSecond) * 1000);
       yield slice;
     }
   }
 }
 
-async function* flipped(
+async function* withFlippedBit(
   body: AsyncIterable<Buffer>,
   at: number,
   start: number,
 ): AsyncGenerator<Buffer> {
   let offset = start;
-  for await (const piece of body) {
+  for await (const chunk of body) {
     const inside = at - offset;
-    offset += piece.length;
-    if (inside < 0 || inside >= piece.length) {
-      yield piece;
+    offset += chunk.length;
+    if (inside < 0 || inside >= chunk.length) {
+      yield chunk;
       continue;
     }
-    const copy = Buffer.from(piece);
+    const copy = Buffer.from(chunk);
     copy.writeUInt8(copy.readUInt8(inside) ^ 1, inside);
     yield copy;
   }
@@ -62,7 +62,7 @@ async function* flipped(
 
 export function faultyUpload(body: AsyncIterable<Buffer>, fault: Fault): AsyncIterable<Buffer> {
   let stream = body;
-  if (fault.bytesPerSecond !== undefined) stream = slowed(stream, fault.bytesPerSecond);
+  if (fault.bytesPerSecond !== undefined) stream = throttled(stream, fault.bytesPerSecond);
   if (fault.cutUploadAfterBytes !== undefined) {
     stream = cutAfter(stream, fault.cutUploadAfterBytes, false);
   }
@@ -76,8 +76,8 @@ export function faultyDownload(
   start: number,
 ): AsyncIterable<Buffer> {
   let stream = body;
-  if (fault.flipByteAt !== undefined) stream = flipped(stream, fault.flipByteAt, start);
-  if (fault.bytesPerSecond !== undefined) stream = slowed(stream, fault.bytesPerSecond);
+  if (fault.flipByteAt !== undefined) stream = withFlippedBit(stream, fault.flipByteAt, start);
+  if (fault.bytesPerSecond !== undefined) stream = throttled(stream, fault.bytesPerSecond);
   if (fault.cutDownloadAfterBytes !== undefined) {
     stream = cutAfter(stream, fault.cutDownloadAfterBytes, false);
   }

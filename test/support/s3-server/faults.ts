@@ -32,7 +32,7 @@ export interface Fault {
   readonly loseAnswer?: boolean;
 }
 
-interface Armed {
+interface ActiveFault {
   readonly fault: Fault;
   skip: number;
   times: number;
@@ -40,7 +40,7 @@ interface Armed {
 
 /** The faults that a test can switch on and off at any time. */
 export class S3Faults {
-  readonly #armed: Armed[] = [];
+  readonly #activeFaults: ActiveFault[] = [];
   /** If false, `If-None-Match` on a write gets 501, as on services that do not support it. */
   conditionalWrites = true;
   /** If false, a body with a CRC-32 gets 400, as on services that do not support it. */
@@ -72,16 +72,16 @@ export class S3Faults {
 
   /** Adds a fault, and returns a function that removes it. The first matching fault applies. */
   add(fault: Fault): () => void {
-    const armed = { fault, skip: fault.skip ?? 0, times: fault.times ?? Number.POSITIVE_INFINITY };
-    this.#armed.push(armed);
+    const active = { fault, skip: fault.skip ?? 0, times: fault.times ?? Number.POSITIVE_INFINITY };
+    this.#activeFaults.push(active);
     return () => {
-      const at = this.#armed.indexOf(armed);
-      if (at >= 0) this.#armed.splice(at, 1);
+      const at = this.#activeFaults.indexOf(active);
+      if (at >= 0) this.#activeFaults.splice(at, 1);
     };
   }
 
   clear(): void {
-    this.#armed.length = 0;
+    this.#activeFaults.length = 0;
     this.conditionalWrites = true;
     this.checksums = true;
     this.ignoresConditions = false;
@@ -93,14 +93,14 @@ export class S3Faults {
 
   /** Returns the fault that applies to this request. Called by the server. */
   take(request: S3Request): Fault {
-    for (const armed of this.#armed) {
-      if (armed.times <= 0 || !matches(armed.fault, request)) continue;
-      if (armed.skip > 0) {
-        armed.skip -= 1;
+    for (const active of this.#activeFaults) {
+      if (active.times <= 0 || !matches(active.fault, request)) continue;
+      if (active.skip > 0) {
+        active.skip -= 1;
         continue;
       }
-      armed.times -= 1;
-      return armed.fault;
+      active.times -= 1;
+      return active.fault;
     }
     return {};
   }

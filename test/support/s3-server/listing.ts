@@ -1,11 +1,15 @@
-import type { KeptObject } from './buckets.ts';
+import type { BucketObject } from './buckets.ts';
 import { bucketOf, type Handler } from './operations.ts';
-import { answerXml, type XmlNode } from './s3-answer.ts';
+import { sendXml, type XmlNode } from './s3-answer.ts';
 
 /** A row of a listing: an object or a common prefix. */
-type Row = { readonly key: string; readonly object: KeptObject | null };
+type Row = { readonly key: string; readonly object: BucketObject | null };
 
-function rowsOf(objects: readonly KeptObject[], prefix: string, delimiter: string): readonly Row[] {
+function rowsOf(
+  objects: readonly BucketObject[],
+  prefix: string,
+  delimiter: string,
+): readonly Row[] {
   if (delimiter === '') return objects.map((object) => ({ key: object.key, object }));
   const rows = new Map<string, Row>();
   for (const object of objects) {
@@ -39,13 +43,15 @@ export const listObjects: Handler = (work) => {
   const token = query.get('continuation-token');
   const after = token === null ? (query.get('start-after') ?? '') : decode(token);
   const all = rowsOf(bucketOf(work).listed(prefix), prefix, query.get('delimiter') ?? '');
-  const left = all.filter((row) => Buffer.compare(Buffer.from(row.key), Buffer.from(after)) > 0);
+  const remaining = all.filter(
+    (row) => Buffer.compare(Buffer.from(row.key), Buffer.from(after)) > 0,
+  );
   const size = Math.min(Number(query.get('max-keys') ?? 1000), work.faults.pageSize);
-  const page = left.slice(0, size);
-  const isTruncated = page.length < left.length;
+  const page = remaining.slice(0, size);
+  const isTruncated = page.length < remaining.length;
   const last = page.at(-1)?.key ?? '';
   const next: readonly XmlNode[] = isTruncated ? [['NextContinuationToken', encode(last)]] : [];
-  answerXml(work.res, 200, [
+  sendXml(work.res, 200, [
     'ListBucketResult',
     [
       ['Name', bucket],

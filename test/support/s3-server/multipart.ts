@@ -1,34 +1,34 @@
 import { randomUUID } from 'node:crypto';
-import { type KeptPart, type KeptUpload, newEtag } from './buckets.ts';
+import { type MultipartUpload, newEtag, type UploadedPart } from './buckets.ts';
 import {
   bucketOf,
-  comparedBy,
+  echoedChecksumHeaders,
   type Handler,
+  headersToStore,
   isOnlyIfNone,
-  keptHeaders,
   receivedBody,
 } from './operations.ts';
-import { answerEmpty, answerXml, S3Refusal, type XmlNode } from './s3-answer.ts';
+import { S3ErrorResponse, sendEmpty, sendXml, type XmlNode } from './s3-answer.ts';
 import type { S3Request } from './s3-request.ts';
 
-const SMALLEST_PART_BYTES = 5 * 1024 * 1024;
+const MIN_PART_BYTES = 5 * 1024 * 1024;
 
 function uploadId(request: S3Request): string {
   return request.query.get('uploadId') ?? '';
 }
 
-const create: Handler = (work) => {
-  const { request, res } = work;
-  const bucket = bucketOf(work);
+const create: Handler = (context) => {
+  const { request, res } = context;
+  const bucket = bucketOf(context);
   const id = randomUUID();
   bucket.uploads.set(id, {
     id,
     key: request.key,
-    initiatedAt: work.now(),
-    headers: keptHeaders(request),
+    initiatedAt: context.now(),
+    headers: headersToStore(request),
     parts: new Map(),
   });
-  answerXml(res, 200, [
+  sendXml(res, 200, [
     'InitiateMultipartUploadResult',
     [
       ['Bucket', request.bucket],
@@ -38,64 +38,64 @@ const create: Handler = (work) => {
   ]);
 };
 
-const uploadPart: Handler = async (work) => {
-  const { request, res } = work;
-  const bucket = bucketOf(work);
+const uploadPart: Handler = async (context) => {
+  const { request, res } = context;
+  const bucket = bucketOf(context);
   bucket.upload(uploadId(request), request.key);
   const number = Number(request.query.get('partNumber'));
-  if (!(number >= 1 && number <= 10_000)) throw new S3Refusal(400, 'InvalidArgument');
-  const compared = comparedBy(work);
-  const blob = await work.blobs.write(receivedBody(work));
+  if (!(number >= 1 && number <= 10_000)) throw new S3ErrorResponse(400, 'InvalidArgument');
+  const checksumHeaders = echoedChecksumHeaders(context);
+  const blob = await context.blobs.write(receivedBody(context));
   const upload = bucket.uploads.get(uploadId(request));
   if (upload === undefined) {
     blob.drop();
-    throw new S3Refusal(404, 'NoSuchUpload');
+    throw new S3ErrorResponse(404, 'NoSuchUpload');
   }
   upload.parts.get(number)?.blob.drop();
-  const part: KeptPart = { etag: newEtag(), blob };
+  const part: UploadedPart = { etag: newEtag(), blob };
   upload.parts.set(number, part);
-  answerEmpty(res, 200, { etag: part.etag, 'content-length': 0, ...compared });
+  sendEmpty(res, 200, { etag: part.etag, 'content-length': 0, ...checksumHeaders });
 };
 
-function chosenParts(xml: string, upload: KeptUpload): readonly KeptPart[] {
+function chosenParts(xml: string, upload: MultipartUpload): readonly UploadedPart[] {
   const unescaped = xml.replaceAll('&quot;', '"').replaceAll('&#34;', '"');
-  let before = 0;
+  let previousNumber = 0;
   const parts = [...unescaped.matchAll(/<Part>(.*?)<\/Part>/gs)].map(([, text = '']) => {
     const number = Number(/<PartNumber>(\d+)</.exec(text)?.[1]);
     const part = upload.parts.get(number);
     if (part === undefined || part.etag !== /<ETag>(.*?)</.exec(text)?.[1]) {
-      throw new S3Refusal(400, 'InvalidPart', `part ${number}`);
+      throw new S3ErrorResponse(400, 'InvalidPart', `part ${number}`);
     }
-    if (number <= before) throw new S3Refusal(400, 'InvalidPartOrder');
-    before = number;
+    if (number <= previousNumber) throw new S3ErrorResponse(400, 'InvalidPartOrder');
+    previousNumber = number;
     return part;
   });
-  if (parts.length === 0) throw new S3Refusal(400, 'MalformedXML');
-  const short = parts.slice(0, -1).find((part) => part.blob.sizeBytes < SMALLEST_PART_BYTES);
-  if (short !== undefined) throw new S3Refusal(400, 'EntityTooSmall');
+  if (parts.length === 0) throw new S3ErrorResponse(400, 'MalformedXML');
+  const short = parts.slice(0, -1).find((part) => part.blob.sizeBytes < MIN_PART_BYTES);
+  if (short !== undefined) throw new S3ErrorResponse(400, 'EntityTooSmall');
   return parts;
 }
 
-const complete: Handler = async (work) => {
-  const { request, res } = work;
-  const bucket = bucketOf(work);
-  const onlyIfNone = isOnlyIfNone(work);
-  const pieces: Buffer[] = [];
-  for await (const piece of receivedBody(work)) pieces.push(piece);
+const complete: Handler = async (context) => {
+  const { request, res } = context;
+  const bucket = bucketOf(context);
+  const onlyIfNone = isOnlyIfNone(context);
+  const chunks: Buffer[] = [];
+  for await (const chunk of receivedBody(context)) chunks.push(chunk);
   const upload = bucket.upload(uploadId(request), request.key);
-  const parts = chosenParts(Buffer.concat(pieces).toString(), upload);
+  const parts = chosenParts(Buffer.concat(chunks).toString(), upload);
   const object = {
     key: upload.key,
     sizeBytes: parts.reduce((sum, part) => sum + part.blob.sizeBytes, 0),
     etag: newEtag(),
-    modifiedAt: work.now(),
+    modifiedAt: context.now(),
     headers: upload.headers,
     blobs: parts.map((part) => part.blob),
   };
   bucket.put(object, onlyIfNone);
   bucket.uploads.delete(upload.id);
   for (const part of upload.parts.values()) if (!parts.includes(part)) part.blob.drop();
-  answerXml(res, 200, [
+  sendXml(res, 200, [
     'CompleteMultipartUploadResult',
     [
       ['Bucket', request.bucket],
@@ -105,14 +105,14 @@ const complete: Handler = async (work) => {
   ]);
 };
 
-const abort: Handler = (work) => {
-  bucketOf(work).abort(uploadId(work.request), work.request.key);
-  answerEmpty(work.res, 204);
+const abort: Handler = (context) => {
+  bucketOf(context).abort(uploadId(context.request), context.request.key);
+  sendEmpty(context.res, 204);
 };
 
-const list: Handler = (work) => {
-  const prefix = work.request.query.get('prefix') ?? '';
-  const uploads = [...bucketOf(work).uploads.values()]
+const list: Handler = (context) => {
+  const prefix = context.request.query.get('prefix') ?? '';
+  const uploads = [...bucketOf(context).uploads.values()]
     .filter((upload) => upload.key.startsWith(prefix))
     .map(
       (upload): XmlNode => [
@@ -124,9 +124,9 @@ const list: Handler = (work) => {
         ],
       ],
     );
-  answerXml(work.res, 200, [
+  sendXml(context.res, 200, [
     'ListMultipartUploadsResult',
-    [['Bucket', work.request.bucket], ['Prefix', prefix], ['IsTruncated', false], ...uploads],
+    [['Bucket', context.request.bucket], ['Prefix', prefix], ['IsTruncated', false], ...uploads],
   ]);
 };
 

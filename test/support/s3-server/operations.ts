@@ -1,13 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { Blobs } from './blobs.ts';
-import { type Bucket, type Buckets, type KeptObject, newEtag, readObject } from './buckets.ts';
+import { type Bucket, type BucketObject, type Buckets, newEtag, readObject } from './buckets.ts';
 import { faultyDownload, faultyUpload } from './fault-streams.ts';
 import type { Fault, S3Faults } from './faults.ts';
 import { bodyOf } from './request-body.ts';
-import { answerEmpty, answerXml, S3Refusal } from './s3-answer.ts';
+import { S3ErrorResponse, sendEmpty, sendXml } from './s3-answer.ts';
 import { header, type S3Request } from './s3-request.ts';
 
-export interface Work {
+export interface RequestContext {
   readonly request: S3Request;
   readonly res: ServerResponse;
   readonly fault: Fault;
@@ -17,45 +17,46 @@ export interface Work {
   readonly now: () => Date;
 }
 
-export type Handler = (work: Work) => Promise<void> | void;
+export type Handler = (context: RequestContext) => Promise<void> | void;
 
-export function bucketOf({ buckets, request }: Work): Bucket {
+export function bucketOf({ buckets, request }: RequestContext): Bucket {
   return buckets.get(request.bucket);
 }
 
 /** Returns the request body, with checksums verified and upload faults applied. */
-export function receivedBody({ request, fault }: Work): AsyncIterable<Buffer> {
+export function receivedBody({ request, fault }: RequestContext): AsyncIterable<Buffer> {
   return faultyUpload(bodyOf(request), fault);
 }
 
 /** Checks whether the write is conditional on the object not existing. */
-export function isOnlyIfNone({ request, faults }: Work): boolean {
+export function isOnlyIfNone({ request, faults }: RequestContext): boolean {
   const condition = header(request, 'if-none-match');
   if (condition === undefined || faults.ignoresConditions) return false;
   if (!faults.conditionalWrites) {
-    throw new S3Refusal(
+    throw new S3ErrorResponse(
       501,
       'NotImplemented',
       'A header you provided implies functionality that is not implemented',
     );
   }
-  if (condition !== '*') throw new S3Refusal(501, 'NotImplemented');
+  if (condition !== '*') throw new S3ErrorResponse(501, 'NotImplemented');
   return true;
 }
 
 /** Returns the checksum header that S3 echoes. Rejects an unsupported or missing checksum. */
-export function comparedBy({ request, faults }: Work): Record<string, string> {
+export function echoedChecksumHeaders({ request, faults }: RequestContext): Record<string, string> {
   const name = 'x-amz-checksum-crc32';
   const sum = faults.ignoresCrc ? undefined : header(request, name);
   if (faults.requiresChecksum && (sum ?? header(request, 'content-md5')) === undefined) {
-    throw new S3Refusal(400, 'InvalidRequest', 'A checksum is required with Object Lock');
+    throw new S3ErrorResponse(400, 'InvalidRequest', 'A checksum is required with Object Lock');
   }
   if (sum === undefined) return {};
-  if (!faults.checksums) throw new S3Refusal(400, 'InvalidArgument', `Unsupported header ${name}`);
+  if (!faults.checksums)
+    throw new S3ErrorResponse(400, 'InvalidArgument', `Unsupported header ${name}`);
   return { [name]: sum };
 }
 
-export function keptHeaders(request: S3Request): Record<string, string> {
+export function headersToStore(request: S3Request): Record<string, string> {
   return Object.fromEntries(
     Object.entries(request.incoming.headers).flatMap(([name, value]) =>
       typeof value === 'string' &&
@@ -67,19 +68,19 @@ export function keptHeaders(request: S3Request): Record<string, string> {
 }
 
 /** The header that marks an object as locked. */
-export const lockedUntil = 'x-amz-object-lock-retain-until-date';
+export const retainUntilHeader = 'x-amz-object-lock-retain-until-date';
 
-const putObject: Handler = async (work) => {
-  const bucket = bucketOf(work);
-  const onlyIfNone = isOnlyIfNone(work);
-  const compared = comparedBy(work);
-  const blob = await work.blobs.write(receivedBody(work));
-  const object: KeptObject = {
-    key: work.request.key,
+const putObject: Handler = async (context) => {
+  const bucket = bucketOf(context);
+  const onlyIfNone = isOnlyIfNone(context);
+  const checksumHeaders = echoedChecksumHeaders(context);
+  const blob = await context.blobs.write(receivedBody(context));
+  const object: BucketObject = {
+    key: context.request.key,
     sizeBytes: blob.sizeBytes,
     etag: newEtag(),
-    modifiedAt: work.now(),
-    headers: keptHeaders(work.request),
+    modifiedAt: context.now(),
+    headers: headersToStore(context.request),
     blobs: [blob],
   };
   try {
@@ -88,7 +89,7 @@ const putObject: Handler = async (work) => {
     blob.drop();
     throw error;
   }
-  answerEmpty(work.res, 200, { etag: object.etag, 'content-length': 0, ...compared });
+  sendEmpty(context.res, 200, { etag: object.etag, 'content-length': 0, ...checksumHeaders });
 };
 
 interface Range {
@@ -102,7 +103,7 @@ function readRange(text: string | undefined, sizeBytes: number): Range | null {
   const [, first = '', last = ''] = parts;
   const start = first === '' ? Math.max(0, sizeBytes - Number(last)) : Number(first);
   const end = first === '' || last === '' ? sizeBytes : Math.min(Number(last) + 1, sizeBytes);
-  if (start >= sizeBytes || start >= end) throw new S3Refusal(416, 'InvalidRange');
+  if (start >= sizeBytes || start >= end) throw new S3ErrorResponse(416, 'InvalidRange');
   return { start, end };
 }
 
@@ -116,12 +117,12 @@ function drainOrClose(res: ServerResponse): Promise<void> {
   });
 }
 
-const getObject: Handler = async (work) => {
-  const { request, res, fault } = work;
-  const object = bucketOf(work).object(request.key);
-  const wanted = header(request, 'if-match');
-  if (wanted !== undefined && wanted !== object.etag)
-    throw new S3Refusal(412, 'PreconditionFailed');
+const getObject: Handler = async (context) => {
+  const { request, res, fault } = context;
+  const object = bucketOf(context).object(request.key);
+  const ifMatch = header(request, 'if-match');
+  if (ifMatch !== undefined && ifMatch !== object.etag)
+    throw new S3ErrorResponse(412, 'PreconditionFailed');
   const sizeBytes = Math.min(object.sizeBytes, fault.truncateToBytes ?? object.sizeBytes);
   const range = readRange(header(request, 'range'), sizeBytes);
   const { start, end } = range ?? { start: 0, end: sizeBytes };
@@ -139,18 +140,19 @@ const getObject: Handler = async (work) => {
     return;
   }
   const body = faultyDownload(readObject(object, start, end), fault, start);
-  for await (const piece of body) {
+  for await (const chunk of body) {
     if (res.destroyed) return;
-    if (!res.write(piece)) await drainOrClose(res);
+    if (!res.write(chunk)) await drainOrClose(res);
   }
   res.end();
 };
 
-const deleteObject: Handler = (work) => {
-  const object = bucketOf(work).objects.get(work.request.key);
-  if (object?.headers[lockedUntil] !== undefined) throw new S3Refusal(403, 'AccessDenied');
-  bucketOf(work).remove(work.request.key);
-  answerEmpty(work.res, 204);
+const deleteObject: Handler = (context) => {
+  const object = bucketOf(context).objects.get(context.request.key);
+  if (object?.headers[retainUntilHeader] !== undefined)
+    throw new S3ErrorResponse(403, 'AccessDenied');
+  bucketOf(context).remove(context.request.key);
+  sendEmpty(context.res, 204);
 };
 
 const listBuckets: Handler = ({ res, buckets, now }) => {
@@ -164,18 +166,18 @@ const listBuckets: Handler = ({ res, buckets, now }) => {
         ],
       ] as const,
   );
-  answerXml(res, 200, ['ListAllMyBucketsResult', [['Buckets', all]]]);
+  sendXml(res, 200, ['ListAllMyBucketsResult', [['Buckets', all]]]);
 };
 
 export const objectHandlers = {
   ListBuckets: listBuckets,
-  CreateBucket: ({ buckets, request, res }: Work) => {
+  CreateBucket: ({ buckets, request, res }: RequestContext) => {
     buckets.create(request.bucket);
-    answerEmpty(res, 200, { 'content-length': 0 });
+    sendEmpty(res, 200, { 'content-length': 0 });
   },
-  HeadBucket: (work: Work) => {
-    bucketOf(work);
-    answerEmpty(work.res, 200);
+  HeadBucket: (context: RequestContext) => {
+    bucketOf(context);
+    sendEmpty(context.res, 200);
   },
   PutObject: putObject,
   GetObject: getObject,

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { S3Refusal } from './s3-answer.ts';
+import { S3ErrorResponse } from './s3-answer.ts';
 import { header, type S3Request } from './s3-request.ts';
 
 type Trailers = Map<string, string>;
@@ -34,11 +34,11 @@ export async function* decodeChunked(
         continue;
       }
       dataLeft = Number.parseInt(line, 16);
-      if (Number.isNaN(dataLeft)) throw new S3Refusal(400, 'IncompleteBody', 'no chunk size');
+      if (Number.isNaN(dataLeft)) throw new S3ErrorResponse(400, 'IncompleteBody', 'no chunk size');
       inTrailers = dataLeft === 0;
     }
   }
-  if (!inTrailers) throw new S3Refusal(400, 'IncompleteBody', 'the last chunk is missing');
+  if (!inTrailers) throw new S3ErrorResponse(400, 'IncompleteBody', 'the last chunk is missing');
 }
 
 interface Check {
@@ -47,7 +47,11 @@ interface Check {
   finish(trailers: Trailers): void;
 }
 
-function hashCheck(algorithm: string, encoding: 'hex' | 'base64', expected: Expected): Check {
+function hashCheck(
+  algorithm: string,
+  encoding: 'hex' | 'base64',
+  expected: ExpectedChecksum,
+): Check {
   const hash = createHash(algorithm);
   return {
     update: (piece) => hash.update(piece),
@@ -55,7 +59,7 @@ function hashCheck(algorithm: string, encoding: 'hex' | 'base64', expected: Expe
   };
 }
 
-function crcCheck(expected: Expected): Check {
+function crcCheck(expected: ExpectedChecksum): Check {
   let sum = 0;
   return {
     update: (piece) => {
@@ -69,7 +73,7 @@ function crcCheck(expected: Expected): Check {
   };
 }
 
-class Expected {
+class ExpectedChecksum {
   readonly #name: string;
   readonly #value: string | undefined;
   readonly #code: string;
@@ -82,7 +86,8 @@ class Expected {
 
   compare(actual: string, trailers: Trailers): void {
     const value = this.#value ?? trailers.get(this.#name);
-    if (value !== actual) throw new S3Refusal(400, this.#code, `${this.#name} is not ${actual}`);
+    if (value !== actual)
+      throw new S3ErrorResponse(400, this.#code, `${this.#name} is not ${actual}`);
   }
 }
 
@@ -90,19 +95,23 @@ function checksOf(request: S3Request): Check[] {
   const checks: Check[] = [];
   const payload = header(request, 'x-amz-content-sha256') ?? '';
   if (/^[0-9a-f]{64}$/.test(payload)) {
-    const expected = new Expected('x-amz-content-sha256', payload, 'XAmzContentSHA256Mismatch');
+    const expected = new ExpectedChecksum(
+      'x-amz-content-sha256',
+      payload,
+      'XAmzContentSHA256Mismatch',
+    );
     checks.push(hashCheck('sha256', 'hex', expected));
   }
   const md5 = header(request, 'content-md5');
   if (md5 !== undefined) {
-    checks.push(hashCheck('md5', 'base64', new Expected('content-md5', md5, 'BadDigest')));
+    checks.push(hashCheck('md5', 'base64', new ExpectedChecksum('content-md5', md5, 'BadDigest')));
   }
   const trailer = header(request, 'x-amz-trailer') ?? '';
   for (const algorithm of ['crc32', 'sha1', 'sha256']) {
     const name = `x-amz-checksum-${algorithm}`;
     const value = header(request, name);
     if (value === undefined && trailer !== name) continue;
-    const expected = new Expected(name, value, 'BadDigest');
+    const expected = new ExpectedChecksum(name, value, 'BadDigest');
     checks.push(
       algorithm === 'crc32' ? crcCheck(expected) : hashCheck(algorithm, 'base64', expected),
     );
@@ -124,7 +133,7 @@ export async function* bodyOf(request: S3Request): AsyncGenerator<Buffer> {
   }
   const declared = header(request, 'x-amz-decoded-content-length');
   if (declared !== undefined && Number(declared) !== sizeBytes) {
-    throw new S3Refusal(400, 'IncompleteBody');
+    throw new S3ErrorResponse(400, 'IncompleteBody');
   }
   for (const check of checks) check.finish(trailers);
 }

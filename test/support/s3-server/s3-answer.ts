@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 
 /** An S3 error: a status, and a code that clients match on. */
-export class S3Refusal extends Error {
+export class S3ErrorResponse extends Error {
   readonly status: number;
   readonly code: string;
 
@@ -21,17 +21,17 @@ function render([name, value]: XmlNode): string {
   const inner =
     typeof value === 'object'
       ? value.map(render).join('')
-      : String(value).replace(/[&<>]/g, (sign) => escapes[sign] ?? sign);
+      : String(value).replace(/[&<>]/g, (character) => escapes[character] ?? character);
   return `<${name}>${inner}</${name}>`;
 }
 
-export function answerXml(res: ServerResponse, status: number, node: XmlNode): void {
+export function sendXml(res: ServerResponse, status: number, node: XmlNode): void {
   const body = Buffer.from(`<?xml version="1.0" encoding="UTF-8"?>\n${render(node)}`);
   res.writeHead(status, { 'content-type': 'application/xml', 'content-length': body.length });
   res.end(body);
 }
 
-export function answerEmpty(
+export function sendEmpty(
   res: ServerResponse,
   status: number,
   headers: Readonly<Record<string, string | number>> = {},
@@ -41,16 +41,16 @@ export function answerEmpty(
 }
 
 /** As in S3, the answer to HEAD has no body, so the client sees only the status. */
-export function answerRefusal(res: ServerResponse, refusal: S3Refusal, method: string): void {
-  if (method === 'HEAD' || refusal.status === 304) {
-    answerEmpty(res, refusal.status);
+export function sendError(res: ServerResponse, error: S3ErrorResponse, method: string): void {
+  if (method === 'HEAD' || error.status === 304) {
+    sendEmpty(res, error.status);
     return;
   }
-  answerXml(res, refusal.status, [
+  sendXml(res, error.status, [
     'Error',
     [
-      ['Code', refusal.code],
-      ['Message', refusal.message],
+      ['Code', error.code],
+      ['Message', error.message],
       ['RequestId', '4442587FB7D0A2F9'],
     ],
   ]);

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http';
-import { S3Refusal } from './s3-answer.ts';
+import { S3ErrorResponse } from './s3-answer.ts';
 
 export type S3Operation =
   | 'ListBuckets'
@@ -41,14 +41,14 @@ function operationOnBucket(method: string, query: URLSearchParams): S3Operation 
 }
 
 function operationOnObject(method: string, query: URLSearchParams): S3Operation | null {
-  const ofUpload = query.has('uploadId');
-  if (method === 'PUT') return ofUpload ? 'UploadPart' : 'PutObject';
-  if (method === 'GET') return ofUpload ? null : 'GetObject';
+  const hasUploadId = query.has('uploadId');
+  if (method === 'PUT') return hasUploadId ? 'UploadPart' : 'PutObject';
+  if (method === 'GET') return hasUploadId ? null : 'GetObject';
   if (method === 'HEAD') return 'HeadObject';
-  if (method === 'DELETE') return ofUpload ? 'AbortMultipartUpload' : 'DeleteObject';
+  if (method === 'DELETE') return hasUploadId ? 'AbortMultipartUpload' : 'DeleteObject';
   if (method !== 'POST') return null;
   if (query.has('uploads')) return 'CreateMultipartUpload';
-  return ofUpload ? 'CompleteMultipartUpload' : null;
+  return hasUploadId ? 'CompleteMultipartUpload' : null;
 }
 
 /** Parses path-style requests (`/bucket/key`), and virtual-hosted ones under `s3.test`. */
@@ -69,6 +69,7 @@ export function readRequest(incoming: IncomingMessage): S3Request {
       : key === ''
         ? operationOnBucket(method, query)
         : operationOnObject(method, query);
-  if (operation === null) throw new S3Refusal(501, 'NotImplemented', `${method} ${incoming.url}`);
+  if (operation === null)
+    throw new S3ErrorResponse(501, 'NotImplemented', `${method} ${incoming.url}`);
   return { operation, method, bucket, key, rawPath, query, incoming };
 }

@@ -13,8 +13,8 @@ import { ConnectionCut } from './fault-streams.ts';
 import { codeOfStatus, type Fault, S3Faults } from './faults.ts';
 import { listObjects } from './listing.ts';
 import { multipartHandlers } from './multipart.ts';
-import { type Handler, lockedUntil, objectHandlers } from './operations.ts';
-import { answerRefusal, S3Refusal } from './s3-answer.ts';
+import { type Handler, objectHandlers, retainUntilHeader } from './operations.ts';
+import { S3ErrorResponse, sendError } from './s3-answer.ts';
 import { readRequest, type S3Operation, type S3Request } from './s3-request.ts';
 import { type S3Credentials, verifySignature } from './signature.ts';
 
@@ -32,20 +32,20 @@ export interface S3ServerOptions {
   readonly tls?: { readonly certificate: string; readonly key: string };
 }
 
-export interface SeenRequest {
+export interface HandledRequest {
   readonly operation: S3Operation;
   readonly key: string;
   /** 0 if the connection was cut instead. */
   readonly status: number;
 }
 
-export interface ObjectAtRest {
+export interface ObjectSummary {
   readonly bucket: string;
   readonly key: string;
   readonly sizeBytes: number;
 }
 
-export interface UploadAtRest {
+export interface UploadSummary {
   readonly bucket: string;
   readonly key: string;
   readonly id: string;
@@ -56,13 +56,13 @@ export interface S3Server {
   readonly url: string;
   readonly faults: S3Faults;
   /** All handled requests, in order. */
-  readonly requests: readonly SeenRequest[];
+  readonly requests: readonly HandledRequest[];
   /** Refuses new connections, and resets existing ones. */
   goDown(): Promise<void>;
   comeUp(): Promise<void>;
-  objects(): readonly ObjectAtRest[];
+  objects(): readonly ObjectSummary[];
   /** Multipart uploads that are neither completed nor aborted. */
-  uploads(): readonly UploadAtRest[];
+  uploads(): readonly UploadSummary[];
   /** Returns the headers that were stored with an object. */
   headersOf(bucket: string, key: string): Readonly<Record<string, string>>;
   /** Direct access without HTTP, for tests that prepare or damage objects. */
@@ -83,18 +83,22 @@ const handlers: Readonly<Record<S3Operation, Handler>> = {
 };
 
 /** Sends an error and drains the request. A client that is still writing would miss the answer. */
-function refuse(res: ServerResponse, refusal: S3Refusal, incoming: IncomingMessage): void {
+function rejectRequest(
+  res: ServerResponse,
+  refusal: S3ErrorResponse,
+  incoming: IncomingMessage,
+): void {
   incoming.resume();
-  answerRefusal(res, refusal, incoming.method ?? 'GET');
+  sendError(res, refusal, incoming.method ?? 'GET');
 }
 
-function cut(socket: Socket, gracefully: boolean): void {
+function closeConnection(socket: Socket, gracefully: boolean): void {
   if (gracefully) socket.end();
   else socket.resetAndDestroy();
 }
 
 /** Drops the answer, so the client never learns that the request succeeded. */
-function loseAnswer(res: ServerResponse): void {
+function dropResponse(res: ServerResponse): void {
   res.writeHead = () => res;
   res.end = () => {
     res.socket?.resetAndDestroy();
@@ -102,44 +106,44 @@ function loseAnswer(res: ServerResponse): void {
   };
 }
 
-async function applyEarly(fault: Fault, res: ServerResponse): Promise<void> {
+async function applyFaultBeforeHandling(fault: Fault, res: ServerResponse): Promise<void> {
   if (fault.delayMs !== undefined) {
-    const gone = new AbortController();
-    res.once('close', () => gone.abort());
-    await pause(fault.delayMs, undefined, { signal: gone.signal });
+    const disconnected = new AbortController();
+    res.once('close', () => disconnected.abort());
+    await pause(fault.delayMs, undefined, { signal: disconnected.signal });
   }
   if (fault.status !== undefined) {
-    throw new S3Refusal(fault.status, fault.code ?? codeOfStatus(fault.status));
+    throw new S3ErrorResponse(fault.status, fault.code ?? codeOfStatus(fault.status));
   }
-  if (fault.loseAnswer === true) loseAnswer(res);
+  if (fault.loseAnswer === true) dropResponse(res);
 }
 
 class RunningServer implements S3Server {
   readonly url: string;
   readonly faults: S3Faults;
-  readonly requests: SeenRequest[] = [];
+  readonly requests: HandledRequest[] = [];
   readonly #buckets = new Buckets();
   readonly #blobs: Blobs;
   readonly #now: () => Date;
   readonly #credentials: readonly S3Credentials[];
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #host: string;
   readonly #sockets = new Set<Socket>();
   readonly #server;
 
-  constructor(options: S3ServerOptions, host: string, folder: string) {
+  constructor(options: S3ServerOptions, host: string, directory: string) {
     this.#host = host;
-    this.#folder = folder;
-    this.#blobs = new Blobs(folder);
+    this.#directory = directory;
+    this.#blobs = new Blobs(directory);
     this.#credentials = options.credentials;
     this.#now = options.now ?? (() => new Date());
-    const answer = (incoming: IncomingMessage, res: ServerResponse) =>
-      void this.#answer(incoming, res);
+    const listener = (incoming: IncomingMessage, res: ServerResponse) =>
+      void this.#respond(incoming, res);
     const { tls } = options;
     this.#server =
       tls === undefined
-        ? createServer(answer)
-        : createTlsServer({ cert: tls.certificate, key: tls.key }, answer);
+        ? createServer(listener)
+        : createTlsServer({ cert: tls.certificate, key: tls.key }, listener);
     this.url = `${tls === undefined ? 'http' : 'https'}://${host}:${PORT}`;
     this.faults = new S3Faults((isStale) => {
       for (const name of this.#buckets.names()) this.#buckets.get(name).freezeListing(isStale);
@@ -168,10 +172,10 @@ class RunningServer implements S3Server {
 
   async close(): Promise<void> {
     await this.goDown();
-    await rm(this.#folder, { recursive: true, force: true });
+    await rm(this.#directory, { recursive: true, force: true });
   }
 
-  objects(): readonly ObjectAtRest[] {
+  objects(): readonly ObjectSummary[] {
     return this.#buckets.names().flatMap((bucket) =>
       this.#buckets
         .get(bucket)
@@ -185,7 +189,7 @@ class RunningServer implements S3Server {
     return found.find((object) => object.key === key)?.headers ?? {};
   }
 
-  uploads(): readonly UploadAtRest[] {
+  uploads(): readonly UploadSummary[] {
     return this.#buckets
       .names()
       .flatMap((bucket) =>
@@ -195,9 +199,9 @@ class RunningServer implements S3Server {
 
   async read(bucket: string, key: string): Promise<Buffer> {
     const object = this.#buckets.get(bucket).object(key);
-    const pieces: Buffer[] = [];
-    for await (const piece of readObject(object, 0, object.sizeBytes)) pieces.push(piece);
-    return Buffer.concat(pieces);
+    const chunks: Buffer[] = [];
+    for await (const chunk of readObject(object, 0, object.sizeBytes)) chunks.push(chunk);
+    return Buffer.concat(chunks);
   }
 
   async write(bucket: string, key: string, bytes: Uint8Array | string): Promise<void> {
@@ -205,8 +209,8 @@ class RunningServer implements S3Server {
       yield Buffer.from(bytes);
     }
     const blob = await this.#blobs.write(body());
-    const made = { etag: newEtag(), modifiedAt: this.#now(), headers: {}, blobs: [blob] };
-    this.#buckets.get(bucket).put({ key, sizeBytes: blob.sizeBytes, ...made }, false);
+    const fields = { etag: newEtag(), modifiedAt: this.#now(), headers: {}, blobs: [blob] };
+    this.#buckets.get(bucket).put({ key, sizeBytes: blob.sizeBytes, ...fields }, false);
   }
 
   remove(bucket: string, key: string): void {
@@ -215,28 +219,28 @@ class RunningServer implements S3Server {
 
   lock(bucket: string, key: string): void {
     const object = this.#buckets.get(bucket).object(key);
-    const headers = { ...object.headers, [lockedUntil]: '2099-01-01T00:00:00.000Z' };
+    const headers = { ...object.headers, [retainUntilHeader]: '2099-01-01T00:00:00.000Z' };
     this.#buckets.get(bucket).objects.set(key, { ...object, headers });
   }
 
-  async #answer(incoming: IncomingMessage, res: ServerResponse): Promise<void> {
+  async #respond(incoming: IncomingMessage, res: ServerResponse): Promise<void> {
     let request: S3Request | null = null;
     const { socket } = incoming;
     try {
       request = readRequest(incoming);
-      await this.#perform(request, res);
+      await this.#dispatch(request, res);
     } catch (error) {
-      if (error instanceof S3Refusal) refuse(res, error, incoming);
-      else cut(socket, error instanceof ConnectionCut && error.gracefully);
+      if (error instanceof S3ErrorResponse) rejectRequest(res, error, incoming);
+      else closeConnection(socket, error instanceof ConnectionCut && error.gracefully);
     }
     if (request === null) return;
     const { operation, key } = request;
     this.requests.push({ operation, key, status: res.writableEnded ? res.statusCode : 0 });
   }
 
-  async #perform(request: S3Request, res: ServerResponse): Promise<void> {
+  async #dispatch(request: S3Request, res: ServerResponse): Promise<void> {
     const fault = this.faults.take(request);
-    await applyEarly(fault, res);
+    await applyFaultBeforeHandling(fault, res);
     verifySignature(request, this.#credentials);
     await handlers[request.operation]({
       request,
@@ -254,8 +258,8 @@ class RunningServer implements S3Server {
  * Starts a mock S3 server on loopback. It verifies signatures and checksums, and injects faults.
  */
 export async function startS3Server(options: S3ServerOptions): Promise<S3Server> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-s3-'));
-  const server = new RunningServer(options, options.host ?? new LoopbackBlock().next(), folder);
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-s3-'));
+  const server = new RunningServer(options, options.host ?? new LoopbackBlock().next(), directory);
   await server.comeUp();
   return server;
 }

@@ -1,5 +1,5 @@
 import { createHash, createHmac } from 'node:crypto';
-import { S3Refusal } from './s3-answer.ts';
+import { S3ErrorResponse } from './s3-answer.ts';
 import { header, type S3Request } from './s3-request.ts';
 
 export interface S3Credentials {
@@ -10,12 +10,12 @@ export interface S3Credentials {
   readonly isPowerless?: boolean;
 }
 
-const LONGEST_SKEW_MS = 15 * 60_000;
+const MAX_SKEW_MS = 15 * 60_000;
 
 function encode(text: string): string {
   return encodeURIComponent(text).replace(
     /[!'()*]/g,
-    (sign) => `%${sign.charCodeAt(0).toString(16).toUpperCase()}`,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
   );
 }
 
@@ -55,10 +55,11 @@ function signingKey(secret: string, scope: readonly string[]): Buffer {
 
 function requireFresh(date: string): void {
   const parts = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(date);
-  if (parts === null) throw new S3Refusal(403, 'AccessDenied', 'no x-amz-date');
+  if (parts === null) throw new S3ErrorResponse(403, 'AccessDenied', 'no x-amz-date');
   const [year, month, day, hour, minute, second] = parts.slice(1).map(Number);
   const at = Date.UTC(year ?? 0, (month ?? 1) - 1, day, hour, minute, second);
-  if (Math.abs(Date.now() - at) > LONGEST_SKEW_MS) throw new S3Refusal(403, 'RequestTimeTooSkewed');
+  if (Math.abs(Date.now() - at) > MAX_SKEW_MS)
+    throw new S3ErrorResponse(403, 'RequestTimeTooSkewed');
 }
 
 /** Verifies an AWS Signature Version 4 in the Authorization header. */
@@ -68,20 +69,20 @@ export function verifySignature(request: S3Request, credentials: readonly S3Cred
     /^AWS4-HMAC-SHA256 Credential=([^/]+)\/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)$/.exec(
       authorization,
     );
-  if (parts === null) throw new S3Refusal(403, 'AccessDenied', 'the request is not signed');
+  if (parts === null) throw new S3ErrorResponse(403, 'AccessDenied', 'the request is not signed');
   const [, id = '', scope = '', signedHeaders = '', signature = ''] = parts;
-  const known = credentials.find((each) => each.accessKeyId === id);
-  if (known === undefined) throw new S3Refusal(403, 'InvalidAccessKeyId');
-  if (known.sessionToken !== header(request, 'x-amz-security-token')) {
-    throw new S3Refusal(403, 'InvalidToken');
+  const credential = credentials.find((each) => each.accessKeyId === id);
+  if (credential === undefined) throw new S3ErrorResponse(403, 'InvalidAccessKeyId');
+  if (credential.sessionToken !== header(request, 'x-amz-security-token')) {
+    throw new S3ErrorResponse(403, 'InvalidToken');
   }
   const date = header(request, 'x-amz-date') ?? '';
   requireFresh(date);
   const canonical = canonicalRequest(request, signedHeaders.split(';'));
   const hashed = createHash('sha256').update(canonical).digest('hex');
-  const expected = createHmac('sha256', signingKey(known.secretAccessKey, scope.split('/')))
+  const expected = createHmac('sha256', signingKey(credential.secretAccessKey, scope.split('/')))
     .update(['AWS4-HMAC-SHA256', date, scope, hashed].join('\n'))
     .digest('hex');
-  if (expected !== signature) throw new S3Refusal(403, 'SignatureDoesNotMatch');
-  if (known.isPowerless === true) throw new S3Refusal(403, 'AccessDenied');
+  if (expected !== signature) throw new S3ErrorResponse(403, 'SignatureDoesNotMatch');
+  if (credential.isPowerless === true) throw new S3ErrorResponse(403, 'AccessDenied');
 }

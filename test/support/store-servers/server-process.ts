@@ -13,31 +13,31 @@ export function findCommand(command: string): string | undefined {
   return directories.map((directory) => join(directory, command)).find((path) => existsSync(path));
 }
 
-export interface ServerPlace {
+export interface ServerLocation {
   /** A loopback address for this server alone. */
   readonly host: string;
   /** An empty directory, which is removed when the server stops. */
   readonly directory: string;
 }
 
-interface Launch {
+interface LaunchOptions {
   readonly command: string;
-  readonly args: (place: ServerPlace) => readonly string[];
+  readonly args: (location: ServerLocation) => readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** Called until it resolves. */
-  readonly ready: (place: ServerPlace) => Promise<unknown>;
+  readonly ready: (location: ServerLocation) => Promise<unknown>;
 }
 
-export interface ServerProcess extends ServerPlace {
+export interface ServerProcess extends ServerLocation {
   stop(): Promise<void>;
 }
 
 /** Starts a server, and resolves when it is ready. */
-export async function startServerProcess(launch: Launch): Promise<ServerProcess> {
+export async function startServerProcess(options: LaunchOptions): Promise<ServerProcess> {
   const directory = await mkdtemp(join(tmpdir(), 'e2d-store-'));
-  const place = { host: new LoopbackBlock().next(), directory };
-  const env = { ...minimalEnvironment(directory), ...launch.env };
-  const child = spawn(launch.command, launch.args(place), { cwd: directory, env });
+  const location = { host: new LoopbackBlock().next(), directory };
+  const env = { ...minimalEnvironment(directory), ...options.env };
+  const child = spawn(options.command, options.args(location), { cwd: directory, env });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk) => {
@@ -51,8 +51,8 @@ export async function startServerProcess(launch: Launch): Promise<ServerProcess>
     await rm(directory, { recursive: true, force: true });
   };
   try {
-    await waitUntil(() => launch.ready(place).then(() => true), {
-      what: `${launch.command} is ready`,
+    await waitUntil(() => options.ready(location).then(() => true), {
+      what: `${options.command} is ready`,
       withinMs: 120_000,
       everyMs: 250,
       explain: () => output,
@@ -61,5 +61,5 @@ export async function startServerProcess(launch: Launch): Promise<ServerProcess>
     await stop();
     throw error;
   }
-  return { ...place, stop };
+  return { ...location, stop };
 }

@@ -13,18 +13,18 @@ const expired = { from: new Date(Date.now() - 7_200_000), to: new Date(Date.now(
 
 /** A node with valid certificates. `client` overrides the options of the client certificate. */
 async function nodeWith(client?: LeafOptions) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-tls-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const authority = new CertificateAuthority();
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-tls-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ca = new CertificateAuthority();
   const file = async (name: string, text: string) => {
-    await writeFile(join(folder, name), text);
-    return join(folder, name);
+    await writeFile(join(directory, name), text);
+    return join(directory, name);
   };
   const pair = async (name: string, options?: LeafOptions): Promise<KeyPairFiles> => {
-    const { certificate, key } = authority.issue(name, [host], options);
+    const { certificate, key } = ca.issue(name, [host], options);
     return { certFile: await file(`${name}.crt`, certificate), keyFile: await file(name, key) };
   };
-  const caCertFile = await file('ca.crt', authority.certificate);
+  const caCertFile = await file('ca.crt', ca.certificate);
   const tls: NodeConfig['tls'] = {
     caCertFile,
     peerCaCertFile: caCertFile,
@@ -34,12 +34,12 @@ async function nodeWith(client?: LeafOptions) {
     peer: await pair('peer'),
     client: await pair('client', client),
   };
-  const caKeyFile = await file('ca.key', authority.key);
-  const plain = await load({ flags: { 'data-dir': join(folder, 'data'), host } });
+  const caKeyFile = await file('ca.key', ca.key);
+  const plain = await load({ flags: { 'data-dir': join(directory, 'data'), host } });
   return { config: { ...plain, tls }, caKeyFile };
 }
 
-async function giveData({ dataDir }: NodeConfig): Promise<void> {
+async function writeEtcdData({ dataDir }: NodeConfig): Promise<void> {
   await mkdir(join(dataDir, 'member/wal'), { recursive: true });
   await writeFile(join(dataDir, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
 }
@@ -48,7 +48,7 @@ function errorsOf(config: NodeConfig, now = new Date()): Promise<readonly string
   const errors: string[] = [];
   const log = {
     warn: () => undefined,
-    error: (_: unknown, sentence: string) => errors.push(sentence),
+    error: (_: unknown, message: string) => errors.push(message),
   };
   return checkTls(config, { log: log as unknown as Log, now }).then(() => errors);
 }
@@ -56,7 +56,7 @@ function errorsOf(config: NodeConfig, now = new Date()): Promise<readonly string
 test('an expired e2d client certificate does not block an etcd that has data', async () => {
   const { config } = await nodeWith(expired);
   await expect(errorsOf(config)).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });
-  await giveData(config);
+  await writeEtcdData(config);
   expect(await errorsOf(config)).toEqual([expect.stringMatching(/client\.crt expired on/)]);
 });
 

@@ -11,24 +11,24 @@ import { openAuthority } from '../../../src/pki/authority.ts';
 import { chainsTo } from '../../../src/pki/examine.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d } from '../../support/call-e2d.ts';
-import { Keys } from './rotation/stage.ts';
+import { FakeKeyspace } from './rotation/stage.ts';
 
 const dayMs = 86_400_000;
 
 /** Creates a CA with "e2d pki init", and returns the advice for when it has `leftMs` left. */
-async function advised(leftMs: number, more: readonly string[] = []) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-advice-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const text = (name: string) => readFile(join(folder, name), 'utf8');
+async function adviceFor(leftMs: number, extraArgs: readonly string[] = []) {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-advice-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const text = (name: string) => readFile(join(directory, name), 'utf8');
   /** Runs an e2d command line with its file names resolved in the directory. */
   const run = async (line: string) => {
     const words = line.split(' ').slice(1);
-    const placed = words.map((word) =>
-      /^\w+\.(crt|key)$|^NODE$/.test(word) ? join(folder, word) : word,
+    const args = words.map((word) =>
+      /^\w+\.(crt|key)$|^NODE$/.test(word) ? join(directory, word) : word,
     );
-    expect(await callE2d(...placed)).toMatchObject({ exit: 0 });
+    expect(await callE2d(...args)).toMatchObject({ exit: 0 });
   };
-  await run(`e2d pki init --ca-cert ca.crt --ca-key ca.key ${more.join(' ')}`.trim());
+  await run(`e2d pki init --ca-cert ca.crt --ca-key ca.key ${extraArgs.join(' ')}`.trim());
   const present = { certificate: await text('ca.crt'), key: await text('ca.key') };
   const certificates = readCertificates(present.certificate);
   const now = new Date(Number(certificates[0]?.notAfter) - leftMs);
@@ -40,30 +40,30 @@ async function advised(leftMs: number, more: readonly string[] = []) {
 
 test.each([[[]], [['--name', 'e2d-ca-2']]])(
   'the suggested new CA can replace the current one (%j)',
-  async (named) => {
-    const { present, lines, run, text } = await advised(7 * dayMs, named);
+  async (nameFlags) => {
+    const { present, lines, run, text } = await adviceFor(7 * dayMs, nameFlags);
     const [init = '', rotate] = lines;
     await run(init);
     expect(rotate).toBe(
       'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key --old-ca-key ca.key',
     );
     const pair = { certificate: await text('new.crt'), key: await text('new.key') };
-    const endpoint = new Keys().endpoint([], async () => undefined);
+    const endpoint = new FakeKeyspace().endpoint([], async () => undefined);
     const bounds = { timeoutMs: 1_000 };
-    const parts = { endpoint, bounds, authority: openAuthority(pair), mayDropOld: false };
+    const deps = { endpoint, bounds, authority: openAuthority(pair), mayDropOld: false };
     const state = await readRotationState(endpoint, bounds);
-    expect(await beginRotation(state, present, { ...parts, now: () => new Date() })).toBe(true);
+    expect(await beginRotation(state, present, { ...deps, now: () => new Date() })).toBe(true);
   },
 );
 
 test('after the CA has expired, the advice reissues all certificates', async () => {
-  const { lines, run, text } = await advised(0);
+  const { lines, run, text } = await adviceFor(0);
   for (const line of lines) await run(line);
   expect(chainsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
 });
 
 test('does not suggest a new CA if the file already has a longer-lived one', async () => {
-  const { file, now } = await advised(0);
+  const { file, now } = await adviceFor(0);
   const [old] = file.certificates;
   if (old === undefined) throw new Error('no certificate was made');
   const next = { ...old, notAfter: new Date(now.getTime() + 400 * dayMs) };

@@ -12,7 +12,7 @@ import type { KeyPairFiles, TlsFiles } from '../../../src/config/node-config.ts'
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
-const authority = new CertificateAuthority('ours');
+const ca = new CertificateAuthority('ours');
 const [client, peer] = ['https://127.0.0.1:2379', 'https://127.0.0.1:2380'];
 const urls = {
   clientListen: [client],
@@ -22,17 +22,20 @@ const urls = {
 };
 
 async function filesOfNode(): Promise<TlsFiles> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-manager-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-manager-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const pair = async (role: string): Promise<KeyPairFiles> => {
-    const { certificate, key } = authority.issue(role, ['127.0.0.1']);
-    const files = { certFile: join(folder, `${role}.crt`), keyFile: join(folder, `${role}.key`) };
+    const { certificate, key } = ca.issue(role, ['127.0.0.1']);
+    const files = {
+      certFile: join(directory, `${role}.crt`),
+      keyFile: join(directory, `${role}.key`),
+    };
     await writeFile(files.certFile, certificate);
     await writeFile(files.keyFile, key);
     return files;
   };
-  const caCertFile = join(folder, 'ca.crt');
-  await writeFile(caCertFile, authority.certificate);
+  const caCertFile = join(directory, 'ca.crt');
+  await writeFile(caCertFile, ca.certificate);
   return {
     caCertFile,
     peerCaCertFile: caCertFile,

@@ -9,17 +9,17 @@ import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
-const authority = new CertificateAuthority();
-const shownAs = (user: string): EndpointTls => ({
-  certificate: Buffer.from(authority.issue(user, []).certificate),
+const ca = new CertificateAuthority();
+const tlsFor = (user: string): EndpointTls => ({
+  certificate: Buffer.from(ca.issue(user, []).certificate),
 });
-const server = Buffer.from(authority.issue('server', []).key);
+const server = Buffer.from(ca.issue('server', []).key);
 const serverKey = async () => server;
-const [client, renewed] = [shownAs('etcd client'), shownAs('renewed')];
+const [client, renewed] = [tlsFor('etcd client'), tlsFor('renewed')];
 
 test('the user is the CN of the certificate, and is empty without one', () => {
   expect(userOf(client.certificate)).toBe('etcd client');
-  expect(userOf(shownAs('').certificate)).toBe('');
+  expect(userOf(tlsFor('').certificate)).toBe('');
   expect(userOf(Buffer.from('no certificate'))).toBe('');
   expect(userOf(undefined)).toBe('');
 });
@@ -28,7 +28,7 @@ test('the user is the CN of the certificate, and is empty without one', () => {
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('e2d registers its etcd user in the cluster', () => {
-  function registering(fault: EtcdFault | null = null) {
+  function startRegistration(fault: EtcdFault | null = null) {
     const stored = new Map<string, string>();
     const said: string[] = [];
     const world = { shown: client, fault, puts: 0 };
@@ -44,7 +44,7 @@ describe('e2d registers its etcd user in the cluster', () => {
         return String(world.puts);
       },
     });
-    const tell = (_: object, sentence: string) => void said.push(sentence);
+    const tell = (_: object, message: string) => void said.push(message);
     const log = { info: tell, warn: tell } as never;
     const timers = new Map<object, { readonly atMs: number; readonly run: () => void }>();
     let nowMs = 0;
@@ -57,10 +57,10 @@ describe('e2d registers its etcd user in the cluster', () => {
       },
       clearTimeout: (timer: unknown) => void timers.delete(timer as object),
     };
-    const ending = new AbortController();
+    const controller = new AbortController();
     const member = { id: 'm1', name: 'n1' };
-    const parts = { shown: () => world.shown, serverKey, own, clock, log };
-    const ended = keepUserRegistered(parts, member, ending.signal).catch((reason) => reason);
+    const deps = { shown: () => world.shown, serverKey, own, clock, log };
+    const ended = keepUserRegistered(deps, member, controller.signal).catch((reason) => reason);
     /** Advances the clock. All work that starts by `untilMs` has finished when this resolves. */
     const passed = async (untilMs: number) => {
       await settled();
@@ -73,14 +73,14 @@ describe('e2d registers its etcd user in the cluster', () => {
       }
     };
     const end = () => {
-      ending.abort(new Error('enough'));
+      controller.abort(new Error('enough'));
       return ended;
     };
     return { stored, said, world, passed, end };
   }
 
   test('once, and again when its certificate changes', async () => {
-    const { stored, said, world, passed } = registering();
+    const { stored, said, world, passed } = startRegistration();
     await passed(50_000);
     const entries = () =>
       [...stored].map(([key, value]) => {
@@ -99,13 +99,13 @@ describe('e2d registers its etcd user in the cluster', () => {
   });
 
   test('without a write if the entry already exists', async () => {
-    const { world, passed } = registering();
+    const { world, passed } = startRegistration();
     await passed(200_000);
     expect(world.puts).toBe(1);
   });
 
   test('again if the entry was overwritten', async () => {
-    const { stored, world, passed } = registering();
+    const { stored, world, passed } = startRegistration();
     await passed(0);
     stored.set('/_e2d/users/m1', JSON.stringify({ user: 'mallory', node: 'n1' }));
     await passed(70_000);
@@ -114,7 +114,9 @@ describe('e2d registers its etcd user in the cluster', () => {
   });
 
   test('logging a failure once, and retrying every ten seconds', async () => {
-    const { said, world, passed } = registering(new EtcdFault('permission', 'permission denied'));
+    const { said, world, passed } = startRegistration(
+      new EtcdFault('permission', 'permission denied'),
+    );
     await passed(11_000);
     expect(said).toEqual(['The etcd user of e2d cannot write to the cluster.']);
     world.fault = null;
@@ -126,13 +128,13 @@ describe('e2d registers its etcd user in the cluster', () => {
   });
 
   test('logging nothing while etcd is unavailable', async () => {
-    const { said, passed } = registering(new EtcdFault('no-leader', 'no leader'));
+    const { said, passed } = startRegistration(new EtcdFault('no-leader', 'no leader'));
     await passed(30_000);
     expect(said).toEqual([]);
   });
 
   test('but not after it is stopped', async () => {
-    const { world, passed, end } = registering();
+    const { world, passed, end } = startRegistration();
     await passed(0);
     world.shown = renewed;
     expect(await end()).toMatchObject({ message: 'enough' });

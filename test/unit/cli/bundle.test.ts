@@ -21,7 +21,7 @@ import { loadConfig } from '../../../src/config/load-config.ts';
 import { serveRemoteControl } from '../../../src/control/remote-server.ts';
 import type { ControlMethods, ControlParameters } from '../../../src/control/requests.ts';
 import { serveBundle } from '../../../src/node/bundle/serve-bundle.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority, type LeafOptions } from '../../support/certificates.ts';
 import { degraded } from './status-example.ts';
 
@@ -115,8 +115,8 @@ describe('on a node whose e2d is down', () => {
 
   test('--since selects segments, but always the newest', async () => {
     stateDirOf('n2', 'n2-2');
-    expect(await askE2d(...collect('n2'))).toHaveProperty('nodes.0.segments', 1);
-    const longer = await askE2d(...collect('n2'), '--since', '1d', '--force');
+    expect(await callE2dJson(...collect('n2'))).toHaveProperty('nodes.0.segments', 1);
+    const longer = await callE2dJson(...collect('n2'), '--since', '1d', '--force');
     expect(longer).toHaveProperty('nodes.0.segments', 2);
   });
 
@@ -143,8 +143,8 @@ describe('on a node whose e2d is down', () => {
     [['--client-cert', 'typo.crt', '--client-key', 'me.key'], 'typo.crt cannot be used'],
     [['--client-cert', 'package.json', '--client-key', 'package.json'], 'not a PEM certificate'],
   ])('exits with 2 for an empty directory and %j', async (flags, message) => {
-    const answer = await callE2d(...collect('none'), ...flags);
-    expect(answer).toMatchObject({ exit: 2, err: expect.stringContaining(message) });
+    const response = await callE2d(...collect('none'), ...flags);
+    expect(response).toMatchObject({ exit: 2, err: expect.stringContaining(message) });
     expect(readdirSync(directory)).toEqual([]);
   });
 });
@@ -189,9 +189,9 @@ describe('through the admin API', () => {
     );
     const config = await loadConfig({ given, problems: [], warnings: [] }, realHostEnvironment());
     return async (request: ControlParameters) => {
-      const answer = await serveBundle(config, request);
-      const receivedAtMs = answer.receivedAtMs + clockAheadMs;
-      return { ...answer, receivedAtMs, answeredAtMs: answer.answeredAtMs + clockAheadMs };
+      const response = await serveBundle(config, request);
+      const receivedAtMs = response.receivedAtMs + clockAheadMs;
+      return { ...response, receivedAtMs, answeredAtMs: response.answeredAtMs + clockAheadMs };
     };
   }
 
@@ -205,7 +205,11 @@ describe('through the admin API', () => {
     ];
     await peers[3]?.close();
     const addresses = ['--peers', peers.map(({ address }) => address).join()];
-    const summary = await askE2d(...collect('n1'), ...addresses, ...credentials('e2d:viewers'));
+    const summary = await callE2dJson(
+      ...collect('n1'),
+      ...addresses,
+      ...credentials('e2d:viewers'),
+    );
     const warns = (pattern: RegExp) => ({ warnings: [expect.stringMatching(pattern)] });
     expect(summary['nodes']).toMatchObject([
       { name: 'n1', segments: 1 },
@@ -223,7 +227,7 @@ describe('through the admin API', () => {
   test('a certificate without a role gets nothing', async () => {
     stateDirOf('n1');
     const { address } = await startPeer('n3', { bundle: await bundleMethod('n3') });
-    const summary = await askE2d(...collect('n1'), '--peers', address, ...credentials());
+    const summary = await callE2dJson(...collect('n1'), '--peers', address, ...credentials());
     expect(summary['nodes']).toMatchObject([
       { name: 'n1' },
       {

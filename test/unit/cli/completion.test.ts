@@ -17,13 +17,13 @@ const scripts = {
 type Shell = keyof typeof scripts;
 const shells = Object.keys(scripts) as Shell[];
 
-const folder = mkdtempSync(join(tmpdir(), 'e2d-completion-'));
-const fileOf = (shell: Shell) => join(folder, shell);
+const directory = mkdtempSync(join(tmpdir(), 'e2d-completion-'));
+const fileOf = (shell: Shell) => join(directory, shell);
 for (const shell of shells) writeFileSync(fileOf(shell), scripts[shell]);
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function run(shell: Shell, ...args: readonly string[]) {
-  const env = { ...process.env, HOME: folder };
+  const env = { ...process.env, HOME: directory };
   return spawnSync(shell, args, { env, encoding: 'utf8', timeout: 120_000 });
 }
 
@@ -47,8 +47,8 @@ describe.each(shells)('the script for %s', (shell) => {
 describe('bash offers', () => {
   function offered(...line: readonly string[]): string[] {
     const words = line.map((word) => `'${word}'`).join(' ');
-    const ask = `COMP_WORDS=(e2d ${words}); COMP_CWORD=${line.length}; _e2d; printf '%s\\n' "\${COMPREPLY[@]}"`;
-    const { stdout, stderr } = run('bash', '-c', `source ${fileOf('bash')}; ${ask}`);
+    const script = `COMP_WORDS=(e2d ${words}); COMP_CWORD=${line.length}; _e2d; printf '%s\\n' "\${COMPREPLY[@]}"`;
+    const { stdout, stderr } = run('bash', '-c', `source ${fileOf('bash')}; ${script}`);
     expect(stderr).toBe('');
     return stdout.split('\n').filter((word) => word !== '');
   }
@@ -121,8 +121,8 @@ describe.skipIf(!has('fish'))('fish offers', () => {
     ['e2d run --on-exit ', ['keep-etcd', 'leave', 'stop-etcd']],
     ['e2d run --snapshot-c', ['--snapshot-compression']],
   ])('after %j', (line, expected) => {
-    const ask = `complete -C '${line}'`;
-    const { stdout } = run('fish', '-c', `source ${fileOf('fish')}; ${ask}`);
+    const script = `complete -C '${line}'`;
+    const { stdout } = run('fish', '-c', `source ${fileOf('fish')}; ${script}`);
     const words = stdout.split('\n').map((row) => row.split('\t')[0]);
     expect(words.filter((word) => word !== '')).toEqual(expected);
   });

@@ -21,7 +21,7 @@ async function storeOf(files: Readonly<Record<string, string>>) {
 }
 
 const backup = '2019-05-07T18:28:01Z-000977';
-const old = {
+const legacyFiles = {
   'control/etcd-cluster-spec': '{"member_count":3,"etcd_version":"3.5.7"}',
   [`${backup}/_etcd_backup.meta`]: '{"etcdVersion":"3.5.7"}',
   '2019-05-07T18:13:01Z-000976/_etcd_backup.meta': '{"etcdVersion":"3.5.7"}',
@@ -29,10 +29,10 @@ const old = {
 };
 
 test('shows the cluster spec, and updates single fields', async () => {
-  const { folder, ctl } = await storeOf(old);
-  const shown = 'member_count:3 etcd_version:"3.5.7"\n';
-  expect(await ctl()).toEqual({ exit: 0, err: '', out: shown });
-  expect(await ctl('get')).toEqual({ exit: 0, err: '', out: shown });
+  const { folder, ctl } = await storeOf(legacyFiles);
+  const specOutput = 'member_count:3 etcd_version:"3.5.7"\n';
+  expect(await ctl()).toEqual({ exit: 0, err: '', out: specOutput });
+  expect(await ctl('get')).toEqual({ exit: 0, err: '', out: specOutput });
   expect(await ctl('--member-count', '5', 'configure-cluster')).toMatchObject({
     out: 'set cluster spec to member_count:5 etcd_version:"3.5.7"\n',
   });
@@ -48,7 +48,7 @@ test('shows the cluster spec, and updates single fields', async () => {
 });
 
 test('backups and commands are listed, added and removed', async () => {
-  const { ctl } = await storeOf(old);
+  const { ctl } = await storeOf(legacyFiles);
   expect((await ctl('list-backups')).out).toBe(`2019-05-07T18:13:01Z-000976\n${backup}\n`);
   const command = `timestamp:\\d+ restore_backup:{cluster_spec:{.*} backup:"${backup}"}\n$`;
   const added = await ctl('restore-backup', backup);
@@ -62,9 +62,9 @@ test.each([
   [['get'], {}, 'no spec found in store'],
   [['get'], { 'control/etcd-cluster-spec': '' }, 'error reading etcd cluster spec: control/'],
   [['restore-backup', backup], {}, 'cluster spec was not found - is this a new cluster?'],
-  [['restore-backup', 'b'], old, 'There is no backup "b"'],
-  [['restore-backup'], old, 'syntax: restore-backup <backupname>'],
-  [['backup'], old, 'unknown command "backup"'],
+  [['restore-backup', 'b'], legacyFiles, 'There is no backup "b"'],
+  [['restore-backup'], legacyFiles, 'syntax: restore-backup <backupname>'],
+  [['backup'], legacyFiles, 'unknown command "backup"'],
 ])('reports an invalid request and writes nothing: %j', async (args, files, problem) => {
   const { ctl } = await storeOf(files);
   const { exit, err } = await ctl(...args);

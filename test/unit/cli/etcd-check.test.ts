@@ -5,7 +5,7 @@ import type { MemberView } from '../../../src/member/compare-members.ts';
 
 const newestOf = (minor: string) => ({ '3.5': '3.5.33', '3.6': '3.6.14' })[minor] ?? null;
 
-function checked(
+function runCheck(
   members: readonly (readonly [version: string | null, hash: number | null])[],
   ...kinds: readonly string[]
 ) {
@@ -28,7 +28,7 @@ function checked(
 }
 
 test('reports no issues for the latest etcd and identical data', () => {
-  const { report, text } = checked([
+  const { report, text } = runCheck([
     ['3.5.33', 7],
     ['3.5.33', 7],
   ]);
@@ -46,7 +46,7 @@ test('reports no issues for the latest etcd and identical data', () => {
 });
 
 test('lists known issues once per version, with the command that fixes them', () => {
-  const { report, text } = checked([
+  const { report, text } = runCheck([
     ['3.5.32', 7],
     ['3.5.32', 7],
     ['3.5.33', 7],
@@ -87,8 +87,8 @@ test.each([
     [],
     /No majority agrees/,
   ],
-] as const)('%s fails the check', (_, members, alarms, sentence) => {
-  const { report, text } = checked(members, ...alarms);
+] as const)('%s fails the check', (_, members, alarms, message) => {
+  const { report, text } = runCheck(members, ...alarms);
   expect(report.isSound).toBe(false);
-  expect(text).toMatch(sentence);
+  expect(text).toMatch(message);
 });

@@ -7,8 +7,8 @@ import { parseDurationMs } from '../../../src/config/durations.ts';
 import { createCa } from '../../../src/pki/authority.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'e2d-issue-'));
-const authority = ['--ca-cert', join(folder, 'ca.crt'), '--ca-key', join(folder, 'ca.key')];
+const directory = mkdtempSync(join(tmpdir(), 'e2d-issue-'));
+const caFlags = ['--ca-cert', join(directory, 'ca.crt'), '--ca-key', join(directory, 'ca.key')];
 const hourMs = 3_600_000;
 
 beforeAll(async () => {
@@ -18,17 +18,17 @@ beforeAll(async () => {
     now: new Date(),
     lifetimeMs: parseDurationMs('1y') ?? 0,
   });
-  writeFileSync(join(folder, 'ca.crt'), certificate);
-  writeFileSync(join(folder, 'ca.key'), key);
-  vi.spyOn(process, 'cwd').mockReturnValue(folder);
+  writeFileSync(join(directory, 'ca.crt'), certificate);
+  writeFileSync(join(directory, 'ca.key'), key);
+  vi.spyOn(process, 'cwd').mockReturnValue(directory);
 });
 afterAll(() => {
   vi.restoreAllMocks();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 async function issued(...args: readonly string[]) {
-  const { exit, out, err } = await callE2d('etcd', ...args, ...authority);
+  const { exit, out, err } = await callE2d('etcd', ...args, ...caFlags);
   expect({ exit, err: /^(Warning: .*\n)?$/.test(err) }).toEqual({ exit: 0, err: true });
   const told = JSON.parse(out) as Record<string, string>;
   const certificate = new X509Certificate(told['certificate'] ?? '');
@@ -41,7 +41,7 @@ describe('a certificate is issued', () => {
     const { out, told, certificate } = await issued('issue', '--ttl', '24h', 'shop');
     expect(out).toBe(`${JSON.stringify(told, null, 2)}\n`);
     expect(Object.keys(told)).toEqual(['certificate', 'private_key', 'ca_certificate']);
-    expect(told['ca_certificate']).toBe(readFileSync(join(folder, 'ca.crt'), 'utf8'));
+    expect(told['ca_certificate']).toBe(readFileSync(join(directory, 'ca.crt'), 'utf8'));
     expect(told['private_key']).toMatch(/^-----BEGIN (EC )?PRIVATE KEY-----/);
     expect(certificate.toLegacyObject().subject.CN).toBe('shop');
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
@@ -50,9 +50,9 @@ describe('a certificate is issued', () => {
 
   test('S20: without printing a key that is in the same file as the CA certificate', async () => {
     const [certificate, key] = ['ca.crt', 'ca.key'].map((name) =>
-      readFileSync(join(folder, name), 'utf8'),
+      readFileSync(join(directory, name), 'utf8'),
     );
-    const both = join(folder, 'both.pem');
+    const both = join(directory, 'both.pem');
     writeFileSync(both, `${key}${certificate}`);
     const { exit, out } = await callE2d(
       ...['etcd', 'issue', '--ca-cert', both, '--ca-key', both, 'shop'],
@@ -76,9 +76,9 @@ describe('a certificate is issued', () => {
       now: new Date(),
       lifetimeMs: parseDurationMs('20y') ?? 0,
     });
-    writeFileSync(join(folder, 'old.crt'), ca);
-    writeFileSync(join(folder, 'old.key'), key);
-    const old = ['--ca-cert', join(folder, 'old.crt'), '--ca-key', join(folder, 'old.key')];
+    writeFileSync(join(directory, 'old.crt'), ca);
+    writeFileSync(join(directory, 'old.key'), key);
+    const old = ['--ca-cert', join(directory, 'old.crt'), '--ca-key', join(directory, 'old.key')];
     const { out, err } = await callE2d('etcd', 'issue', 'shop', ...old);
     const { certificate } = JSON.parse(out) as { readonly certificate: string };
     const lifeMs = Date.parse(new X509Certificate(certificate).validTo) - Date.now();
@@ -101,11 +101,11 @@ describe('a certificate is issued', () => {
   test('as files, with the key readable only by its owner', async () => {
     const { exit, out } = await callE2d(
       ...['etcd', 'issue', '-output', 'file', '-ttl=1h', 'shop'],
-      ...authority,
+      ...caFlags,
     );
     expect(exit).toBe(0);
     expect(out).toBe('cert files:  etcd-ca.crt etcd-shop.crt etcd-shop.key\n');
-    const mode = (name: string) => (statSync(join(folder, name)).mode & 0o777).toString(8);
+    const mode = (name: string) => (statSync(join(directory, name)).mode & 0o777).toString(8);
     expect(['etcd-ca.crt', 'etcd-shop.crt', 'etcd-shop.key'].map(mode)).toEqual([
       '644',
       '644',
@@ -137,10 +137,10 @@ describe('refuses', () => {
     [['root-issue', 'shop'], /takes no argument/],
     [['auth'], /needs one of enable, disable, status/],
     [['auth', 'status', '--e2d-user', 'x'], /--e2d-user is only valid with "e2d etcd auth enable"/],
-  ])('e2d etcd %j', async (args, sentence) => {
+  ])('e2d etcd %j', async (args, message) => {
     const { exit, out, err } = await callE2d('etcd', ...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
-    expect(err).toMatch(sentence);
+    expect(err).toMatch(message);
   });
 
   test('to issue a certificate without a CA', async () => {

@@ -119,8 +119,8 @@ describe('a word is found', () => {
     ['S111', 'S11'],
     ['E2D_REFUSD', 'E2D_REFUSED'],
     ['gossip.chanegd', 'gossip.changed'],
-  ])('%s is treated as a typo', (word, meant) => {
-    expect(() => named(word)).toThrow(`Unknown term "${word}". Did you mean ${meant}?`);
+  ])('%s is treated as a typo', (word, suggestion) => {
+    expect(() => named(word)).toThrow(`Unknown term "${word}". Did you mean ${suggestion}?`);
   });
 });
 

@@ -6,20 +6,22 @@ import { loadNodeConfig } from '../../../src/cli/load-node-config.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { commandLine, environment } from '../config/machine.ts';
 
-const [outside, inside, bridge] = ['198.51.100.7', '10.0.0.2', '172.17.0.1'].map((address) => ({
-  address,
-  family: 'IPv4',
-  internal: false,
-})) as [Address, Address, Address];
+const [publicAddress, privateAddress, bridge] = ['198.51.100.7', '10.0.0.2', '172.17.0.1'].map(
+  (address) => ({
+    address,
+    family: 'IPv4',
+    internal: false,
+  }),
+) as [Address, Address, Address];
 type Address = { address: string; family: string; internal: boolean };
 
 const stateDir = () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-cloud-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-cloud-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
 };
 
-const silent = async (): Promise<readonly string[]> => Promise.reject(new Error('no answer'));
+const unresponsive = async (): Promise<readonly string[]> => Promise.reject(new Error('no answer'));
 
 interface Case {
   readonly flags?: Readonly<Record<string, string>>;
@@ -30,7 +32,7 @@ interface Case {
 
 async function hostOf({
   flags = {},
-  addresses = [outside, bridge, inside],
+  addresses = [publicAddress, bridge, privateAddress],
   found,
   awaitsKnown = true,
 }: Case) {
@@ -40,7 +42,7 @@ async function hostOf({
     'state-dir': stateDir(),
     ...flags,
   });
-  const ask = found === undefined ? silent : async () => found;
+  const ask = found === undefined ? unresponsive : async () => found;
   const config = await loadNodeConfig(line, environment({ addresses }), { ask, awaitsKnown });
   expect(config.gossip.advertise.host).toBe(config.host);
   return config.host;
@@ -51,7 +53,7 @@ test.each<[string, Case, string]>([
   [
     'the public one, where there is no private network',
     { found: ['198.51.100.7'] },
-    outside.address,
+    publicAddress.address,
   ],
   ['the one set with --host', { flags: { host: '10.0.0.2' } }, '10.0.0.2'],
   ['the one in the seed list', { flags: { 'bootstrap-addrs': '10.0.0.2' } }, '10.0.0.2'],
@@ -68,17 +70,17 @@ test.each<[string, Case, string]>([
   [
     'the first one that a DNS name resolves to',
     { flags: { 'peer-discovery': 'dns:etcd' }, found: ['10.0.0.2', '198.51.100.7'] },
-    outside.address,
+    publicAddress.address,
   ],
   [
     'the first, if discovery does not respond',
     { flags: { 'peer-discovery': 'dns:etcd' } },
-    outside.address,
+    publicAddress.address,
   ],
   [
     'the first, if discovery finds only other machines',
     { flags: { 'peer-discovery': 'exec:cat addresses' }, found: ['10.0.0.3'] },
-    outside.address,
+    publicAddress.address,
   ],
 ])('with several addresses, a node picks %s', async (_, given, host) => {
   expect(await hostOf(given)).toBe(host);
@@ -87,7 +89,7 @@ test.each<[string, Case, string]>([
 test.each<[string, Case]>([
   ['is silent', {}],
   ['does not list this machine yet', { found: ['10.0.0.3'] }],
-  ['lists an address that is not up yet', { addresses: [outside], found: ['10.0.0.2'] }],
+  ['lists an address that is not up yet', { addresses: [publicAddress], found: ['10.0.0.2'] }],
 ])('a new node waits while the cloud %s', async (_, given) => {
   await expect(hostOf(given)).rejects.toMatchObject({
     code: 'E2D_NOT_READY',
@@ -99,8 +101,8 @@ describe('a member', () => {
   const startedAt = async (
     given: Case & { readonly known?: string; readonly movedFrom?: string },
   ) => {
-    const folder = stateDir();
-    await writeIdentity(folder, {
+    const directory = stateDir();
+    await writeIdentity(directory, {
       nodeId: 'n-1',
       name: 'n1',
       peerUrl: given.known ?? 'http://10.0.0.2:2380',
@@ -111,7 +113,7 @@ describe('a member', () => {
       lineage: 'l-1',
       plan: null,
     });
-    return hostOf({ ...given, flags: { 'state-dir': folder, ...given.flags } });
+    return hostOf({ ...given, flags: { 'state-dir': directory, ...given.flags } });
   };
 
   test.each(['hetzner-labels:role=etcd', 'dns:etcd'])(
@@ -122,23 +124,25 @@ describe('a member', () => {
   );
 
   test('waits for its known address, which may come up late at boot', async () => {
-    const late = { addresses: [outside] };
+    const late = { addresses: [publicAddress] };
     await expect(startedAt(late)).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
-    expect(await startedAt({ ...late, awaitsKnown: false })).toBe(outside.address);
+    expect(await startedAt({ ...late, awaitsKnown: false })).toBe(publicAddress.address);
   });
 
   test('returns to its listed address once that is available again', async () => {
     const movedFrom = 'http://172.17.0.1:2380';
     expect(await startedAt({ movedFrom })).toBe(bridge.address);
-    expect(await startedAt({ movedFrom, addresses: [outside, inside] })).toBe(inside.address);
+    expect(await startedAt({ movedFrom, addresses: [publicAddress, privateAddress] })).toBe(
+      privateAddress.address,
+    );
   });
 
   test('with a separate peer network keeps its other addresses', async () => {
     const flags = { 'peer-addr': '10.0.0.2:2380' };
-    expect(await startedAt({ flags })).toBe(outside.address);
+    expect(await startedAt({ flags })).toBe(publicAddress.address);
   });
 
   test('that is known by a name takes the first address', async () => {
-    expect(await startedAt({ known: 'http://n1.example:2380' })).toBe(outside.address);
+    expect(await startedAt({ known: 'http://n1.example:2380' })).toBe(publicAddress.address);
   });
 });

@@ -14,14 +14,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { type Certificate, readCertificates } from '../../../src/pki/read-certificates.ts';
-import { askE2d, callE2d } from '../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { narrowTo } from '../../support/narrow-terminal.ts';
 
 let dir: string;
 const at = (name: string) => join(dir, name);
-const authority = () => ['--ca-cert', at('ca.crt'), '--ca-key', at('ca.key')];
-const pki = (...words: readonly string[]) => callE2d('pki', ...words);
+const caFlags = () => ['--ca-cert', at('ca.crt'), '--ca-key', at('ca.key')];
+const pki = (...args: readonly string[]) => callE2d('pki', ...args);
 
 async function read(name: string): Promise<Certificate> {
   const [certificate] = readCertificates(await readFile(at(name)));
@@ -29,15 +29,15 @@ async function read(name: string): Promise<Certificate> {
   return certificate;
 }
 
-async function done(...words: readonly string[]): Promise<string> {
-  const { exit, out, err } = await pki(...words);
+async function runOk(...args: readonly string[]): Promise<string> {
+  const { exit, out, err } = await pki(...args);
   expect({ exit, err }).toEqual({ exit: 0, err: '' });
   return out;
 }
 
-const init = (...flags: readonly string[]) => done('init', ...authority(), ...flags);
+const init = (...flags: readonly string[]) => runOk('init', ...caFlags(), ...flags);
 const gencerts = (...flags: readonly string[]) =>
-  done('gencerts', ...authority(), '--output-dir', dir, ...flags);
+  runOk('gencerts', ...caFlags(), '--output-dir', dir, ...flags);
 
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'e2d-pki-'));
@@ -58,7 +58,7 @@ describe('e2d pki init', () => {
       usages: { ca: true },
       key: { curve: 'prime256v1' },
     });
-    const { exit, err } = await pki('init', ...authority());
+    const { exit, err } = await pki('init', ...caFlags());
     expect(exit).toBe(1);
     expect(err).toContain(`because ${at('ca.crt')}, ${at('ca.key')} already exist`);
     expect(err).toMatch(/, or overwrite: e2d pki init .* --force$/m);
@@ -75,10 +75,10 @@ describe('e2d pki init', () => {
     [['--lifetime', '5s'], 'from 10s to 100y'],
     [['--algorithm', 'dsa'], 'ecdsa-p256 or rsa-2048'],
     [['--name', '../x'], 'starting with a letter or digit'],
-  ])('refuses %j', async (flags, told) => {
-    const { exit, err } = await pki('init', ...authority(), ...flags);
+  ])('refuses %j', async (flags, expected) => {
+    const { exit, err } = await pki('init', ...caFlags(), ...flags);
     expect(exit).toBe(2);
-    expect(err).toContain(told);
+    expect(err).toContain(expected);
     expect(await readdir(dir)).toEqual([]);
   });
 });
@@ -111,7 +111,7 @@ describe('e2d pki gencerts', () => {
     await init();
     await writeFile(at('peer.key'), 'mine');
     await writeFile(at('client.crt'), 'mine');
-    const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir);
+    const { exit, err } = await pki('gencerts', ...caFlags(), '--output-dir', dir);
     expect(exit).toBe(1);
     expect(err).toContain(`because ${at('peer.key')}, ${at('client.crt')} already exist`);
     expect((await readdir(dir)).sort()).toEqual(['ca.crt', 'ca.key', 'client.crt', 'peer.key']);
@@ -119,7 +119,7 @@ describe('e2d pki gencerts', () => {
 
   test('warns when the CA’s expiry shortens the lifetime', async () => {
     await init('--lifetime', '24h');
-    const flags = [...authority(), '--output-dir', dir, '--lifetime', '48h'];
+    const flags = [...caFlags(), '--output-dir', dir, '--lifetime', '48h'];
     const { exit, err } = await pki('gencerts', ...flags, '--hosts', '10.0.0.5');
     expect(exit).toBe(0);
     expect(err).toContain('the certificate lifetime was shortened');
@@ -129,11 +129,11 @@ describe('e2d pki gencerts', () => {
   test.each([
     ['no CA', ['--ca-cert', 'nowhere.crt'], 'E2D_PKI_FILE', 'nowhere.crt: ENOENT'],
     ['a bad host', ['--hosts', 'a b'], 'E2D_PKI_NAME', '"a b" is neither an IP address'],
-  ])('with %s writes nothing', async (_, flags, code, told) => {
+  ])('with %s writes nothing', async (_, flags, code, expected) => {
     await init();
     const before = await readdir(dir);
-    const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir, ...flags);
-    expect({ exit, told: err.includes(told) }).toEqual({
+    const { exit, err } = await pki('gencerts', ...caFlags(), '--output-dir', dir, ...flags);
+    expect({ exit, told: err.includes(expected) }).toEqual({
       exit: code === 'E2D_PKI_NAME' ? 2 : 1,
       told: true,
     });
@@ -143,7 +143,7 @@ describe('e2d pki gencerts', () => {
   test('refuses a key that does not belong to the CA', async () => {
     await init();
     await writeFile(at('ca.key'), new CertificateAuthority().key);
-    const { exit, err } = await pki('gencerts', ...authority(), '--output-dir', dir);
+    const { exit, err } = await pki('gencerts', ...caFlags(), '--output-dir', dir);
     expect(exit).toBe(1);
     expect(err).toContain('The CA key does not match the CA certificate.');
   });
@@ -153,7 +153,7 @@ describe('e2d pki issue', () => {
   test('gives a client its name and its role', async () => {
     await init();
     const flags = ['--profile', 'client', '--name', 'alice', '--role', 'operator'];
-    await done('issue', ...authority(), ...flags, '--lifetime', '24h', '--output-dir', dir);
+    await runOk('issue', ...caFlags(), ...flags, '--lifetime', '24h', '--output-dir', dir);
     const alice = await read('alice.crt');
     expect(alice).toMatchObject({ commonName: 'alice', organizations: ['e2d:operators'] });
     expect(alice.usages).toEqual({ ca: false, server: false, client: true });
@@ -169,11 +169,11 @@ describe('e2d pki issue', () => {
     [['--profile', 'client', '--role', 'viewer'], '--name is required'],
     [['--profile', 'client', '--name', 'root'], 'e2d etcd root-issue'],
     [['--profile', 'peer'], 'A peer certificate requires at least one host'],
-  ])('refuses %j', async (flags, told) => {
+  ])('refuses %j', async (flags, expected) => {
     await init();
-    const { exit, err } = await pki('issue', ...authority(), '--output-dir', dir, ...flags);
+    const { exit, err } = await pki('issue', ...caFlags(), '--output-dir', dir, ...flags);
     expect(exit).toBe(2);
-    expect(err).toContain(told);
+    expect(err).toContain(expected);
   });
 });
 
@@ -183,19 +183,19 @@ describe('e2d pki renew', () => {
     await gencerts('--hosts', 'a.example');
     const before = await read('server.crt');
     const keyBefore = await readFile(at('server.key'), 'utf8');
-    await done('renew', '--dir', dir);
+    await runOk('renew', '--dir', dir);
     const after = await read('server.crt');
     expect(after.serial).not.toBe(before.serial);
     expect(after).toMatchObject({ names: before.names, usages: before.usages });
     expect(await readFile(at('server.key'), 'utf8')).not.toBe(keyBefore);
-    expect(await done('status', '--dir', dir)).not.toContain('PROBLEM');
+    expect(await runOk('status', '--dir', dir)).not.toContain('PROBLEM');
   });
 
   test('renews nothing if one certificate is from another CA', async () => {
     await init();
     await gencerts();
-    const stranger = new CertificateAuthority('stranger').issue('etcd peer', ['10.0.0.5']);
-    await writeFile(at('peer.crt'), stranger.certificate);
+    const foreign = new CertificateAuthority('stranger').issue('etcd peer', ['10.0.0.5']);
+    await writeFile(at('peer.crt'), foreign.certificate);
     const before = await readFile(at('server.crt'), 'utf8');
     const { exit, err } = await pki('renew', '--dir', dir);
     expect(exit).toBe(1);
@@ -207,14 +207,14 @@ describe('e2d pki renew', () => {
     await init();
     await gencerts();
     await copyFile(at('client.crt'), at('alice.pem'));
-    const flags = [...authority(), '--lifetime', '30d', at('alice.pem')];
+    const flags = [...caFlags(), '--lifetime', '30d', at('alice.pem')];
     const alone = await pki('renew', ...flags);
     expect(alone.err).toContain(
       `Cannot find the key for ${at('alice.pem')} in the same directory.`,
     );
     await copyFile(at('client.key'), at('alice-key.pem'));
-    const told = await askE2d('pki', 'renew', ...flags);
-    expect(told).toMatchObject({
+    const expected = await callE2dJson('pki', 'renew', ...flags);
+    expect(expected).toMatchObject({
       certificates: [{ certFile: at('alice.pem'), keyFile: at('alice-key.pem') }],
     });
     const leftMs = (await read('alice.pem')).notAfter.getTime() - Date.now();
@@ -228,8 +228,8 @@ describe('with the configuration of a node', () => {
     await init();
     await gencerts();
     const members = ['--ca-cert', at('members.crt'), '--ca-key', at('members.key')];
-    await done('init', ...members);
-    await done('gencerts', ...members, '--output-dir', at('members'));
+    await runOk('init', ...members);
+    await runOk('gencerts', ...members, '--output-dir', at('members'));
     await rename(at('server.key'), at('own.pem'));
     const lines = [
       ...[`ca-cert: ${at('ca.crt')}`, `peer-ca-cert: ${at('members.crt')}`],
@@ -242,7 +242,7 @@ describe('with the configuration of a node', () => {
 
   test('lists the node’s certificates and CAs, and checks each against its own CA', async () => {
     const config = await nodeFile();
-    expect(await askE2d('pki', 'status', '--config', config)).toMatchObject({
+    expect(await callE2dJson('pki', 'status', '--config', config)).toMatchObject({
       files: ['ca.crt', 'members.crt', 'server.crt', 'members/peer.crt'].map((name) => ({
         file: at(name),
         problems: [],
@@ -269,7 +269,7 @@ describe('with the configuration of a node', () => {
     const others = await pki('renew', '--config', config, '--ca-key', at('members.key'));
     expect(others.err).toContain(`Warning: ${at('server.crt')} was not renewed.`);
     expect(await serials()).toEqual([renewed, expect.not.stringMatching(`^${peer}$`)]);
-    await done('status', '--config', config);
+    await runOk('status', '--config', config);
   });
 
   test('exits with 1 if the CA key can sign none of them', async () => {
@@ -304,8 +304,8 @@ describe('with the configuration of a node', () => {
     expect((await pki('status', '--config', at('e2d.yaml'))).out).toContain(
       'does not match the certificate',
     );
-    await done('renew', '--config', at('e2d.yaml'));
-    await done('status', '--config', at('e2d.yaml'));
+    await runOk('renew', '--config', at('e2d.yaml'));
+    await runOk('status', '--config', at('e2d.yaml'));
     expect(await readFile(at('node.key'), 'utf8')).toBe(key);
   });
 });
@@ -314,11 +314,11 @@ describe('e2d pki status', () => {
   test('lists the certificates as a table and as JSON', async () => {
     await init();
     await gencerts('--hosts', 'a.example');
-    const lines = (await done('status', '--dir', dir)).split('\n');
+    const lines = (await runOk('status', '--dir', dir)).split('\n');
     expect(lines[0]).toMatch(/^FILE +NAME +USAGE +HOSTS +EXPIRES +LEFT +KEY +SIGNED BY$/);
     expect(lines[1]).toMatch(/^ca\.crt +e2d-ca +authority +- .* ecdsa-p256 +CN=e2d-ca$/);
     expect(lines[3]).toMatch(/^peer\.crt +etcd peer +server\+client +a\.example,/);
-    expect(await askE2d('pki', 'status', '--dir', dir)).toMatchObject({
+    expect(await callE2dJson('pki', 'status', '--dir', dir)).toMatchObject({
       files: [
         { file: at('ca.crt'), certificates: [{ usages: ['authority'] }], problems: [] },
         { file: at('client.crt'), certificates: [{ hosts: [], key: 'ecdsa-p256' }] },
@@ -331,16 +331,16 @@ describe('e2d pki status', () => {
   test('fits a narrow terminal', async () => {
     await init();
     onTestFinished(narrowTo(40));
-    const [head] = (await done('status', '--dir', dir)).split('\n');
+    const [head] = (await runOk('status', '--dir', dir)).split('\n');
     expect(head).toMatch(/^FILE +NAME( +EXPIRES)? +LEFT$/);
   });
 
   test('distinguishes files from different directories', async () => {
     await init();
     const node = (name: string) => ['--output-dir', at(name), '--hosts', `${name}.example`];
-    for (const name of ['db1', 'db2']) await done('gencerts', ...authority(), ...node(name));
+    for (const name of ['db1', 'db2']) await runOk('gencerts', ...caFlags(), ...node(name));
     const files = ['db1/peer.crt', 'db2/peer.crt'].map(at);
-    const lines = (await done('status', '--ca-cert', at('ca.crt'), ...files)).split('\n');
+    const lines = (await runOk('status', '--ca-cert', at('ca.crt'), ...files)).split('\n');
     const names = lines.slice(1, 4).map((line) => line.split(' ')[0]);
     expect(names).toEqual(['ca.crt', 'db1/peer.crt', 'db2/peer.crt']);
   });
@@ -370,13 +370,13 @@ describe('e2d pki status', () => {
       () => '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
       /Cannot parse certificate 1/,
     ],
-  ])('detects a certificate that is %s, and exits with 1', async (_, certificate, told) => {
+  ])('detects a certificate that is %s, and exits with 1', async (_, certificate, expected) => {
     await init();
     await gencerts();
     await writeFile(at('server.crt'), certificate());
     const { exit, out } = await pki('status', '--dir', dir);
     expect(exit).toBe(1);
-    expect(out).toMatch(told);
+    expect(out).toMatch(expected);
     expect((await pki('status', '--ca-cert', at('ca.crt'), at('peer.crt'))).exit).toBe(0);
   });
 

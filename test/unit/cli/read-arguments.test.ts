@@ -60,12 +60,12 @@ describe('forms of a flag', () => {
 
   test('a switch can take an optional keyword', () => {
     const flags = { wait: option(toggleWith('healthy'), { help: '' }) };
-    const told = (...args: string[]) => {
+    const parsed = (...args: string[]) => {
       const { given, positionals } = readArguments(args, flags);
       return [...given.map(({ text }) => text), ...positionals];
     };
-    expect(told('--wait', 'healthy')).toEqual(['true']);
-    expect(told('--wait', 'well')).toEqual(['true', 'well']);
+    expect(parsed('--wait', 'healthy')).toEqual(['true']);
+    expect(parsed('--wait', 'well')).toEqual(['true', 'well']);
     expect(flags.wait.kind.parse('healthy')).toBe(true);
     expect(flags.wait.kind.parse('well')).toBeUndefined();
   });

@@ -14,42 +14,42 @@ import {
   settledRun,
 } from '../journal/replay/recorded-run.ts';
 
-let folder = '';
+let directory = '';
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
   await write('removal.jsonl', removalRun());
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 const ownCharts = { node: ownChartHash() };
 
 function textOf(
   { segments }: Pick<RecordedRun, 'segments'>,
-  doctor: (entry: Entry) => Entry = (entry) => entry,
+  modify: (entry: Entry) => Entry = (entry) => entry,
 ): string {
   const [first] = segments;
   if (first === undefined) throw new Error('no segment');
   const header = { ...first.header, charts: ownCharts };
-  return segmentText({ header, entries: first.entries.map(doctor) });
+  return segmentText({ header, entries: first.entries.map(modify) });
 }
 
-async function write(name: string, run: RecordedRun, doctor?: (entry: Entry) => Entry) {
-  await writeFile(join(folder, name), textOf(run, doctor));
+async function write(name: string, run: RecordedRun, modify?: (entry: Entry) => Entry) {
+  await writeFile(join(directory, name), textOf(run, modify));
 }
 
 async function replay(...args: readonly string[]) {
-  const said = { out: '', err: '' };
-  const files = args.map((arg) => (/\.jsonl(\.gz)?$/.test(arg) ? join(folder, arg) : arg));
+  const output = { out: '', err: '' };
+  const files = args.map((arg) => (/\.jsonl(\.gz)?$/.test(arg) ? join(directory, arg) : arg));
   const exit = await runCli(['replay', ...files], {
     out: (text) => {
-      said.out += text;
+      output.out += text;
     },
     err: (text) => {
-      said.err += text;
+      output.err += text;
     },
     errIsTerminal: false,
   });
-  return { exit, ...said, lines: said.out.trimEnd().split('\n') };
+  return { exit, ...output, lines: output.out.trimEnd().split('\n') };
 }
 
 describe('the check', () => {
@@ -62,11 +62,11 @@ describe('the check', () => {
   });
 
   test('uses the event log of the node in the config file', async () => {
-    const events = join(folder, 'n1', 'events');
+    const events = join(directory, 'n1', 'events');
     await mkdir(events, { recursive: true });
     await writeFile(join(events, 'a.jsonl'), textOf(removalRun()));
-    await writeFile(join(folder, 'e2d.yaml'), `state-dir: ${join(folder, 'n1')}\n`);
-    const { exit, out, err } = await replay('--config', join(folder, 'e2d.yaml'));
+    await writeFile(join(directory, 'e2d.yaml'), `state-dir: ${join(directory, 'n1')}\n`);
+    const { exit, out, err } = await replay('--config', join(directory, 'e2d.yaml'));
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     expect(out).toMatch(/^a: no decision differs .* Compared 67 of 67/);
   });
@@ -106,7 +106,7 @@ describe('the check', () => {
     ['a message', 'all checks have shown', 'has been absent', 66],
     ['a hash', /,"hash":"\w+"/, '', 1],
   ])('fails if %s was edited in the file', async (_, before, after, seq) => {
-    await writeFile(join(folder, 'edited.jsonl'), textOf(removalRun()).replace(before, after));
+    await writeFile(join(directory, 'edited.jsonl'), textOf(removalRun()).replace(before, after));
     const { exit, out } = await replay('edited.jsonl');
     expect([exit, out]).toEqual([1, expect.stringContaining(`diverges at entry ${seq},`)]);
     expect(out).toContain('the log was changed after it was recorded');
@@ -117,20 +117,20 @@ describe('the check', () => {
     const { header, entries } = removalRun();
     const other = JSON.parse(JSON.stringify(entries).replaceAll('"rule":"S11"', '"rule":"S12"'));
     const text = segmentText({ header: { ...header, commit: 'f079c4e5' }, entries: other });
-    await writeFile(join(folder, 'build.jsonl'), text);
+    await writeFile(join(directory, 'build.jsonl'), text);
     const { out } = await replay('build.jsonl');
     expect(out).toMatch(/recorded: .*input.reason.rule = "S12"\n.*input.reason.rule = "S11"/);
     expect(out).toContain('replay it with a build of commit f079c4e5');
     const dirty = segmentText({ header: { ...header, commit: 'f079c4e5-dirty' }, entries: other });
-    await writeFile(join(folder, 'build.jsonl'), dirty);
+    await writeFile(join(directory, 'build.jsonl'), dirty);
     expect((await replay('build.jsonl')).out).toContain('with the binary that recorded it');
   });
 
   test('reads compressed logs, and warns about a truncated last line', async () => {
     const text = textOf(removalRun());
-    await writeFile(join(folder, 'whole.jsonl.gz'), gzipSync(text));
+    await writeFile(join(directory, 'whole.jsonl.gz'), gzipSync(text));
     expect((await replay('whole.jsonl.gz')).exit).toBe(0);
-    await writeFile(join(folder, 'torn.jsonl'), text.slice(0, -40));
+    await writeFile(join(directory, 'torn.jsonl'), text.slice(0, -40));
     const { exit, out, err } = await replay('torn.jsonl');
     expect([exit, out]).toEqual([0, expect.stringContaining('Compared 66 of 66')]);
     expect(err).toContain('ends in the middle of line 68');
@@ -138,7 +138,7 @@ describe('the check', () => {
 
   test('reports a log without entries', async () => {
     const [header = ''] = textOf(settledRun()).split('\n');
-    await writeFile(join(folder, 'begun.jsonl'), `${header}\n`);
+    await writeFile(join(directory, 'begun.jsonl'), `${header}\n`);
     const { exit, out } = await replay('begun.jsonl');
     expect([exit, out]).toEqual([0, 'The logs have no entries.\n']);
   });
@@ -228,7 +228,7 @@ describe('a diagram', () => {
     const svg = (await replay('--svg', 'removal.jsonl')).out;
     expect(svg).toMatch(/class="[^"]*\bactive\b[^"]*" data-state="membership.active.removing"/);
     expect(svg).toContain('entry 67');
-    const file = join(folder, 'then.svg');
+    const file = join(directory, 'then.svg');
     expect((await replay(`--svg=${file}`, 'removal.jsonl')).out).toBe('');
     expect(await readFile(file, 'utf8')).toBe(svg);
   });
@@ -252,8 +252,8 @@ describe('--what-if', () => {
 
   test('reports the number of entries if nothing differs', async () => {
     const { exit, out } = await replay('--what-if', 'learner-timeout=1h', 'removal.jsonl');
-    const said = 'With learner-timeout=1h, no decision would have changed in 67 entries.\n';
-    expect([exit, out]).toEqual([0, said]);
+    const output = 'With learner-timeout=1h, no decision would have changed in 67 entries.\n';
+    expect([exit, out]).toEqual([0, output]);
   });
 });
 
@@ -274,10 +274,10 @@ describe('bad input exits with 2 and a clear message', () => {
     ],
     [['--svg', '--format', 'json', 'removal.jsonl'], '--svg cannot be used with --format json.'],
     [['none.jsonl'], 'Cannot read the event log'],
-  ])('%j', async (args, sentence) => {
+  ])('%j', async (args, message) => {
     const { exit, out, err } = await replay(...args);
     expect({ exit, out }).toEqual({ exit: 2, out: '' });
-    expect(err).toContain(sentence);
+    expect(err).toContain(message);
   });
 
   test('an entry number that is in two runs needs a run label', async () => {
@@ -297,8 +297,8 @@ test('the segment files of one run give one line, in any order', async () => {
   run.after(10).send(probe());
   const [first, second] = run.segments;
   if (!first || !second) throw new Error('no segments');
-  await writeFile(join(folder, '1.jsonl'), textOf({ segments: [first] }));
-  await writeFile(join(folder, '2.jsonl'), textOf({ segments: [second] }));
+  await writeFile(join(directory, '1.jsonl'), textOf({ segments: [first] }));
+  await writeFile(join(directory, '2.jsonl'), textOf({ segments: [second] }));
   const { exit, out } = await replay('2.jsonl', '1.jsonl');
   expect([exit, out]).toEqual([
     0,

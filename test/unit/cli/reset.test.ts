@@ -92,8 +92,8 @@ test('S3: the data is moved aside, and logs and the markers of other nodes stay'
   ];
   await writeMachineMarker(neighbours[0] ?? place, { mountPoint: '/mnt' });
   const samePath = join(process.env['STATE_DIRECTORY'] ?? '', 'mark-0123456789ab.json');
-  const mark = { dataDir, mountPoint: null, store: null, peerUrl: neighbours[1]?.peerUrl };
-  writeFileSync(samePath, JSON.stringify(mark));
+  const marker = { dataDir, mountPoint: null, store: null, peerUrl: neighbours[1]?.peerUrl };
+  writeFileSync(samePath, JSON.stringify(marker));
   expect((await reset(...confirmed)).exit).toBe(0);
   expect(readdirSync(dataDir).sort()).toEqual(['e2d', expect.stringMatching(/^member\..*reset$/)]);
   expect(readdirSync(stateDir).sort()).toEqual(['e2d.lock.free', 'etcd.log']);
@@ -138,8 +138,8 @@ test.each<readonly [string, RequestListener, number, string]>([
 ])('S8: only the marker is left, and a known member %s', async (_, listener, exit, message) => {
   const { reset, dataDir, markPath } = await stoppedNode(await peerPort(listener));
   rmSync(dataDir, { recursive: true });
-  const answer = await reset(...confirmed);
-  expect(answer.out + answer.err).toContain(message);
-  expect(answer.exit).toBe(exit);
+  const result = await reset(...confirmed);
+  expect(result.out + result.err).toContain(message);
+  expect(result.exit).toBe(exit);
   expect(existsSync(markPath)).toBe(exit !== 0);
 });

@@ -5,17 +5,17 @@ import { runCli } from '../../../src/cli/run-cli.ts';
 import { optionNames, options } from '../../../src/config/options.ts';
 
 async function e2d(...args: readonly string[]) {
-  const said = { out: '', err: '' };
+  const output = { out: '', err: '' };
   const exit = await runCli(args, {
     out: (text) => {
-      said.out += text;
+      output.out += text;
     },
     err: (text) => {
-      said.err += text;
+      output.err += text;
     },
     errIsTerminal: false,
   });
-  return { exit, ...said };
+  return { exit, ...output };
 }
 
 describe('help', () => {
@@ -54,21 +54,21 @@ describe('help', () => {
   });
 
   test.each(commands.map(({ words }) => words))('of e2d %s %s', async (...words) => {
-    const called = words.filter((word) => word !== undefined);
-    const command = commands.find((one) => one.words.join() === called.join());
-    const asked = await Promise.all([
-      e2d(...called, '--help'),
-      e2d(...called, '-h', '--no-such-flag'),
-      e2d('help', ...called),
-      e2d('--help', ...called),
+    const commandWords = words.filter((word) => word !== undefined);
+    const command = commands.find((one) => one.words.join() === commandWords.join());
+    const results = await Promise.all([
+      e2d(...commandWords, '--help'),
+      e2d(...commandWords, '-h', '--no-such-flag'),
+      e2d('help', ...commandWords),
+      e2d('--help', ...commandWords),
     ]);
-    for (const { exit, out, err } of asked) {
-      expect({ exit, err, out }).toEqual({ exit: 0, err: '', out: asked[0].out });
+    for (const { exit, out, err } of results) {
+      expect({ exit, err, out }).toEqual({ exit: 0, err: '', out: results[0].out });
     }
     for (const flag of Object.keys(command?.flags ?? {}))
-      expect(asked[0].out).toContain(`--${flag}`);
-    for (const { line } of command?.examples ?? []) expect(asked[0].out).toContain(line);
-    for (const line of asked[0].out.split('\n')) expect(line.length).toBeLessThanOrEqual(100);
+      expect(results[0].out).toContain(`--${flag}`);
+    for (const { line } of command?.examples ?? []) expect(results[0].out).toContain(line);
+    for (const line of results[0].out.split('\n')) expect(line.length).toBeLessThanOrEqual(100);
   });
 
   test('of a family of commands', async () => {

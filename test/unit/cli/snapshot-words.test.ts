@@ -11,8 +11,8 @@ import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
 import { buildRecord, HOUR_MS, NOW_MS } from '../backup/catalogue/build-entries.ts';
 
 const mebibyte = 2 ** 20;
-const folder = mkdtempSync(join(tmpdir(), 'e2d-words-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'e2d-words-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 test.each([
   [0, '0 B'],
@@ -20,8 +20,8 @@ test.each([
   [1024, '1.0 KiB'],
   [1.5 * mebibyte, '1.5 MiB'],
   [3 * 2 ** 30, '3.0 GiB'],
-])('%d bytes are %s', (bytes, words) => {
-  expect(formatSize(bytes)).toBe(words);
+])('%d bytes are %s', (bytes, expected) => {
+  expect(formatSize(bytes)).toBe(expected);
 });
 
 test.each([
@@ -31,29 +31,29 @@ test.each([
   [3_600_000, '1h'],
   [3_605_000, '1h'],
   [90_061_000, '1d1h'],
-])('%d ms are %s', (durationMs, words) => {
-  expect(formatAge(durationMs)).toBe(words);
+])('%d ms are %s', (durationMs, expected) => {
+  expect(formatAge(durationMs)).toBe(expected);
 });
 
 describe('progress', () => {
-  function shown(errIsTerminal: boolean, totalBytes: number, steps: number): string[] {
-    const told: string[] = [];
-    const progress = byteProgress({ errIsTerminal, err: (text) => told.push(text) });
+  function progressOutput(errIsTerminal: boolean, totalBytes: number, steps: number): string[] {
+    const writes: string[] = [];
+    const progress = byteProgress({ errIsTerminal, err: (text) => writes.push(text) });
     for (let step = 0; step <= steps; step += 1) {
       progress.show({ what: 'Saving', doneBytes: (totalBytes / steps) * step, totalBytes });
     }
     progress.end();
-    return told;
+    return writes;
   }
 
   test('prints a line at each quarter of a large transfer, and none for a small one', () => {
     const lines = [0, 25, 50, 75, 100].map((percent) => `Saving: ${percent}% of 100.0 MiB\n`);
-    expect(shown(false, 100 * mebibyte, 1000)).toEqual(lines);
-    expect(shown(false, mebibyte, 1000)).toEqual([]);
+    expect(progressOutput(false, 100 * mebibyte, 1000)).toEqual(lines);
+    expect(progressOutput(false, mebibyte, 1000)).toEqual([]);
   });
 
   test('redraws one terminal line at each percent, and clears it at the end', () => {
-    const drawn = shown(true, 100 * mebibyte, 1000);
+    const drawn = progressOutput(true, 100 * mebibyte, 1000);
     expect(drawn).toHaveLength(102);
     expect(drawn[50]).toBe(
       `\r\u001b[K[${'#'.repeat(15)}${'-'.repeat(15)}] Saving: 50% of 100.0 MiB`,
@@ -67,11 +67,11 @@ test('backup files are named by time, and the oldest are removed', async () => {
   const a = 'etcd-20250101-000000.backup';
   const b = 'etcd-20260101-000000.backup';
   const c = 'etcd-20260101-000001.backup';
-  for (const name of [c, a, b, 'other']) writeFileSync(join(folder, name), '');
-  expect(await rotateBackups(folder, { latest: c, most: 3 })).toEqual([]);
-  expect(await rotateBackups(folder, { latest: a, most: 2 })).toEqual([b]);
-  expect(await rotateBackups(folder, { latest: c, most: 1 })).toEqual([a]);
-  expect(readdirSync(folder).sort()).toEqual([c, 'other']);
+  for (const name of [c, a, b, 'other']) writeFileSync(join(directory, name), '');
+  expect(await rotateBackups(directory, { latest: c, most: 3 })).toEqual([]);
+  expect(await rotateBackups(directory, { latest: a, most: 2 })).toEqual([b]);
+  expect(await rotateBackups(directory, { latest: c, most: 1 })).toEqual([a]);
+  expect(readdirSync(directory).sort()).toEqual([c, 'other']);
 });
 
 describe('the snapshot views', () => {

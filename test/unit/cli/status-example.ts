@@ -1,6 +1,6 @@
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 
-function member(name: string, over: Partial<MemberReport> = {}): MemberReport {
+function member(name: string, overrides: Partial<MemberReport> = {}): MemberReport {
   return {
     id: `8e9e05c5216469${name}`,
     name,
@@ -13,7 +13,7 @@ function member(name: string, over: Partial<MemberReport> = {}): MemberReport {
     lagEntries: 0,
     revision: 4711,
     dbSizeBytes: 25 * 1024 ** 2,
-    ...over,
+    ...overrides,
   };
 }
 

@@ -43,8 +43,8 @@ describe('the remote admin API', () => {
 
   test('is refused without TLS', async () => {
     for (const more of [{}, { 'control-ca-cert': 'people.crt' }]) {
-      const told = await refusal({ flags: { 'control-addr': ':7981', ...more }, files });
-      expect(told).toContain('--control-addr requires mutual TLS. Set --ca-cert');
+      const message = await refusal({ flags: { 'control-addr': ':7981', ...more }, files });
+      expect(message).toContain('--control-addr requires mutual TLS. Set --ca-cert');
     }
   });
 
@@ -63,8 +63,8 @@ describe('the remote admin API', () => {
     ['0.0.0.0:7980', 'gossip-addr'],
     ['127.0.0.1:2379', 'client-addr'],
   ])('%s conflicts with --%s', async (address, by) => {
-    const told = await refusal({ flags: { ...tls, 'control-addr': address }, files });
-    expect(told).toContain(`--control-addr and --${by} both use`);
+    const message = await refusal({ flags: { ...tls, 'control-addr': address }, files });
+    expect(message).toContain(`--control-addr and --${by} both use`);
   });
 
   test('a CA without an address causes a warning', async () => {

@@ -182,7 +182,7 @@ test.each([
   ['prepare', eitherScheme, 'http'],
   ['switch', eitherScheme, 'https'],
   [undefined, ['https://10.0.0.5:2379'], 'https'],
-])('at TLS migration step %s, clients use %s and members use %s', async (step, client, told) => {
+])('at TLS migration step %s, clients use %s and members use %s', async (step, client, scheme) => {
   const migration = step === undefined ? {} : { 'tls-migration': step };
   const { urls, warnings } = await load({
     flags: { ...allTlsFiles, ...migration, 'ca-key': 'ca.key' },
@@ -190,9 +190,9 @@ test.each([
   });
   const loopback = client.map((url) => url.replace('10.0.0.5', '127.0.0.1'));
   expect(urls.clientListen).toEqual([...client, ...loopback]);
-  expect(urls.clientAdvertise).toBe(`${told}://10.0.0.5:2379`);
-  expect(urls.peerListen).toEqual([`${told}://10.0.0.5:2380`]);
-  expect(urls.peerAdvertise).toBe(`${told}://10.0.0.5:2380`);
+  expect(urls.clientAdvertise).toBe(`${scheme}://10.0.0.5:2379`);
+  expect(urls.peerListen).toEqual([`${scheme}://10.0.0.5:2380`]);
+  expect(urls.peerAdvertise).toBe(`${scheme}://10.0.0.5:2380`);
   expect(warnings).toEqual([]);
 });
 

@@ -196,26 +196,26 @@ describe('TLS', () => {
     expect(tls?.client).toEqual({ certFile: '/srv/client.crt', keyFile: '/srv/client.key' });
   });
 
-  const left = (...names: string[]) =>
+  const tlsFilesWithout = (...names: string[]) =>
     Object.fromEntries(Object.entries(allTlsFiles).filter(([name]) => !names.includes(name)));
 
   test.each([
     [
-      left('ca-cert'),
+      tlsFilesWithout('ca-cert'),
       '--server-cert turns on TLS, which also needs --ca-cert to verify certificates.',
     ],
-    [left('server-cert'), '--server-key is set without --server-cert.'],
-    [left('server-key'), '--server-cert is set without --server-key.'],
-    [left('peer-cert'), '--peer-key is set without --peer-cert.'],
-    [left('peer-key'), '--peer-cert is set without --peer-key.'],
+    [tlsFilesWithout('server-cert'), '--server-key is set without --server-cert.'],
+    [tlsFilesWithout('server-key'), '--server-cert is set without --server-key.'],
+    [tlsFilesWithout('peer-cert'), '--peer-key is set without --peer-cert.'],
+    [tlsFilesWithout('peer-key'), '--peer-cert is set without --peer-key.'],
     [{ ...allTlsFiles, 'client-cert': 'client.crt' }, '--client-cert is set without --client-key.'],
     [
-      left('server-cert', 'server-key'),
+      tlsFilesWithout('server-cert', 'server-key'),
       '--ca-cert turns on TLS, which also needs --server-cert and --server-key for client ' +
         'connections.',
     ],
     [
-      left('peer-cert', 'peer-key'),
+      tlsFilesWithout('peer-cert', 'peer-key'),
       '--ca-cert turns on TLS, which also needs --peer-cert and --peer-key for peer connections.',
     ],
   ])('an incomplete set of files has a specific message: %#', async (flags, sentence) => {

@@ -91,8 +91,8 @@ test.each([
     'port 123456, 10000ms',
   ],
   ['but not flag names', ['--hunter-two', '-y'], 'flag --hunter-two', 'flag --hunter-two'],
-])('redacts the values of extra flags in etcd’s output: %s', (_, extraArgs, said, kept) => {
-  expect(flagValueRedactor(extraArgs)(said)).toBe(kept);
+])('redacts the values of extra flags in etcd’s output: %s', (_, extraArgs, output, expected) => {
+  expect(flagValueRedactor(extraArgs)(output)).toBe(expected);
 });
 
 test('an error repeats no password from a URL or from a stray extra argument', async () => {

@@ -193,8 +193,8 @@ describe('warns about options that have no effect', () => {
   });
 
   test('cloud options with a directory store', async () => {
-    const folder = { 'snapshot-backup-url': 'file:///backup', 'snapshot-interval': '2m' };
-    expect(await warningsOf({ ...folder, 's3-region': 'eu-central-1' })).toEqual([
+    const fileStore = { 'snapshot-backup-url': 'file:///backup', 'snapshot-interval': '2m' };
+    expect(await warningsOf({ ...fileStore, 's3-region': 'eu-central-1' })).toEqual([
       '--s3-region has no effect on a file:// backup store.',
     ]);
   });
@@ -214,10 +214,14 @@ describe('warns about options that have no effect', () => {
 });
 
 describe('a command without a node', () => {
-  const surrounding = environment({ env: { E2D_AWS_ROLE_SESSION_NAME: 'e2d' } });
+  const hostEnvironment = environment({ env: { E2D_AWS_ROLE_SESSION_NAME: 'e2d' } });
   const configOf = async (flags: Record<string, string>) => {
-    const asked = { help: 'e2d snapshot list --help', flags: commandLine(flags) };
-    return snapshotConfigOf(await loadValues(asked, surrounding), surrounding, asked.help);
+    const invocation = { help: 'e2d snapshot list --help', flags: commandLine(flags) };
+    return snapshotConfigOf(
+      await loadValues(invocation, hostEnvironment),
+      hostEnvironment,
+      invocation.help,
+    );
   };
 
   test('gets the same configuration, and reads no key file', async () => {
@@ -249,9 +253,9 @@ describe('a command without a node', () => {
   });
 
   test('validates a URL that bypassed option parsing', async () => {
-    const values = await loadValues({ help: 'h', flags: commandLine() }, surrounding);
+    const values = await loadValues({ help: 'h', flags: commandLine() }, hostEnvironment);
     const given = { ...values, 'snapshot-backup-url': '/backup' };
-    expect(() => snapshotConfigOf(given, surrounding)).toThrow(
+    expect(() => snapshotConfigOf(given, hostEnvironment)).toThrow(
       /^--snapshot-backup-url cannot be used\. The backup store URL "\/backup" is not supported/,
     );
   });

@@ -108,8 +108,8 @@ describe('suggestions', () => {
     ['--data_dir', '--data-dir'],
     ['--naem', '--name'],
     ['--log-levle', '--log-level'],
-  ])('%s means %s', (word, meant) => {
-    expect(nearest(word, known)).toBe(meant);
+  ])('%s means %s', (word, suggestion) => {
+    expect(nearest(word, known)).toBe(suggestion);
   });
   test.each(['--snapshot', '--x', 'zzzz'])('%s has no suggestion', (word) => {
     expect(didYouMean(word, known)).toBe('');

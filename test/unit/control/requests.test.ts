@@ -3,7 +3,7 @@ import { toWireRequest } from '../../../src/control/order-to-send.ts';
 import { type RequestRecord, serveLine } from '../../../src/control/requests.ts';
 import { type Caller, nameOf } from '../../../src/control/roles.ts';
 
-const steering = '\u001b]0;title\u0007';
+const controlSequence = '\u001b]0;title\u0007';
 const viewer: Caller = {
   kind: 'remote',
   name: 'vera',
@@ -13,27 +13,27 @@ const viewer: Caller = {
 };
 
 async function ask(line: string, caller: Caller = { kind: 'local' }) {
-  const asked: RequestRecord[] = [];
+  const records: RequestRecord[] = [];
   const methods = {
     status: () => 'well',
-    fail: () => Promise.reject(new Error(`${steering}${'x'.repeat(10_000)}`)),
+    fail: () => Promise.reject(new Error(`${controlSequence}${'x'.repeat(10_000)}`)),
     restore: () => 'done',
   };
-  const service = { methods, onAsked: (one: RequestRecord) => asked.push(one) };
+  const service = { methods, onAsked: (one: RequestRecord) => records.push(one) };
   const answer = await serveLine(line, caller, { service, gate: () => null });
-  return { answer: JSON.stringify(answer), refusal: asked[0]?.refusal ?? null };
+  return { answer: JSON.stringify(answer), refusal: records[0]?.refusal ?? null };
 }
 
 const order = { kind: 'goBack', snapshotId: 's', lineage: null };
 
 test.each([
   ['invalid JSON', 'secret-token {'],
-  ['terminal control characters in its method', JSON.stringify({ method: steering })],
+  ['terminal control characters in its method', JSON.stringify({ method: controlSequence })],
   ['a very long method', JSON.stringify({ method: 'x'.repeat(60_000) })],
   ['a method that fails with a long message', '{"method":"fail"}'],
   [
     'terminal control characters in a snapshot ID',
-    JSON.stringify({ method: 'restore', order: { ...order, snapshotId: steering } }),
+    JSON.stringify({ method: 'restore', order: { ...order, snapshotId: controlSequence } }),
   ],
   [
     'a very long lineage',
@@ -42,10 +42,10 @@ test.each([
 ])('a request with %s is refused in one short line that does not echo it', async (_, line) => {
   for (const caller of [undefined, viewer]) {
     const { answer, refusal } = await ask(line, caller);
-    for (const told of [answer, refusal ?? '']) {
-      expect(told).not.toBe('');
-      expect(told.length).toBeLessThan(700);
-      expect(told).not.toMatch(/\p{Cc}|\\u00|secret-token/u);
+    for (const output of [answer, refusal ?? '']) {
+      expect(output).not.toBe('');
+      expect(output.length).toBeLessThan(700);
+      expect(output).not.toMatch(/\p{Cc}|\\u00|secret-token/u);
     }
   }
 });
@@ -66,15 +66,15 @@ test('a key copy request has its own kind, so an older e2d cannot take it for a 
   expect(toWireRequest({ kind: 'goBack', snapshotId: null, lineage: 'l1' })).toMatchObject({
     kind: 'goBack',
   });
-  const asked: RequestRecord[] = [];
+  const records: RequestRecord[] = [];
   const send = async (sent: object) => {
     const line = JSON.stringify({ method: 'restore', order: sent });
     const service = {
       methods: { restore: () => 'done' },
-      onAsked: (one: RequestRecord) => asked.push(one),
+      onAsked: (one: RequestRecord) => records.push(one),
     };
     await serveLine(line, { kind: 'local' }, { service, gate: () => null });
-    return asked.at(-1);
+    return records.at(-1);
   };
   expect((await send(toWireRequest(copied)))?.parameters.order).toEqual(copied);
   expect((await send(copied))?.refusal).toContain('order');
@@ -83,7 +83,7 @@ test('a key copy request has its own kind, so an older e2d cannot take it for a 
 });
 
 test('a name from a certificate is sanitized to one short line', () => {
-  const name = nameOf({ subject: { CN: `${steering}\u202e${'x'.repeat(1000)}` } } as never);
+  const name = nameOf({ subject: { CN: `${controlSequence}\u202e${'x'.repeat(1000)}` } } as never);
   expect(name).toMatch(/^\?]0;title\?\?x+$/);
   expect(name).toHaveLength(100);
 });

@@ -4,10 +4,10 @@ import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/
 import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { lockKey, pauseKey } from '../../../src/etcd/membership/keys.ts';
 import {
-  answerOf,
-  holdE2d,
   machineAt,
+  resultOf,
   settledWorld,
+  stopAllE2d,
   type WorldRun,
 } from '../simulation/checkers/run-world.ts';
 
@@ -21,13 +21,13 @@ interface Fragmented {
 /** Three members whose databases are mostly free space. Their e2d daemons are paused. */
 async function fragmented(diskFreeBytes = 2 ** 37): Promise<Fragmented> {
   const run = await settledWorld();
-  holdE2d(run.world);
+  stopAllE2d(run.world);
   const { etcd, time } = run.world;
   const pool = createEndpointPool({}, (url) => etcd.endpoint('10.0.9.9', url));
   const url = machineAt(run.world, 0).config.urls.clientAdvertise;
   const endpoint = pool.at(url);
-  await answerOf(run, etcd.flood('10.0.9.9', url, 500_000_000));
-  await answerOf(run, endpoint.compact(1));
+  await resultOf(run, etcd.flood('10.0.9.9', url, 500_000_000));
+  await resultOf(run, endpoint.compact(1));
   const deps = {
     endpoint,
     endpoints: pool,
@@ -55,30 +55,30 @@ test('S14: members are defragmented one at a time, the leader last', async () =>
     own: pool.at(machineAt(run.world, 0).config.urls.clientAdvertise),
     endpoints: pool,
   };
-  const weighed = await answerOf(run, measureDatabases(cluster, new AbortController().signal));
-  const leaderId = async () => (await answerOf(run, cluster.own.status())).leaderId;
-  expect(weighed.at(-1)?.memberId).toBe(await leaderId());
-  const { members, obstacle } = await answerOf(run, begin(), 30_000);
+  const measured = await resultOf(run, measureDatabases(cluster, new AbortController().signal));
+  const leaderId = async () => (await resultOf(run, cluster.own.status())).leaderId;
+  expect(measured.at(-1)?.memberId).toBe(await leaderId());
+  const { members, obstacle } = await resultOf(run, begin(), 30_000);
   expect(obstacle).toBeUndefined();
   expect(members.map(({ memberId }) => memberId).toSorted()).toEqual(
-    weighed.map(({ memberId }) => memberId).toSorted(),
+    measured.map(({ memberId }) => memberId).toSorted(),
   );
-  expect(members.at(-1)?.memberId).toBe(weighed.at(-1)?.memberId);
+  expect(members.at(-1)?.memberId).toBe(measured.at(-1)?.memberId);
   for (const { laterBytes } of members) expect(laterBytes).toBeLessThan(1_000_000);
-  expect(await leaderId()).not.toBe(weighed.at(-1)?.memberId);
-  expect(await answerOf(run, cluster.own.get(lockKey))).toBeNull();
+  expect(await leaderId()).not.toBe(measured.at(-1)?.memberId);
+  expect(await resultOf(run, cluster.own.get(lockKey))).toBeNull();
 });
 
 test('S27: disk space is checked again under the lock', async () => {
   const { run, begin } = await fragmented(2 ** 20);
-  expect(await answerOf(run, begin(), 30_000)).toMatchObject({
+  expect(await resultOf(run, begin(), 30_000)).toMatchObject({
     members: [],
     obstacle: { kind: 'refused', refusal: { rule: 'S27' } },
   });
 });
 
 describe('S14: no member is defragmented', () => {
-  const held = (given: string) => ({ kind: 'put', key: lockKey, value: given }) as const;
+  const lockPut = (given: string) => ({ kind: 'put', key: lockKey, value: given }) as const;
 
   test.each<[string, (cluster: Fragmented) => Promise<unknown>, object]>([
     [
@@ -94,16 +94,16 @@ describe('S14: no member is defragmented', () => {
     ],
     [
       'while a person has the cluster paused',
-      ({ run, pool }) => answerOf(run, clientIn(run, pool).put(pauseKey, '{}')),
+      ({ run, pool }) => resultOf(run, clientIn(run, pool).put(pauseKey, '{}')),
       { kind: 'refused', refusal: { command: 'e2d cluster resume' } },
     ],
     [
       'while another node has the lock',
       async ({ run, pool }) => {
         const etcd = clientIn(run, pool);
-        const leaseId = await answerOf(run, etcd.grantLease(600));
-        const put = { ...held('{"node":"n2","change":"restart"}'), leaseId };
-        await answerOf(run, etcd.transact({ conditions: [], success: [put] }));
+        const leaseId = await resultOf(run, etcd.grantLease(600));
+        const put = { ...lockPut('{"node":"n2","change":"restart"}'), leaseId };
+        await resultOf(run, etcd.transact({ conditions: [], success: [put] }));
       },
       { kind: 'busy', holder: 'n2' },
     ],
@@ -119,16 +119,16 @@ describe('S14: no member is defragmented', () => {
         refusal: { sentence: expect.stringContaining('is transferring a copy of its database') },
       },
     ],
-  ])('%s', async (_, happen, obstacle) => {
+  ])('%s', async (_, arrange, obstacle) => {
     const cluster = await fragmented();
-    await happen(cluster);
-    const outcome = await answerOf(cluster.run, cluster.begin(), 30_000);
+    await arrange(cluster);
+    const outcome = await resultOf(cluster.run, cluster.begin(), 30_000);
     expect(outcome).toMatchObject({ members: [], obstacle });
   });
 
   test('if it would stall for longer than allowed', async () => {
     const { run, begin } = await fragmented();
-    const outcome = await answerOf(run, begin(100), 30_000);
+    const outcome = await resultOf(run, begin(100), 30_000);
     expect(outcome).toMatchObject({ members: [], obstacle: { kind: 'tooLong' } });
   });
 });
@@ -146,6 +146,6 @@ test.each([
   for (const { config } of run.world.machines) {
     vi.spyOn(pool.at(config.urls.clientAdvertise), call).mockRejectedValue(fault);
   }
-  const { obstacle } = await answerOf(run, begin());
+  const { obstacle } = await resultOf(run, begin());
   expect(obstacle).toEqual({ kind: 'failed', fault: fault.fault(), ...expected });
 });

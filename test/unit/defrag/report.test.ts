@@ -13,7 +13,7 @@ const database = {
   inUseBytes: free.dbSizeInUseBytes,
 };
 
-function weighing(): ChartRun {
+function measuringRun(): ChartRun {
   const seen = { ...statuses('a', 'c'), mb: status('b', free) };
   return settledVoter(settings('a', { defragMaxStallMs: 30_000 })).send(
     observed(1_000, { members, statuses: seen }),
@@ -21,10 +21,10 @@ function weighing(): ChartRun {
 }
 
 /** Returns a function that gives the log events for the last step of a run. */
-function teller() {
-  const tell = defragmentationLogEvents();
+function eventLogger() {
+  const logEvents = defragmentationLogEvents();
   return ({ snapshot, events }: ChartRun, started = '') =>
-    tell({
+    logEvents({
       snapshot,
       event: events.at(-1) ?? { type: '' },
       effects: started === '' ? [] : [{ kind: 'start', id: started, src: started, input: null }],
@@ -33,10 +33,10 @@ function teller() {
 
 describe('a defragmentation', () => {
   test('is logged before with the expected stall, and after with the measured one', () => {
-    const [run, tell] = [weighing(), teller()];
-    expect(tell(run)).toEqual([]);
+    const [run, logEvents] = [measuringRun(), eventLogger()];
+    expect(logEvents(run)).toEqual([]);
     run.done('weighDefragmentation', [database]);
-    expect(tell(run, 'defragment')).toMatchObject([
+    expect(logEvents(run, 'defragment')).toMatchObject([
       {
         level: 'info',
         news: 'database.fragmented',
@@ -46,7 +46,7 @@ describe('a defragmentation', () => {
       },
     ]);
     run.done('defragment', { members: [{ ...database, laterBytes: 2 ** 20, stallMs: 1_200 }] });
-    expect(tell(run)).toMatchObject([
+    expect(logEvents(run)).toMatchObject([
       {
         news: 'database.defragmented',
         sentence: 'defragmented b from 900.0 MiB to 1.0 MiB in 1.2s (expected: 3s)',
@@ -55,7 +55,7 @@ describe('a defragmentation', () => {
   });
 
   test('that would take too long causes one warning with a remedy', () => {
-    const [run, tell] = [weighing(), teller()];
+    const [run, logEvents] = [measuringRun(), eventLogger()];
     run.done('weighDefragmentation', [{ ...database, expectedMs: 90_000 }]);
     const warning = {
       level: 'warn',
@@ -64,9 +64,9 @@ describe('a defragmentation', () => {
         /about 1m30s, longer than .*\. Run "e2d defrag" at a convenient time/,
       ),
     };
-    expect([...tell(run), ...tell(run)]).toMatchObject([warning]);
+    expect([...logEvents(run), ...logEvents(run)]).toMatchObject([warning]);
     run.send(observed(2_000, { members, statuses: statuses('a', 'b', 'c') }));
-    expect(tell(run)).toEqual([]);
+    expect(logEvents(run)).toEqual([]);
   });
 
   test.each([
@@ -74,8 +74,8 @@ describe('a defragmentation', () => {
     [{ kind: 'failed', fault: { code: 'deadline', message: 'too late' } }, /postponed: too late$/],
     [{ kind: 'tooLong', database }, /b would be unavailable for about 3s$/],
   ] as const)('that was blocked is logged with the reason: %o', (obstacle, expected) => {
-    const [run, tell] = [weighing(), teller()];
+    const [run, logEvents] = [measuringRun(), eventLogger()];
     run.done('weighDefragmentation', [database]).done('defragment', { members: [], obstacle });
-    expect(tell(run)[0]?.sentence).toMatch(expected);
+    expect(logEvents(run)[0]?.sentence).toMatch(expected);
   });
 });

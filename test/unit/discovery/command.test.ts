@@ -19,17 +19,17 @@ test('resolves names, and an unknown name does not hide the others', async () =>
 });
 
 test('aborting a command also kills its child processes', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-command-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'pid');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-command-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, 'pid');
   const stop = new AbortController();
   const found = byCommand(`sleep 600 & echo $! > ${file}.new; mv ${file}.new ${file}; wait`);
-  const cut = expect(found(stop.signal)).rejects.toMatchObject({ code: 'E2D_DISCOVERY' });
+  const rejected = expect(found(stop.signal)).rejects.toMatchObject({ code: 'E2D_DISCOVERY' });
   await expect.poll(() => existsSync(file)).toBe(true);
   const child = Number(readFileSync(file, 'utf8'));
   expect(isRunning(child)).toBe(true);
   stop.abort();
-  await cut;
+  await rejected;
   await expect.poll(() => isRunning(child)).toBe(false);
 });
 

@@ -16,7 +16,7 @@ function follow(commands: readonly string[], isComplete = () => false) {
     },
     clearTimeout: (timer: unknown) => void timers.delete(Number(timer)),
   };
-  const tell = (text: string) => void told.push(text);
+  const logMessage = (text: string) => void told.push(text);
   const watch = followDiscovery({
     methods: commands.map((argument): DiscoveryMethod => ({ name: 'exec', argument })),
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
@@ -25,7 +25,7 @@ function follow(commands: readonly string[], isComplete = () => false) {
     clock,
     ownAddresses: () => ['10.0.0.1', '10.1.0.1'],
     onFound: (addresses) => void found.push([...addresses]),
-    log: { info: tell, warn: tell },
+    log: { info: logMessage, warn: logMessage },
   });
   onTestFinished(watch.stop);
   const turn = async () => {
@@ -55,7 +55,7 @@ test('S1: a failing source keeps its last result, is logged once, and is retried
   const once = `test -e ${flag} && { echo gone >&2; exit 3; }; touch ${flag}; echo 10.0.0.1`;
   const { found, told, pauses, watch, turn } = follow([once], () => true);
   onTestFinished(async () => (await import('node:fs')).rmSync(flag, { force: true }));
-  for (let look = 0; look < 4; look += 1) await turn();
+  for (let poll = 0; poll < 4; poll += 1) await turn();
   expect(found).toEqual(Array(4).fill(['10.0.0.1:7980']));
   expect(pauses).toEqual([0, 60_000, 5_000, 10_000, 20_000]);
   expect(told).toEqual([

@@ -16,7 +16,9 @@ test.each<DiscoveryMethod>([
 
 test('a failing source does not hide the others, and a directory is not written to', async () => {
   const failing: DiscoveryMethod = { name: 'exec', argument: 'exit 1' };
-  const folder: DiscoveryMethod = { name: 'file', argument: '/proc/none' };
-  expect(await find(failing, folder)).toBeNull();
-  expect(await find(failing, folder, { name: 'static', argument: '127.0.0.1' })).toBe('127.0.0.1');
+  const directorySource: DiscoveryMethod = { name: 'file', argument: '/proc/none' };
+  expect(await find(failing, directorySource)).toBeNull();
+  expect(await find(failing, directorySource, { name: 'static', argument: '127.0.0.1' })).toBe(
+    '127.0.0.1',
+  );
 });

@@ -3,7 +3,7 @@ import { systemClock } from '../../../src/clock/clock.ts';
 import { findOwnMachine } from '../../../src/discovery/own-machine.ts';
 
 test('retries a cloud that is unreachable at startup, and warns until it responds', async () => {
-  const [pauses, told]: [number[], string[]] = [[], []];
+  const [pauses, messages]: [number[], string[]] = [[], []];
   const clock = {
     setTimeout: (run: () => void, ms: number) => {
       pauses.push(ms);
@@ -11,18 +11,18 @@ test('retries a cloud that is unreachable at startup, and warns until it respond
     },
     clearTimeout: (timer: unknown) => clearImmediate(timer as NodeJS.Immediate),
   };
-  const tell = (text: string) => void told.push(text);
-  let answers = false;
+  const logMessage = (text: string) => void messages.push(text);
+  let isReachable = false;
   const machine = await findOwnMachine(
     [{ name: 'aws-autoscaling-group', argument: '' }],
     {
       clock,
-      log: { info: tell, warn: tell },
+      log: { info: logMessage, warn: logMessage },
       isAwaited: true,
       signal: new AbortController().signal,
     },
     async () => {
-      if (!answers) throw new Error('no answer');
+      if (!isReachable) throw new Error('no answer');
       return { machine: 'i-1', zone: 'eu-1a' };
     },
   );
@@ -31,10 +31,10 @@ test('retries a cloud that is unreachable at startup, and warns until it respond
   expect(machine?.warnings()).toEqual([expect.stringContaining('(no answer)')]);
   await expect.poll(() => pauses.at(-1)).toBe(60_000);
   expect(pauses.slice(0, 5)).toEqual([0, 1_000, 2_000, 4_000, 8_000]);
-  answers = true;
+  isReachable = true;
   await expect.poll(() => machine?.place).toEqual({ machine: 'i-1', zone: 'eu-1a' });
   expect(machine?.warnings()).toEqual([]);
-  expect(told).toHaveLength(2);
+  expect(messages).toHaveLength(2);
   const { length } = pauses;
   for (let turn = 0; turn < 5; turn += 1) await new Promise(setImmediate);
   expect(pauses).toHaveLength(length);
@@ -42,11 +42,11 @@ test('retries a cloud that is unreachable at startup, and warns until it respond
 
 test('a node that has data or is being stopped does not wait for a hanging cloud', async () => {
   const stop = new AbortController();
-  const parts = { clock: systemClock, log: console, signal: stop.signal };
+  const deps = { clock: systemClock, log: console, signal: stop.signal };
   const find = (isAwaited: boolean) =>
     findOwnMachine(
       [{ name: 'ec2-tags', argument: 'role=etcd' }],
-      { ...parts, isAwaited },
+      { ...deps, isAwaited },
       () => new Promise(() => undefined),
     );
   const withData = await find(false);
@@ -59,7 +59,7 @@ test('a node that has data or is being stopped does not wait for a hanging cloud
 
 test('non-cloud sources are not queried', async () => {
   const { signal } = new AbortController();
-  const parts = { clock: systemClock, log: console, isAwaited: true, signal };
+  const deps = { clock: systemClock, log: console, isAwaited: true, signal };
   const ask = () => Promise.reject(new Error('asked'));
-  expect(await findOwnMachine([{ name: 'dns', argument: 'etcd' }], parts, ask)).toBeNull();
+  expect(await findOwnMachine([{ name: 'dns', argument: 'etcd' }], deps, ask)).toBeNull();
 });

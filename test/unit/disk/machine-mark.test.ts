@@ -18,20 +18,23 @@ import {
 import { LoopbackBlock } from '../../support/loopback.ts';
 
 test('the marker stores the mount, backup store and log position independently', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  expect(await readMachineMarker(place)).toBeNull();
-  await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'state') },
+  };
+  expect(await readMachineMarker(location)).toBeNull();
+  await writeMachineMarker(location, { mountPoint: '/mnt/disk' });
   const store = { url: 'file:///backup', id: 's1' };
   const reach = { memberId: 'a', clusterId: 'b', index: 9 };
   const [path] = await Promise.all([
-    writeMachineMarker(place, { store }),
-    writeMachineMarker(place, { reach }),
+    writeMachineMarker(location, { store }),
+    writeMachineMarker(location, { reach }),
   ]);
-  expect(path.startsWith(join(folder, 'state'))).toBe(true);
-  expect(await readMachineMarker(place)).toEqual({
-    dataDir: place.dataDir,
+  expect(path.startsWith(join(directory, 'state'))).toBe(true);
+  expect(await readMachineMarker(location)).toEqual({
+    dataDir: location.dataDir,
     mountPoint: '/mnt/disk',
     isApart: false,
     peerUrl: null,
@@ -39,26 +42,29 @@ test('the marker stores the mount, backup store and log position independently',
     reach,
     edition: 3,
   });
-  expect(await readMachineMarker({ ...place, dataDir: join(folder, 'other') })).toBeNull();
+  expect(await readMachineMarker({ ...location, dataDir: join(directory, 'other') })).toBeNull();
 });
 
 test('fields that a later e2d added to the marker are preserved', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  const path = await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
-  await writeFile(path, JSON.stringify({ ...(await readMachineMarker(place)), ofLater: [7] }));
-  await writeMachineMarker(place, { mountPoint: '/mnt/other' });
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'state') },
+  };
+  const path = await writeMachineMarker(location, { mountPoint: '/mnt/disk' });
+  await writeFile(path, JSON.stringify({ ...(await readMachineMarker(location)), ofLater: [7] }));
+  await writeMachineMarker(location, { mountPoint: '/mnt/other' });
   const written = JSON.parse(await readFile(path, 'utf8'));
   expect(written).toMatchObject({ mountPoint: '/mnt/other', ofLater: [7] });
 });
 
 test('S1: a member whose data dir has a new name is found', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const env = { STATE_DIRECTORY: join(folder, 'state') };
-  const dataDir = join(folder, 'old');
-  const renamed = { dataDir: join(folder, 'new'), env };
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const env = { STATE_DIRECTORY: join(directory, 'state') };
+  const dataDir = join(directory, 'old');
+  const renamed = { dataDir: join(directory, 'new'), env };
   const [peerUrl, other] = ['http://10.0.0.1:2380', 'http://10.0.0.2:2380'];
   const reach = { memberId: 'a', clusterId: 'b', index: 9 };
   const rememberedIn = await writeMachineMarker({ dataDir, env }, { peerUrl, reach });
@@ -75,71 +81,80 @@ test('S1: a member whose data dir has a new name is found', async () => {
 });
 
 test('S2: container nodes with the same data directory path have separate markers', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  const at = (peerUrl: string) => ({ ...place, peerUrl });
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'state') },
+  };
+  const at = (peerUrl: string) => ({ ...location, peerUrl });
   const host = new LoopbackBlock().next();
   const [one, other] = [at(`https://${host}:2380`), at(`https://${host}:12380`)];
   const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
   onTestFinished(() => void etcd.close());
   await once(etcd, 'listening');
-  const reachOf = (memberId: string) => ({ reach: { memberId, clusterId: 'c', index: 9 } });
+  const positionOf = (memberId: string) => ({ reach: { memberId, clusterId: 'c', index: 9 } });
   // A marker from an older e2d that kept one marker for each data directory.
-  const shared = await writeMachineMarker(place, { peerUrl: one.peerUrl, ...reachOf('a') });
+  const shared = await writeMachineMarker(location, { peerUrl: one.peerUrl, ...positionOf('a') });
   expect(await readMachineMarker(other)).toBeNull();
-  expect(await writeMachineMarker(other, reachOf('b'))).not.toBe(shared);
+  expect(await writeMachineMarker(other, positionOf('b'))).not.toBe(shared);
   expect(await writeMachineMarker(one, { mountPoint: '/data' })).toBe(shared);
-  expect(await readMachineMarker(one)).toMatchObject({ ...reachOf('a'), mountPoint: '/data' });
-  expect(await readMachineMarker(other)).toMatchObject({ ...reachOf('b'), mountPoint: null });
+  expect(await readMachineMarker(one)).toMatchObject({ ...positionOf('a'), mountPoint: '/data' });
+  expect(await readMachineMarker(other)).toMatchObject({ ...positionOf('b'), mountPoint: null });
   expect(await readMachineMarker(at('http://10.0.0.9:2380')), 'it has moved').toMatchObject(
-    reachOf('a'),
+    positionOf('a'),
   );
 });
 
 test('S1: the marker is found after a port change, unless it belongs to another node', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'state') },
+  };
   const host = new LoopbackBlock().next();
-  const at = (port: number) => ({ ...place, peerUrl: `http://${host}:${port}` });
-  const markOf = (mountPoint: string) => expect.objectContaining({ mountPoint });
+  const at = (port: number) => ({ ...location, peerUrl: `http://${host}:${port}` });
+  const markerWith = (mountPoint: string) => expect.objectContaining({ mountPoint });
   await writeMachineMarker(at(2380), { mountPoint: '/first' });
-  expect(await readMachineMarker(at(2390))).toEqual(markOf('/first'));
+  expect(await readMachineMarker(at(2390))).toEqual(markerWith('/first'));
   // A second node on the machine. Its marker is found by its port, and also after a port change.
   const etcd = createServer((socket) => socket.resume().end()).listen(2380, host);
   await once(etcd, 'listening');
   await writeMachineMarker(at(12380), { mountPoint: '/second' });
-  expect(await readMachineMarker(at(12390))).toEqual(markOf('/second'));
+  expect(await readMachineMarker(at(12390))).toEqual(markerWith('/second'));
   etcd.close();
   await once(etcd, 'close');
-  expect(await readMachineMarker(at(12380))).toEqual(markOf('/second'));
-  expect(await readMachineMarker(at(2380))).toEqual(markOf('/first'));
+  expect(await readMachineMarker(at(12380))).toEqual(markerWith('/second'));
+  expect(await readMachineMarker(at(2380))).toEqual(markerWith('/first'));
 });
 
 test('S1: the marker is not stored on the data disk, even if the first directory is on it', async () => {
   const disk = await mkdtemp('/dev/shm/e2d-mark-');
   const machine = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
   onTestFinished(async () => {
-    for (const folder of [disk, machine]) await rm(folder, { recursive: true });
+    for (const directory of [disk, machine]) await rm(directory, { recursive: true });
   });
-  const place = { dataDir: join(disk, 'etcd'), env: { STATE_DIRECTORY: `${disk}:${machine}` } };
-  const path = await writeMachineMarker(place, { mountPoint: '/dev/shm' });
+  const location = { dataDir: join(disk, 'etcd'), env: { STATE_DIRECTORY: `${disk}:${machine}` } };
+  const path = await writeMachineMarker(location, { mountPoint: '/dev/shm' });
   expect(path.startsWith(machine)).toBe(true);
-  expect(await readMachineMarker(place)).toMatchObject({ mountPoint: '/dev/shm' });
+  expect(await readMachineMarker(location)).toMatchObject({ mountPoint: '/dev/shm' });
 });
 
 test('a damaged marker does not block a node that has data, and is rewritten', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const place = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'state') } };
-  const path = await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const location = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'state') },
+  };
+  const path = await writeMachineMarker(location, { mountPoint: '/mnt/disk' });
   await writeFile(path, '');
-  await expect(readMachineMarker(place)).rejects.toMatchObject({ code: 'E2D_MARK_DAMAGED' });
-  await mkdir(join(place.dataDir, 'member'), { recursive: true });
-  expect(await readMachineMarker(place)).toBeNull();
-  await writeMachineMarker(place, { mountPoint: '/mnt/disk' });
-  expect(await readMachineMarker(place)).toMatchObject({ mountPoint: '/mnt/disk' });
+  await expect(readMachineMarker(location)).rejects.toMatchObject({ code: 'E2D_MARK_DAMAGED' });
+  await mkdir(join(location.dataDir, 'member'), { recursive: true });
+  expect(await readMachineMarker(location)).toBeNull();
+  await writeMachineMarker(location, { mountPoint: '/mnt/disk' });
+  expect(await readMachineMarker(location)).toMatchObject({ mountPoint: '/mnt/disk' });
 });
 
 describe('mounts', () => {

@@ -6,25 +6,25 @@ import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine
 import { findMissingDisk, recordDisk } from '../../../src/disk/missing-disk.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
-async function folderIn(parent: string): Promise<string> {
-  const folder = await mkdtemp(join(parent, 'e2d-disk-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  return folder;
+async function directoryIn(parent: string): Promise<string> {
+  const directory = await mkdtemp(join(parent, 'e2d-disk-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  return directory;
 }
 
 test('S1: a container detects the empty mount point of a disk that is mounted late', async () => {
-  const env = { STATE_DIRECTORY: await folderIn(tmpdir()) };
-  const onDisk = { dataDir: await folderIn('/dev/shm'), env };
+  const env = { STATE_DIRECTORY: await directoryIn(tmpdir()) };
+  const onDisk = { dataDir: await directoryIn('/dev/shm'), env };
   await recordDisk(onDisk);
   expect(await readMachineMarker(onDisk)).toMatchObject({ mountPoint: '/dev/shm', isApart: true });
   expect(await findMissingDisk(onDisk.dataDir, onDisk)).toBeNull();
 
-  const bare = { dataDir: await folderIn(tmpdir()), env };
+  const bare = { dataDir: await directoryIn(tmpdir()), env };
   await writeMachineMarker(bare, { isApart: true });
   const missing = { problem: expect.stringContaining('was on a separate disk') };
   expect(await findMissingDisk(bare.dataDir, bare)).toMatchObject(missing);
   expect(await findMissingDisk(join(bare.dataDir, 'e2d'), bare)).toMatchObject(missing);
-  expect(await findMissingDisk(await folderIn(tmpdir()), bare)).toBeNull();
+  expect(await findMissingDisk(await directoryIn(tmpdir()), bare)).toBeNull();
 
   // The marker now has a different port, and nothing shows that it belongs to another node.
   const host = new LoopbackBlock().next();

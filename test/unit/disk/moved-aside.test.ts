@@ -12,9 +12,9 @@ import { plan } from '../../support/bound-to-go-back.ts';
 import { identity } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';
 
-const lookMs = 1_800_000;
+const checkIntervalMs = 1_800_000;
 /** Ten days. */
-const looks = 480;
+const checkCount = 480;
 let dataDir: string;
 beforeEach(() => {
   dataDir = mkdtempSync(join(tmpdir(), 'e2d-aside-'));
@@ -22,7 +22,7 @@ beforeEach(() => {
 afterEach(() => rmSync(dataDir, { recursive: true }));
 
 /** Whether data that e2d moves aside still exists after ten days without a restart of e2d. */
-async function isThereLater(known: Identity): Promise<boolean> {
+async function existsAfterTenDays(known: Identity): Promise<boolean> {
   let now = Date.now();
   const clock = { ...systemClock, wallTime: () => new Date(now) };
   const config = await load({ flags: { 'data-dir': dataDir } });
@@ -33,17 +33,17 @@ async function isThereLater(known: Identity): Promise<boolean> {
   await writeIdentity(config.stateDir, known);
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
   const movedTo = await host.moveDataAside('removed');
-  for (let look = 0; look <= looks; look += 1) {
+  for (let check = 0; check <= checkCount; check += 1) {
     await host.expireMovedAside();
-    now += lookMs;
+    now += checkIntervalMs;
   }
   return existsSync(movedTo ?? '');
 }
 
 test('S3: moved-aside data expires without a restart of e2d', async () => {
-  expect(await isThereLater(identity('a', { memberId: 'a1' }))).toBe(false);
+  expect(await existsAfterTenDays(identity('a', { memberId: 'a1' }))).toBe(false);
 });
 
 test('S18: data from before a restore is kept while no peer has followed the restore', async () => {
-  expect(await isThereLater(identity('a', { plan: { stage: 'launched', plan } }))).toBe(true);
+  expect(await existsAfterTenDays(identity('a', { plan: { stage: 'launched', plan } }))).toBe(true);
 });

@@ -8,7 +8,7 @@ import { nodeOn } from '../node/scripted-host.ts';
 
 test('S2: an applied index is recorded only once the local disk also has it', async () => {
   const { resources } = await nodeOn({});
-  const told: number[] = [];
+  const recorded: number[] = [];
   const sizes: (number | undefined)[] = [];
   let index = 20;
   // Like etcd, this answers a quorum read only once all earlier entries are in its log.
@@ -17,20 +17,20 @@ test('S2: an applied index is recorded only once the local disk also has it', as
     status: async () => ({ ...status('a', { raftAppliedIndex: index }), alarms: [] }),
     linearizableRead: () => new Promise((resolve) => waiting.push(resolve)),
   });
-  const looks: (() => void)[] = [];
+  const timers: (() => void)[] = [];
   const clock = {
     nowMs: () => 0,
-    setTimeout: (look: () => void) => looks.push(look),
+    setTimeout: (callback: () => void) => timers.push(callback),
     clearTimeout: () => undefined,
   };
   const host = {
     ...resources.host,
     rememberReach: async ({ index, requiredSize }: LogHighWaterMark) => {
-      told.push(index);
+      recorded.push(index);
       sizes.push(requiredSize);
     },
   };
-  const end = new AbortController();
+  const controller = new AbortController();
   const belonging = { clusterId: 'c1', lineage: 'l1' };
   const node = {
     ...resources,
@@ -44,16 +44,16 @@ test('S2: an applied index is recorded only once the local disk also has it', as
   const ended = rememberReach(
     node as unknown as NodeResources,
     { requiredSize: 1, reason },
-    end.signal,
+    controller.signal,
   );
-  looks.shift()?.();
+  timers.shift()?.();
   await vi.waitFor(() => expect(waiting).toHaveLength(1));
-  expect(told).toEqual([]);
+  expect(recorded).toEqual([]);
   index = 21;
   waiting.shift()?.();
-  await vi.waitFor(() => expect(looks).toHaveLength(1));
-  expect(told).toEqual([20]);
+  await vi.waitFor(() => expect(timers).toHaveLength(1));
+  expect(recorded).toEqual([20]);
   expect(sizes, 'S8: who has joined counts before the order is carried out').toEqual([3]);
-  end.abort(new Error('over'));
+  controller.abort(new Error('over'));
   await expect(ended).rejects.toThrow('over');
 });

@@ -1,7 +1,7 @@
 import { asyncScheduler } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { withCheck$ } from '../../../src/disk/with-check.ts';
-import { hostSurvey } from '../../support/builders.ts';
+import { hostCheck } from '../../support/builders.ts';
 
 test('S1: a failed check is repeated with back-off until it succeeds', async () => {
   vi.useFakeTimers({ now: 0 });
@@ -12,7 +12,7 @@ test('S1: a failed check is repeated with back-off until it succeeds', async () 
     if (seconds.push(Date.now() / 1_000) < 9) throw new Error('EMFILE');
     return result;
   };
-  const survey = hostSurvey({ data: { kind: 'unreadable', problem: 'x' } });
+  const survey = hostCheck({ data: { kind: 'unreadable', problem: 'x' } });
   const seen: unknown[] = [];
   withCheck$(survey, { host: { checkData }, scheduler: asyncScheduler }, false).subscribe(
     ({ check, checkError }) => seen.push(checkError ?? check),

@@ -40,15 +40,15 @@ describe('a key part', () => {
   test.each(kinds.map((one) => [one[0].name, ...one] as const))(
     'for %s sorts like the value, and round-trips through JSON',
     (_, kind, values, sortable) => {
-      const order = (value: unknown) => sortable(value as never);
+      const sortKey = (value: unknown) => sortable(value as never);
       fc.assert(
         fc.property(values, values, (one, other) => {
           expect(signOf(partOf(kind, one), partOf(kind, other))).toBe(
-            signOf(order(one), order(other)),
+            signOf(sortKey(one), sortKey(other)),
           );
           expect(partOf(kind, one)).not.toContain(separator);
           const stored = JSON.parse(JSON.stringify(kind.toJson(one as never)));
-          expect(signOf(order(kind.fromJson(stored)), order(one))).toBe(0);
+          expect(signOf(sortKey(kind.fromJson(stored)), sortKey(one))).toBe(0);
         }),
       );
     },

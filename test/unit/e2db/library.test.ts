@@ -16,15 +16,15 @@ import {
   text,
 } from '../../../src/e2db/index.ts';
 import { describeTable, table, tableOf } from '../../../src/e2db/table.ts';
-import { projectFolder } from '../../architecture/project-files.ts';
+import { projectDirectory } from '../../architecture/project-files.ts';
 
 test('the library loads no daemon code and only three packages', async () => {
   const external = [/^@grpc\//, 'etcd3', 'rxjs'];
-  const input = join(projectFolder, 'src/e2db/index.ts');
+  const input = join(projectDirectory, 'src/e2db/index.ts');
   const bundled = await rolldown({ input, external, platform: 'node', tsconfig: false });
   const { output } = await bundled.generate({ format: 'esm' });
   const [{ imports, moduleIds }] = output;
-  const own = join(projectFolder, 'src/e2db/');
+  const own = join(projectDirectory, 'src/e2db/');
   expect(output).toHaveLength(1);
   expect(moduleIds.filter((id) => !id.startsWith(own) && !id.startsWith('\0'))).toEqual([]);
   const packages = imports.filter((name) => !name.startsWith('node:')).sort();

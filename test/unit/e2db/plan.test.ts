@@ -14,8 +14,8 @@ const people = new RowStore(
 
 test('an index that starts with the primary key returns rows in primary key order', () => {
   const indexes = [['id', 'age']] as const;
-  const place = { root: '/e2db/shop/', name: 'dogs', folder: 'dogs', secrets: undefined };
-  const dogs = new RowStore(table({ id: serial(), age: integer() }, { indexes }), place);
+  const location = { root: '/e2db/shop/', name: 'dogs', folder: 'dogs', secrets: undefined };
+  const dogs = new RowStore(table({ id: serial(), age: integer() }, { indexes }), location);
   const isSorted = (column: string) =>
     planFor(dogs, {}, { columns: [column], backwards: false }).isSorted;
   expect([isSorted('id'), isSorted('age')]).toEqual([true, false]);
@@ -35,10 +35,11 @@ test.each<readonly [object, string | undefined, string]>([
   [or({ id: 1 }, { id: 2 }), undefined, 'reads all rows of people, skips'],
   [{}, 'name', 'reads people by the index name'],
   [{}, 'joined', 'reads all rows of people, sorts the rows in memory by joined'],
-])('%j, ordered by %s: %s', (filter, order, sentence) => {
-  const asked = order === undefined ? undefined : { columns: [order], backwards: false };
-  const plan = planFor(people, filter, asked);
-  const words = explain(people, plan);
-  if (sentence.startsWith('reads') && !sentence.endsWith('skips')) expect(words).toBe(sentence);
-  else expect(words).toContain(sentence);
+])('%j, ordered by %s: %s', (filter, orderBy, expected) => {
+  const ordering = orderBy === undefined ? undefined : { columns: [orderBy], backwards: false };
+  const plan = planFor(people, filter, ordering);
+  const explanation = explain(people, plan);
+  if (expected.startsWith('reads') && !expected.endsWith('skips'))
+    expect(explanation).toBe(expected);
+  else expect(explanation).toContain(expected);
 });

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { codes } from '../../../src/errors/codes.ts';
 
 const sources = ['../../../src/', '../../../machines/']
-  .map((folder) => fileURLToPath(new URL(folder, import.meta.url)))
+  .map((directory) => fileURLToPath(new URL(directory, import.meta.url)))
   .flatMap((root) =>
     readdirSync(root, { recursive: true, encoding: 'utf8' }).map((path) => root + path),
   )
@@ -25,10 +25,10 @@ test('the table holds the codes that are thrown, and no others', () => {
 });
 
 test('a running node exits with 2 only for configuration errors', () => {
-  const ofAsking =
+  const commandOnlyCodes =
     /^E2D_(LOG|NO|NOT_CONFIRMED|ONLY_OBSERVES|SNAPSHOT|UNKNOWN|PKI|BAD_USER|BUNDLE|DB)(_|$)/;
   const final = Object.keys(codes).filter((code) => codes[code]?.exit === 2);
-  expect(final.filter((code) => !ofAsking.test(code))).toEqual([
+  expect(final.filter((code) => !commandOnlyCodes.test(code))).toEqual([
     'E2D_BAD_CONFIG',
     'E2D_BAD_ETCD_ARGS',
     'E2D_ETCD_RELEASES_URL',

@@ -7,7 +7,7 @@ const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
   (name) => !['url', 'close', 'transact'].includes(name),
 );
 /** The only methods that an observer may call. */
-const asking = [
+const readOnlyMethods = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
   ...['keySizes', 'countKeys', 'timeToLive', 'room', 'transfers', 'versions', 'roles', 'hashKv'],
   'wasSentDatabase',
@@ -15,7 +15,7 @@ const asking = [
   ...['snapshot', 'watch', 'grantedTime', 'usersMark'],
 ];
 
-function reading() {
+function readOnlySpy() {
   const reached: string[] = [];
   const method = (name: string) => async () => reached.push(name);
   const all = Object.fromEntries([...names, 'transact'].map((name) => [name, method(name)]));
@@ -24,16 +24,16 @@ function reading() {
 }
 
 test.each(names)('%s reaches etcd only if it is read-only', async (name) => {
-  const { reached, endpoint } = reading();
-  const called = endpoint[name]?.().then(
+  const { reached, endpoint } = readOnlySpy();
+  const result = endpoint[name]?.().then(
     () => 'asked',
     (problem: Error) => problem.message,
   );
-  const isAsking = asking.includes(name);
-  expect(await called).toBe(
-    isAsking ? 'asked' : 'This e2d is in observe mode and makes no changes.',
+  const isReadOnly = readOnlyMethods.includes(name);
+  expect(await result).toBe(
+    isReadOnly ? 'asked' : 'This e2d is in observe mode and makes no changes.',
   );
-  expect(reached).toEqual(isAsking ? [name] : []);
+  expect(reached).toEqual(isReadOnly ? [name] : []);
 });
 
 test('an attempted write is reported, even if the caller ignores the error', async () => {
@@ -54,9 +54,9 @@ test.each([
     { success: [], failure: [{ kind: 'delete', key: 'a' }] },
     false,
   ],
-] as const)('a transaction that %s', async (_, operations, isLetThrough) => {
-  const { reached, endpoint } = reading();
+] as const)('a transaction that %s', async (_, operations, isAllowed) => {
+  const { reached, endpoint } = readOnlySpy();
   const { transact } = endpoint as unknown as EtcdEndpoint;
   await transact({ conditions: [], ...operations }).catch(() => null);
-  expect(reached).toEqual(isLetThrough ? ['transact'] : []);
+  expect(reached).toEqual(isAllowed ? ['transact'] : []);
 });

@@ -5,7 +5,7 @@ import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 /** An endpoint with the given methods. Every other call fails as unavailable. */
 export function scriptedEndpoint(
   url: string,
-  answers: Partial<Omit<EtcdEndpoint, 'close'>> & { close?: () => unknown },
+  methods: Partial<Omit<EtcdEndpoint, 'close'>> & { close?: () => unknown },
 ): EtcdEndpoint {
   const refuse = () => Promise.reject(new EtcdFault('unavailable', `${url} has no answer`));
   return {
@@ -47,8 +47,8 @@ export function scriptedEndpoint(
     grantedTime: refuse,
     usersMark: refuse,
     watch: refuse,
-    ...answers,
-    close: () => void answers.close?.(),
+    ...methods,
+    close: () => void methods.close?.(),
   };
 }
 

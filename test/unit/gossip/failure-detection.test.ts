@@ -82,8 +82,8 @@ describe('a killed node', () => {
     const nodes = await pool.form(3);
     await pool.clock.run(10_000);
     // Raise the incarnation, so that the first messages after the restart look stale.
-    for (let life = 0; life < 5; life += 1) {
-      last(nodes).gossip.setMetadata(Uint8Array.of(1, life));
+    for (let update = 0; update < 5; update += 1) {
+      last(nodes).gossip.setMetadata(Uint8Array.of(1, update));
     }
     await pool.clock.run(2000);
     await pool.kill(last(nodes));
@@ -217,12 +217,12 @@ describe('a node that is slow itself', () => {
     // n1 and n3 cannot reach each other. Only n2 can confirm n3, and n1 is stalled while it does.
     pool.network.passes = (from, to) => ![from, to].every((addr) => addr !== '10.0.0.2');
     const sent = pool.network.packets;
-    const hasAsked = () =>
+    const hasSentIndirectPing = () =>
       sent.slice(-4).some(({ from, bytes }) => {
         const [message] = decodePacket(bytes).messages;
         return from.addr === '10.0.0.1' && message?.type === 'indirectPing';
       });
-    await pool.clock.runUntil(hasAsked, 10_000);
+    await pool.clock.runUntil(hasSentIndirectPing, 10_000);
     pool.stall(first);
     await pool.clock.run(3000);
     pool.resume(first);
@@ -290,10 +290,10 @@ describe('indirect probes', () => {
   test('reply with the requester’s sequence number, and with a nack if the target is down', async () => {
     await pool.form(2);
     await pool.clock.run(2000);
-    const asker = { addr: '10.9.9.9', port: 5 };
+    const requester = { addr: '10.9.9.9', port: 5 };
     const ask = (seqNo: number, target: string) =>
       pool.network.inject(
-        asker,
+        requester,
         { addr: '10.0.0.1', port: POOL_PORT },
         encodePacket([
           {
@@ -306,19 +306,19 @@ describe('indirect probes', () => {
           },
         ]),
       );
-    const answers = () =>
+    const replies = () =>
       pool.network.packets
-        .filter(({ to }) => to.addr === asker.addr)
+        .filter(({ to }) => to.addr === requester.addr)
         .flatMap(({ bytes }) => decodePacket(bytes).messages)
         .map((message) => [message.type, 'seqNo' in message ? message.seqNo : null]);
     ask(77, '10.0.0.2');
     await pool.clock.run(100);
-    expect(answers()).toEqual([['ack', 77]]);
+    expect(replies()).toEqual([['ack', 77]]);
     ask(78, '10.0.0.9');
     await pool.clock.run(300);
-    expect(answers()).toEqual([['ack', 77]]);
+    expect(replies()).toEqual([['ack', 77]]);
     await pool.clock.run(200);
-    expect(answers()).toEqual([
+    expect(replies()).toEqual([
       ['ack', 77],
       ['nack', 78],
     ]);
@@ -340,8 +340,8 @@ describe('indirect probes', () => {
 
   test('two nodes at one address become a standing problem that names both, if it persists', async () => {
     const [node] = await pool.form(2);
-    const standing = () => node?.gossip.activeProblems().map(({ message }) => message);
-    const pinged = async (seconds: number) => {
+    const activeMessages = () => node?.gossip.activeProblems().map(({ message }) => message);
+    const pingFor = async (seconds: number) => {
       for (let at = 0; at < seconds; at += 10) {
         const ping = encodePacket([{ type: 'ping', seqNo: 1, node: 'somebody' }]);
         const to = { addr: '10.0.0.1', port: POOL_PORT };
@@ -350,14 +350,14 @@ describe('indirect probes', () => {
       }
     };
     // For this long, peers may still ping a dead node whose address a new node has taken.
-    await pinged(30);
-    expect(standing()).toEqual([]);
-    await pinged(60);
-    expect(standing()).toEqual([
+    await pingFor(30);
+    expect(activeMessages()).toEqual([]);
+    await pingFor(60);
+    expect(activeMessages()).toEqual([
       expect.stringMatching(/^this node, n1, receives pings for node "somebody" at 10\.0\.0\.1:/),
     ]);
     await pool.clock.run(6 * 60_000);
-    await pinged(30);
-    expect(standing()).toEqual([]);
+    await pingFor(30);
+    expect(activeMessages()).toEqual([]);
   });
 });

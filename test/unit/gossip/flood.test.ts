@@ -7,17 +7,17 @@ import { encodePacket } from '../../support/encode-packet.ts';
 import { VirtualClock } from '../../support/gossip-network.ts';
 import { GossipPool, POOL_PORT } from '../../support/gossip-pool.ts';
 
-const stranger = { addr: '10.9.9.9', port: 9 };
+const unknownSender = { addr: '10.9.9.9', port: 9 };
 const member = { addr: '10.0.0.2', port: 7946 };
 const key = (fill: number) => new Uint8Array(32).fill(fill);
 let clock: VirtualClock;
 let problems: Problems;
-let told: GossipProblem[];
+let reported: GossipProblem[];
 
 beforeEach(() => {
   clock = new VirtualClock();
-  told = [];
-  problems = new Problems(clock, (problem) => told.push(problem));
+  reported = [];
+  problems = new Problems(clock, (problem) => reported.push(problem));
 });
 
 describe('unreadable packets', () => {
@@ -33,14 +33,14 @@ describe('unreadable packets', () => {
 
   test('are decoded up to a limit, then dropped unread, and reported once', async () => {
     const guard = new FloodGuard({ clock, problems });
-    const admitted = flood(guard, stranger, 50_000);
+    const admitted = flood(guard, unknownSender, 50_000);
     expect(admitted).toBeGreaterThan(150);
     expect(admitted).toBeLessThanOrEqual(200);
     // The limit also covers another port of the same sender.
-    expect(flood(guard, { ...stranger, port: 10 }, 1000)).toBe(0);
-    expect(told.map(({ code }) => code)).toEqual(['flooded']);
+    expect(flood(guard, { ...unknownSender, port: 10 }, 1000)).toBe(0);
+    expect(reported.map(({ code }) => code)).toEqual(['flooded']);
     await clock.run(500);
-    const again = flood(guard, stranger, 50_000);
+    const again = flood(guard, unknownSender, 50_000);
     expect(again).toBeGreaterThan(75);
     expect(again).toBeLessThanOrEqual(100);
   });
@@ -48,15 +48,15 @@ describe('unreadable packets', () => {
   test('count by their size', () => {
     const guard = new FloodGuard({ clock, problems });
     let admitted = 0;
-    for (; guard.admits(stranger); admitted += 1) guard.unreadable(stranger, 64 * 1024);
+    for (; guard.admits(unknownSender); admitted += 1) guard.unreadable(unknownSender, 64 * 1024);
     expect(admitted).toBeLessThan(20);
   });
 
   test('from strangers or from one member do not use up another member’s allowance', () => {
     const guard = new FloodGuard({ clock, problems });
     guard.know(member);
-    flood(guard, stranger, 5000);
-    expect(guard.admits(stranger)).toBe(false);
+    flood(guard, unknownSender, 5000);
+    expect(guard.admits(unknownSender)).toBe(false);
     expect(guard.admits(member)).toBe(true);
     flood(guard, member, 5000);
     expect(guard.admits(member)).toBe(false);
@@ -76,14 +76,14 @@ describe('a member of a pool', () => {
     });
     const to = { addr: '10.0.0.1', port: POOL_PORT };
     for (let step = 0; step < 300; step += 1) {
-      for (let packet = 0; packet < 200; packet += 1) pool.network.inject(stranger, to, bytes);
+      for (let packet = 0; packet < 200; packet += 1) pool.network.inject(unknownSender, to, bytes);
       await pool.clock.run(100);
     }
     const changes = [first, second].flatMap((node) => node?.events.map(({ type }) => type) ?? []);
     expect(changes).not.toContain('suspected');
     expect(first?.problems.map(({ code }) => code)).toEqual(['wrongKey', 'flooded']);
-    const standing = first?.gossip.activeProblems().map(({ subject }) => subject);
-    expect(standing).toEqual(['10.9.9.9', 'packets']);
+    const activeSubjects = first?.gossip.activeProblems().map(({ subject }) => subject);
+    expect(activeSubjects).toEqual(['10.9.9.9', 'packets']);
   });
 });
 
@@ -95,13 +95,13 @@ describe('a wrong key', () => {
       report();
       await clock.run(60_000 - 1);
     }
-    expect(told).toHaveLength(1);
+    expect(reported).toHaveLength(1);
     expect(problems.standing(new Set(['wrongKey']))).toHaveLength(1);
     await clock.run(60_000);
     problems.clearIfQuiet('wrongKey', '10.0.0.2');
     expect(problems.standing(new Set(['wrongKey']))).toEqual([]);
     report();
-    expect(told).toHaveLength(2);
+    expect(reported).toHaveLength(2);
   });
 
   test('is not reported repeatedly if a node with the right key shares the address', async () => {
@@ -110,7 +110,7 @@ describe('a wrong key', () => {
       problems.clearIfQuiet('wrongKey', '10.0.0.2');
       await clock.run(1000);
     }
-    expect(told).toHaveLength(1);
+    expect(reported).toHaveLength(1);
   });
 
   test('stops being a standing problem when no more packets arrive', async () => {
@@ -127,7 +127,7 @@ describe('a wrong key', () => {
       await clock.run(60_000);
     }
     // At most twenty reports a minute, and at most a thousand tracked addresses.
-    expect(told).toHaveLength(200 * 20);
+    expect(reported).toHaveLength(200 * 20);
   });
 });
 

@@ -76,8 +76,8 @@ describe('nodes that search for each other', () => {
     const alone = await pool.start('n9', { bootstrap: ['10.0.0.9:7946'] });
     await pool.clock.run(100);
     expect(alone.gossip.seeksNobody()).toBe(true);
-    const told = node.problems.filter(({ code }) => code === 'silentAddress');
-    expect(told.map(({ message }) => message)).toEqual([
+    const reported = node.problems.filter(({ code }) => code === 'silentAddress');
+    expect(reported.map(({ message }) => message)).toEqual([
       `no node answers at gossip address ${bootstrap[2]}; this node (${bootstrap[0]}) ` +
         'keeps trying',
     ]);
@@ -194,8 +194,8 @@ describe('a partitioned pool', () => {
     const nodes = await pool.form(4, { settings: { tcpTimeoutMs: 500 } });
     await pool.clock.run(60_000);
     pool.network.partition(['10.0.0.1', '10.0.0.2'], ['10.0.0.3', '10.0.0.4']);
-    const cut = () => nodes.every((node) => aliveNames(node).length === 2);
-    await pool.clock.runUntil(cut, 60_000);
+    const isPartitioned = () => nodes.every((node) => aliveNames(node).length === 2);
+    await pool.clock.runUntil(isPartitioned, 60_000);
     // By now the deaths are no longer gossiped, so only searching for the missing nodes can help.
     await pool.clock.run(2000);
     pool.network.heal();
@@ -312,12 +312,12 @@ describe('one name at two addresses', () => {
       settings,
       incarnation: 2,
     });
-    const placeOf3 = ({ gossip }: PoolNode) => gossip.view().members.get('n3')?.addr;
-    const hasMoved = () => [first, second].every((one) => placeOf3(one) === '10.0.0.33');
+    const addressOfN3 = ({ gossip }: PoolNode) => gossip.view().members.get('n3')?.addr;
+    const hasMoved = () => [first, second].every((one) => addressOfN3(one) === '10.0.0.33');
     await pool.clock.runUntil(hasMoved, 60_000);
     expect(first.problems.map(({ code }) => code)).toEqual(['nameConflict']);
-    const standing = [first, second, moved].flatMap(({ gossip }) => gossip.activeProblems());
-    expect(standing).toEqual([]);
+    const activeProblems = [first, second, moved].flatMap(({ gossip }) => gossip.activeProblems());
+    expect(activeProblems).toEqual([]);
   });
 
   test('returns from a cloned node to the original once the original responds', async () => {

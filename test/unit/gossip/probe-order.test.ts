@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { ProbeOrder } from '../../../src/gossip/probe-order.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 
-const everybody = () => true;
-const nothing = () => {};
+const anyNode = () => true;
+const noop = () => {};
 
 describe('the probe order', () => {
   test('every round includes each node once, in varying order', () => {
@@ -11,7 +11,7 @@ describe('the probe order', () => {
     for (const name of ['a', 'b', 'c', 'd']) order.add(name);
     const rounds = new Set<string>();
     for (let round = 0; round < 20; round += 1) {
-      const names = [1, 2, 3, 4].map(() => order.take(everybody, nothing));
+      const names = [1, 2, 3, 4].map(() => order.take(anyNode, noop));
       expect([...names].sort()).toEqual(['a', 'b', 'c', 'd']);
       rounds.add(names.join(''));
     }
@@ -20,12 +20,12 @@ describe('the probe order', () => {
 
   test('skips unwanted nodes, and returns nothing if none is left', () => {
     const order = new ProbeOrder(new SeededRandom(1));
-    expect(order.take(everybody, nothing)).toBeUndefined();
+    expect(order.take(anyNode, noop)).toBeUndefined();
     order.add('a');
     order.add('b');
     const onlyB = (name: string) => name === 'b';
-    expect([1, 2, 3].map(() => order.take(onlyB, nothing))).toEqual(['b', 'b', 'b']);
-    expect(order.take(() => false, nothing)).toBeUndefined();
+    expect([1, 2, 3].map(() => order.take(onlyB, noop))).toEqual(['b', 'b', 'b']);
+    expect(order.take(() => false, noop)).toBeUndefined();
   });
 
   test('an addition and a removal in mid-round neither repeat nor skip a node', () => {
@@ -33,17 +33,17 @@ describe('the probe order', () => {
     for (let attempt = 0; attempt < 50; attempt += 1) {
       const order = new ProbeOrder(random);
       for (const name of ['a', 'b', 'c', 'd']) order.add(name);
-      const taken = [order.take(everybody, nothing), order.take(everybody, nothing)];
+      const taken = [order.take(anyNode, noop), order.take(anyNode, noop)];
       order.add('new');
       const removed = ['a', 'b', 'c', 'd'].find((name) => !taken.includes(name));
       order.remove(removed ?? '');
       order.remove('unknown');
       let wrapped = false;
-      const note = () => {
+      const onWrap = () => {
         wrapped = true;
       };
       for (;;) {
-        const name = order.take(everybody, note);
+        const name = order.take(anyNode, onWrap);
         if (wrapped) break;
         taken.push(name);
       }
@@ -58,8 +58,8 @@ describe('the probe order', () => {
     const order = new ProbeOrder(new SeededRandom(1));
     order.add('a');
     order.add('b');
-    order.take(everybody, nothing);
-    order.take(everybody, nothing);
-    expect(order.take(everybody, () => order.remove('a'))).toBe('b');
+    order.take(anyNode, noop);
+    order.take(anyNode, noop);
+    expect(order.take(anyNode, () => order.remove('a'))).toBe('b');
   });
 });

@@ -14,12 +14,12 @@ beforeEach(() => {
 
 afterEach(() => pool.stop());
 
-const stranger = { addr: '10.9.9.9', port: 9 };
+const unknownSender = { addr: '10.9.9.9', port: 9 };
 const key = (fill: number) => new Uint8Array(32).fill(fill);
 const plainVsn = Uint8Array.of(1, 5, 2, 0, 0, 0);
 
 function inject(messages: readonly PacketMessage[], to = '10.0.0.1') {
-  pool.network.inject(stranger, { addr: to, port: POOL_PORT }, encodePacket(messages));
+  pool.network.inject(unknownSender, { addr: to, port: POOL_PORT }, encodePacket(messages));
 }
 
 function alive(changes: Partial<Alive>): Alive {
@@ -82,7 +82,7 @@ describe('keys', () => {
     const node = await pool.start('n1', { keyring: new Keyring([key(1)]) });
     const bytes = encodePacket([alive({})], { keyring: new Keyring([key(2)]) });
     const to = { addr: '10.0.0.1', port: POOL_PORT };
-    for (let packet = 0; packet < 10; packet += 1) pool.network.inject(stranger, to, bytes);
+    for (let packet = 0; packet < 10; packet += 1) pool.network.inject(unknownSender, to, bytes);
     expect(aliveNames(node)).toEqual(['n1']);
     expect(node.problems).toHaveLength(1);
     expect(node.problems[0]?.message).toContain('10.9.9.9:9 uses a different gossip key');
@@ -195,8 +195,8 @@ describe('hostile packets', () => {
         fc.constantFrom(0, 1, 2, 3, 4, 5, 7, 8, 9, 11, 12, 244),
         garbage,
         (type, bytes) => {
-          pool.network.inject(stranger, to, Uint8Array.of(type, ...bytes));
-          pool.network.inject(stranger, to, bytes);
+          pool.network.inject(unknownSender, to, Uint8Array.of(type, ...bytes));
+          pool.network.inject(unknownSender, to, bytes);
         },
       ),
       { numRuns: 500, seed: 4 },
@@ -312,9 +312,9 @@ describe('hostile streams', () => {
 
   test('that stay idle do not block a real request, however many there are', async () => {
     await pool.start('n1', { settings: { maxStreams: 2, compress: false } });
-    const question = encodeStream({ type: 'ping', seqNo: 3, node: 'n1' }, { role: 'dialler' });
-    const silent = Array.from({ length: 20 }, () => ask([]));
-    const results = await Promise.all([...silent, ask([question])]);
+    const request = encodeStream({ type: 'ping', seqNo: 3, node: 'n1' }, { role: 'dialler' });
+    const idle = Array.from({ length: 20 }, () => ask([]));
+    const results = await Promise.all([...idle, ask([request])]);
     expect(results.at(-1)?.answer[0]).toBe(2);
     expect(results.every(({ closed }) => closed)).toBe(true);
   });

@@ -31,13 +31,13 @@ import { refusal } from '../config/machine.ts';
 /** Regression tests for fuzzing finds. Each input here once cost too much or broke its parser. */
 const long = 'x'.repeat(100_000);
 const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
-let folder = '';
+let directory = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-bounds-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-bounds-'));
 });
 
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
 function thrown(work: () => unknown): string {
   try {
@@ -48,7 +48,7 @@ function thrown(work: () => unknown): string {
   throw new Error('it was taken');
 }
 
-function found(yaml: string): readonly string[] {
+function problemsIn(yaml: string): readonly string[] {
   const findings = createFindings();
   fromFile('/c', yaml, findings);
   return findings.problems;
@@ -59,7 +59,7 @@ describe('a configuration', () => {
     const flags = { ...options };
     expect(readArguments([`--${long}`], flags).problems.join().length).toBeLessThan(300);
     const [key, name] = [long.slice(0, 1_000), long.slice(0, 500)];
-    expect(found(`${key}: a\n${name}: b`).join().length).toBeLessThan(300);
+    expect(problemsIn(`${key}: a\n${name}: b`).join().length).toBeLessThan(300);
     expect((await refusal({ flags: { 'health-check-interval': long } })).length).toBeLessThan(700);
     const text = await refusal({ flags: { name: 'a b' }, env: { [`E2D_${long}`]: 'x' } });
     expect(text.length).toBeLessThan(1_000);
@@ -71,14 +71,14 @@ describe('a configuration', () => {
     const { message } = badConfig({ problems, warnings: problems }, 'h');
     expect(message).toContain('Found 5000 problems');
     expect(message.match(/and 4970 more/g)).toHaveLength(2);
-    expect(found('a: [\n'.repeat(500)).length).toBeLessThanOrEqual(5);
+    expect(problemsIn('a: [\n'.repeat(500)).length).toBeLessThanOrEqual(5);
     const unknown = Array.from({ length: 500 }, (_, at) => `option-${at}: x`).join('\n');
-    expect(found(unknown).length).toBeLessThan(25);
-    expect(found(unknown).at(-1)).toBe('/c has more problems, which are not shown.');
+    expect(problemsIn(unknown).length).toBeLessThan(25);
+    expect(problemsIn(unknown).at(-1)).toBe('/c has more problems, which are not shown.');
   });
 
   test('that is too long or endless is not read', () => {
-    expect(found(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
+    expect(problemsIn(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
     const { readFile } = realHostEnvironment();
     expect(thrown(() => readFile('/dev/zero'))).toBe('it is larger than 1048576 bytes');
     expect(readFile('/dev/null')).toBe('');
@@ -94,26 +94,26 @@ describe('a configuration', () => {
 
 describe('a file in the state directory', () => {
   const readers = [
-    ['identity.json', () => readIdentity(folder)],
-    ['etcd.pid', () => readPidFile(folder)],
-    ['e2d.lock', () => acquireStateLock(folder)],
+    ['identity.json', () => readIdentity(directory)],
+    ['etcd.pid', () => readPidFile(directory)],
+    ['e2d.lock', () => acquireStateLock(directory)],
   ] as const;
 
   test.each(readers)('%s is not read if it is far too long', async (name, read) => {
-    await writeFile(join(folder, name), `"${' '.repeat(2 ** 20)}"`);
+    await writeFile(join(directory, name), `"${' '.repeat(2 ** 20)}"`);
     await expect(read()).rejects.toThrow('1048578 bytes exceeds the limit of 1048576');
-    await rm(join(folder, name));
+    await rm(join(directory, name));
   });
 
   test('of any other kind has the same size limit', async () => {
-    await writeFile(join(folder, 'manifest.json'), ' '.repeat(2 ** 20 + 1));
-    await expect(readSmallFile(join(folder, 'manifest.json'))).rejects.toThrow(
+    await writeFile(join(directory, 'manifest.json'), ' '.repeat(2 ** 20 + 1));
+    await expect(readSmallFile(join(directory, 'manifest.json'))).rejects.toThrow(
       'exceeds the limit of 1048576',
     );
   });
 
   test('that claims giant database pages is damaged, and allocates no memory for them', async () => {
-    const path = join(folder, 'db');
+    const path = join(directory, 'db');
     for (const [offset, value] of [
       [8, 2n ** 31n],
       [8, 0n],
@@ -159,8 +159,8 @@ describe('external input', () => {
 
   test('is truncated in error messages', () => {
     expect(new EtcdFault('unknown', long).message.length).toBeLessThan(2_100);
-    const fault = { place: 's3://b', doing: `read "${long}"`, detail: `\u001b[2J${long}` };
-    const { message } = storeError('failed', fault);
+    const operation = { place: 's3://b', doing: `read "${long}"`, detail: `\u001b[2J${long}` };
+    const { message } = storeError('failed', operation);
     expect(message.length).toBeLessThan(2_000);
     expect(message).not.toMatch(/\p{Cc}/u);
     expect(thrown(() => parseStoreUrl(`s3://${long}`)).length).toBeLessThan(500);
@@ -171,9 +171,9 @@ describe('external input', () => {
     const { liveness: _, ...announced } = peer('a');
     const bytes = Buffer.from(encodeAnnouncement(announced) ?? []);
     expect(decodeAnnouncement(bytes)).toEqual(announced);
-    const steering = JSON.parse(bytes.toString()) as unknown[];
-    steering[2] = 'a\u001b[2J';
-    expect(decodeAnnouncement(Buffer.from(JSON.stringify(steering)))).toBeNull();
+    const tampered = JSON.parse(bytes.toString()) as unknown[];
+    tampered[2] = 'a\u001b[2J';
+    expect(decodeAnnouncement(Buffer.from(JSON.stringify(tampered)))).toBeNull();
     const padded = Buffer.concat([bytes, Buffer.alloc(513 - bytes.length, ' ')]);
     expect(decodeAnnouncement(padded)).toBeNull();
   });

@@ -9,7 +9,7 @@ import { renderStatus } from '../../../src/cli/status/render.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
 import { record } from '../../hostile/targets/catalogue.ts';
-import { Service } from '../../hostile/targets/store.ts';
+import { MockS3Service } from '../../hostile/targets/store.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
 import { degraded } from '../cli/status-example.ts';
 
@@ -17,41 +17,41 @@ import { degraded } from '../cli/status-example.ts';
  * Regression tests for fuzzing finds. Each input here once cost too much or sent control sequences
  * to a terminal.
  */
-const steering = '\u001b]0;title\u0007\u009b2J\u202e';
+const controlSequence = '\u001b]0;title\u0007\u009b2J\u202e';
 const long = 'x'.repeat(100_000);
 const deep = `${'['.repeat(20_000)}${']'.repeat(20_000)}`;
-const steers = /(?!\n)[\p{Cc}\p{Cf}]/u;
+const controlCharacter = /(?!\n)[\p{Cc}\p{Cf}]/u;
 const bounds = { signal: new AbortController().signal };
 
 describe('control sequences do not reach the terminal', () => {
   test('from a node’s status', () => {
-    const node = { ...degraded.node, name: steering };
-    const text = renderStatus({ ...degraded, node, warnings: [steering] });
+    const node = { ...degraded.node, name: controlSequence };
+    const text = renderStatus({ ...degraded, node, warnings: [controlSequence] });
     expect(text).toContain('?]0;title?');
-    expect(text).not.toMatch(steers);
-    expect(table(['A'], [[steering], [long]]).join('\n')).not.toMatch(steers);
+    expect(text).not.toMatch(controlCharacter);
+    expect(table(['A'], [[controlSequence], [long]]).join('\n')).not.toMatch(controlCharacter);
   });
 
   test('from an error or a warning', () => {
-    const error = new E2dError(steering, { code: 'E2D_X', remedy: steering });
-    expect(presentError(error, { verbose: true })).not.toMatch(steers);
-    let told = '';
+    const error = new E2dError(controlSequence, { code: 'E2D_X', remedy: controlSequence });
+    expect(presentError(error, { verbose: true })).not.toMatch(controlCharacter);
+    let output = '';
     const terminal = {
       out: () => undefined,
       err: (text: string) => {
-        told += text;
+        output += text;
       },
       errIsTerminal: true,
     };
-    printWarnings([`${steering}\nforged`], { terminal });
-    expect(told).toBe('Warning: ?]0;title??2J??forged\n');
+    printWarnings([`${controlSequence}\nforged`], { terminal });
+    expect(output).toBe('Warning: ?]0;title??2J??forged\n');
   });
 
   test('from etcd’s last log lines, however deeply they nest', () => {
     const exit = { code: 1, signal: null } as const;
-    const fields = `"a":"${JSON.stringify(steering).slice(1, -1)}","b":${deep}`;
+    const fields = `"a":"${JSON.stringify(controlSequence).slice(1, -1)}","b":${deep}`;
     const line = `{"level":"fatal","msg":"gone","error":"\\u001b[2J",${fields}}\n`;
-    for (const log of [line, `panic: ${steering}\n`]) {
+    for (const log of [line, `panic: ${controlSequence}\n`]) {
       const { sentence, evidence } = classifyExit(exit, log);
       expect(`${sentence} ${evidence}`).toMatch(/gone|panic/);
       expect(`${sentence} ${evidence}`).not.toMatch(/\p{Cc}/u);
@@ -70,20 +70,20 @@ async function listed(objects: Readonly<Record<string, string>>) {
   const good = { 'good/etcd.backup.gz': 'x', 'good/_etcd_backup.meta': meta(1_795_000_000) };
   const listing = await new Catalogue(new MemoryStore({ ...good, ...objects }).open()).list(bounds);
   expect(listing.entries.map(({ id }) => id)).toEqual(['good']);
-  expect(renderSnapshots(listing, { place: steering, nowMs: 1_795_000_000_000 })).not.toMatch(
-    steers,
-  );
+  expect(
+    renderSnapshots(listing, { place: controlSequence, nowMs: 1_795_000_000_000 }),
+  ).not.toMatch(controlCharacter);
   return listing.problems.join('\n');
 }
 
 describe('a catalogue', () => {
-  test.each([steering, long])(
+  test.each([controlSequence, long])(
     'skips and reports a directory with the invalid name %#',
     async (name) => {
       const files = { [`${name}/etcd.backup.gz`]: 'x', [`${name}/_etcd_backup.meta`]: meta(1) };
       const problems = await listed(files);
       expect(problems).toContain('whose name is not a valid snapshot ID');
-      expect(problems).not.toMatch(steers);
+      expect(problems).not.toMatch(controlCharacter);
       expect(problems.length).toBeLessThan(500);
     },
   );
@@ -98,7 +98,7 @@ describe('a catalogue', () => {
     ['a long id', JSON.stringify({ ...record, id: long }), /belongs to snapshot "x{256}…"/],
     [
       'control characters in its ID',
-      JSON.stringify({ ...record, id: steering }),
+      JSON.stringify({ ...record, id: controlSequence }),
       /belongs to snapshot "\?\]0;title/,
     ],
   ])('rejects a record with %s', async (_, content, problem) => {
@@ -109,7 +109,7 @@ describe('a catalogue', () => {
     };
     const problems = await listed(files);
     expect(problems).toMatch(problem);
-    expect(problems).not.toMatch(steers);
+    expect(problems).not.toMatch(controlCharacter);
     expect(problems.length).toBeLessThan(600);
   });
 
@@ -122,7 +122,7 @@ describe('a catalogue', () => {
 });
 
 describe('an S3 service', () => {
-  const service = new Service();
+  const service = new MockS3Service();
   afterAll(() => service.close());
 
   const page = (contents: string, more = '<IsTruncated>false</IsTruncated>') =>

@@ -8,28 +8,28 @@ import {
 import type { LiveEvent } from '../../../src/inspect-page/protocol.ts';
 
 /** A report with only the fields that `followReports` needs. */
-function report(pid: number, seqs: readonly number[], more: object = {}): PageReport {
+function report(pid: number, seqs: readonly number[], overrides: object = {}): PageReport {
   const recent = seqs.map((seq) => ({ seq, lastSeq: seq }));
-  return { node: { pid, sinceMs: Math.random() }, recent, ...more } as unknown as PageReport;
+  return { node: { pid, sinceMs: Math.random() }, recent, ...overrides } as unknown as PageReport;
 }
 
 /**
  * Answers one request with each response. Returns the emitted events and the requested `since`
  * values.
  */
-async function follow(...answers: readonly (PageReport | Error)[]) {
+async function follow(...responses: readonly (PageReport | Error)[]) {
   const asked: (number | undefined)[] = [];
   const end = new AbortController();
-  const left = [...answers];
+  const remaining = [...responses];
   const ask: FetchReport = async ({ since }) => {
     asked.push(since);
-    const answer = left.shift();
-    if (left.length === 0) end.abort();
-    if (answer === undefined || answer instanceof Error) throw answer ?? new Error('over');
-    return answer;
+    const response = remaining.shift();
+    if (remaining.length === 0) end.abort();
+    if (response === undefined || response instanceof Error) throw response ?? new Error('over');
+    return response;
   };
   const told: LiveEvent[] = [];
-  for await (const news of followReports({ ask, pollMs: 1, signal: end.signal })) told.push(news);
+  for await (const event of followReports({ ask, pollMs: 1, signal: end.signal })) told.push(event);
   return { asked, told };
 }
 
@@ -44,7 +44,7 @@ test('emits changes, but not the mere passing of time', async () => {
     report(1, []),
   );
   expect(asked).toEqual([undefined, 2, 2, 4, 4, 4]);
-  expect(told.map((news) => news.kind)).toEqual(['report', 'report', 'report', 'report']);
+  expect(told.map((event) => event.kind)).toEqual(['report', 'report', 'report', 'report']);
   expect(told[1]).toEqual({ kind: 'report', report: next });
 });
 
@@ -56,15 +56,9 @@ test('requests the full history when the process has changed', async () => {
 });
 
 test('reports an error once with its remedy, and then the recovery', async () => {
-  const trouble = new E2dError('It is gone.', { code: 'E2D_NOT_RUNNING', remedy: 'Start it.' });
-  const { asked, told } = await follow(
-    report(1, [7]),
-    trouble,
-    trouble,
-    report(1, [7]),
-    report(1, []),
-  );
+  const error = new E2dError('It is gone.', { code: 'E2D_NOT_RUNNING', remedy: 'Start it.' });
+  const { asked, told } = await follow(report(1, [7]), error, error, report(1, [7]), report(1, []));
   expect(asked).toEqual([undefined, 7, undefined, undefined, 7]);
-  expect(told.map((news) => news.kind)).toEqual(['report', 'trouble', 'report']);
+  expect(told.map((event) => event.kind)).toEqual(['report', 'trouble', 'report']);
   expect(told[1]).toEqual({ kind: 'trouble', message: 'It is gone.', remedy: 'Start it.' });
 });

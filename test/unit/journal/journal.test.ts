@@ -8,13 +8,13 @@ import { openLogs } from '../../../src/journal/open-logs.ts';
 import { type LogNote, readLines, readLog } from '../../../src/journal/read-log.ts';
 import { identity, settings } from '../../support/builders.ts';
 import { prepared } from '../../support/chart-run.ts';
-import { collect, isHeader, Recording, temporaryFolder } from './recording.ts';
+import { collect, isHeader, Recording, temporaryDirectory } from './recording.ts';
 
 const small = { limits: { segmentBytes: 4_096 } };
 
 describe('a segment', () => {
   test('begins with a header that says what is recorded, by whom', async () => {
-    const recording = new Recording(await temporaryFolder(), { node: 'asked' });
+    const recording = new Recording(await temporaryDirectory(), { node: 'asked' });
     expect(await recording.files()).toEqual(['20260102T030405Z-nonce-a-0001.jsonl']);
     expect(JSON.parse((await recording.lines())[0] ?? '')).toEqual({
       format: 'e2d-events',
@@ -36,14 +36,14 @@ describe('a segment', () => {
   });
 
   test('is for its owner only, and so is the folder', async () => {
-    const recording = new Recording(join(await temporaryFolder(), 'state', 'events'));
+    const recording = new Recording(join(await temporaryDirectory(), 'state', 'events'));
     const [file = ''] = await recording.files();
     expect((await stat(join(recording.folder, file))).mode & 0o777).toBe(0o600);
     expect((await stat(recording.folder)).mode & 0o777).toBe(0o700);
   });
 
   test('holds a step as soon as it was given, with its effects and their reasons', async () => {
-    const recording = new Recording(await temporaryFolder());
+    const recording = new Recording(await temporaryDirectory());
     const output = prepared({ identity: identity('a') });
     recording.take({ type: 'xstate.init' });
     recording.take({ type: 'xstate.done.actor.prepare', output, actorId: 'prepare' });
@@ -62,7 +62,7 @@ describe('a segment', () => {
   });
 
   test('is followed by the next one once it is big, which replays by itself', async () => {
-    const recording = new Recording(await temporaryFolder(), small).begin().probes(40);
+    const recording = new Recording(await temporaryDirectory(), small).begin().probes(40);
     await recording.journal.close();
     const files = await recording.files();
     expect(files.length).toBeGreaterThan(2);
@@ -84,7 +84,7 @@ describe('a segment', () => {
   });
 
   test('is followed by the next one after a day', async () => {
-    const recording = new Recording(await temporaryFolder()).begin();
+    const recording = new Recording(await temporaryDirectory()).begin();
     recording.nowMs += 86_400_000;
     recording.probe(900);
     await recording.journal.cleanupDone();
@@ -97,13 +97,13 @@ describe('a segment', () => {
   });
 
   test('of a run that was killed stays, and is compressed by the next run', async () => {
-    const folder = await temporaryFolder();
-    const killed = new Recording(await temporaryFolder(), {
+    const folder = await temporaryDirectory();
+    const killed = new Recording(await temporaryDirectory(), {
       settings: settings('a', { nonce: 'one' }),
     }).begin();
-    const [left = ''] = await killed.files();
-    await cp(join(killed.folder, left), join(folder, left));
-    await appendFile(join(folder, left), '{"seq":6,"at');
+    const [leftoverFile = ''] = await killed.files();
+    await cp(join(killed.folder, leftoverFile), join(folder, leftoverFile));
+    await appendFile(join(folder, leftoverFile), '{"seq":6,"at');
     const next = new Recording(folder, { settings: settings('a', { nonce: 'two' }) }).begin();
     await next.journal.cleanupDone();
     expect(await next.files()).toEqual([
@@ -127,7 +127,7 @@ describe('a segment', () => {
 
 describe('an event that comes again', () => {
   test('is a short line that names the first, and reads as the whole entry', async () => {
-    const recording = new Recording(await temporaryFolder()).begin();
+    const recording = new Recording(await temporaryDirectory()).begin();
     const first = recording.last.seq - 1;
     recording.probe(900).probe(901).probe(901);
     const [file = ''] = await recording.files();
@@ -150,14 +150,14 @@ describe('an event that comes again', () => {
   });
 
   test('is written in full where something else has changed what is known', async () => {
-    const recording = new Recording(await temporaryFolder()).begin();
+    const recording = new Recording(await temporaryDirectory()).begin();
     recording.take({ type: 'gossip.changed', atMs: 1, peers: [] });
     recording.probe(900);
     const before = (await recording.lines()).length;
-    const stranger = prepared().identity;
+    const otherIdentity = prepared().identity;
     recording.take({
       type: 'xstate.error.actor.observeLoop',
-      error: { code: stranger.name, message: '' },
+      error: { code: otherIdentity.name, message: '' },
     });
     expect((await recording.lines()).slice(before)).toHaveLength(1);
     expect((await recording.lines()).at(-1)).toContain('"effects":[{');
@@ -165,7 +165,7 @@ describe('an event that comes again', () => {
 });
 
 test('the report names the file, and says when nothing is recorded any more', async () => {
-  const recording = new Recording(await temporaryFolder());
+  const recording = new Recording(await temporaryDirectory());
   expect(recording.journal.report()).toEqual({
     state: 'recording',
     file: join(recording.folder, '20260102T030405Z-nonce-a-0001.jsonl'),

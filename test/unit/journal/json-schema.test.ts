@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { entrySchema, headerSchema, repeatSchema } from '../../../src/journal/entry.ts';
-import { Recording, temporaryFolder } from './recording.ts';
+import { Recording, temporaryDirectory } from './recording.ts';
 
 const file = '../../../docs/event-log.schema.json';
 
@@ -23,7 +23,7 @@ test('what is recorded is as the schema says, and what is not is not', async () 
   const text = await readFile(new URL(file, import.meta.url), 'utf8');
   const schema = z.fromJSONSchema(JSON.parse(text));
   const limits = { segmentBytes: 5_000 };
-  const recording = new Recording(await temporaryFolder(), { limits }).begin().probe(900);
+  const recording = new Recording(await temporaryDirectory(), { limits }).begin().probe(900);
   recording.probes(20).take({ type: 'operator.stop.requested' });
   await recording.journal.close();
   const lines = (

@@ -5,11 +5,11 @@ import { describe, expect, test } from 'vitest';
 import { openLogs } from '../../../src/journal/open-logs.ts';
 import type { LogNote } from '../../../src/journal/read-log.ts';
 import { settings } from '../../support/builders.ts';
-import { collect, isHeader, Recording, temporaryFolder } from './recording.ts';
+import { collect, isHeader, Recording, temporaryDirectory } from './recording.ts';
 
 /** A run in several segments, all but the last one compressed. */
 async function recordedRun(nonce: string, hour = 0): Promise<Recording> {
-  const recording = new Recording(await temporaryFolder(), {
+  const recording = new Recording(await temporaryDirectory(), {
     settings: settings('a', { nonce }),
     limits: { segmentBytes: 5_000 },
     clock: {
@@ -28,7 +28,7 @@ async function recordedRun(nonce: string, hour = 0): Promise<Recording> {
   return recording;
 }
 
-function listening() {
+function collectNotes() {
   const notes: LogNote[] = [];
   return { notes, onNote: (note: LogNote) => notes.push(note) };
 }
@@ -42,7 +42,7 @@ const upTo = (last: number) => Array.from({ length: last }, (_, index) => index 
 
 test('a folder is read as its runs, each in the order of its segments', async () => {
   const { folder, last } = await recordedRun('one');
-  const { notes, onNote } = listening();
+  const { notes, onNote } = collectNotes();
   const [run, ...others] = await openLogs([folder], { onNote });
   expect(others).toEqual([]);
   expect(run).toMatchObject({ run: 'one', header: { segment: 1, checkpoint: null } });
@@ -56,13 +56,13 @@ test('a folder is read as its runs, each in the order of its segments', async ()
 test('files in any order are read the same, whatever they are called', async () => {
   const { folder, last } = await recordedRun('one');
   const [{ segments } = { segments: [] }] = await openLogs([folder]);
-  const renamed = await temporaryFolder();
+  const renamed = await temporaryDirectory();
   const files = segments.map(({ file }, index) => ({
     file,
     to: join(renamed, `${9 - index}.log`),
   }));
   for (const { file, to } of files) await cp(file, to);
-  const { notes, onNote } = listening();
+  const { notes, onNote } = collectNotes();
   const [run] = await openLogs(files.map(({ to }) => to).reverse(), { onNote });
   expect(await seqsOf(run)).toEqual(upTo(last.seq));
   expect(notes).toEqual([]);
@@ -80,7 +80,7 @@ describe('what is odd is told, and read all the same:', () => {
     const [{ segments } = { segments: [] }] = await openLogs([folder]);
     for (const { file } of segments.slice(1, 3)) await rm(file);
     const next = segments[3]?.header.checkpoint?.seq ?? 0;
-    const { notes, onNote } = listening();
+    const { notes, onNote } = collectNotes();
     const [run] = await openLogs([folder], { onNote });
     const seqs = await seqsOf(run);
     expect(seqs.at(-1)).toBe(last.seq);
@@ -94,13 +94,13 @@ describe('what is odd is told, and read all the same:', () => {
     const newest = (await recordedFiles(folder)).at(-1) ?? '';
     const content = await readFile(newest);
     const plain = newest.endsWith('.gz') ? gunzipSync(content) : content;
-    const early = join(await temporaryFolder(), 'early.jsonl');
+    const early = join(await temporaryDirectory(), 'early.jsonl');
     await writeFile(early, plain.subarray(0, plain.indexOf('\n') + 1));
     for (const paths of [
       [early, folder],
       [folder, early],
     ]) {
-      const { notes, onNote } = listening();
+      const { notes, onNote } = collectNotes();
       const [run] = await openLogs(paths, { onNote });
       expect(run?.segments.at(-1)?.file).toBe(newest);
       expect(await seqsOf(run)).toEqual(upTo(last.seq));
@@ -110,14 +110,14 @@ describe('what is odd is told, and read all the same:', () => {
 
   test('a segment that is there twice', async () => {
     const { folder, last } = await recordedRun('one');
-    const [packed = ''] = await recordedFiles(folder);
-    const plain = packed.replace('.gz', '');
-    await writeFile(plain, gunzipSync(await readFile(packed)));
-    const { notes, onNote } = listening();
+    const [compressed = ''] = await recordedFiles(folder);
+    const plain = compressed.replace('.gz', '');
+    await writeFile(plain, gunzipSync(await readFile(compressed)));
+    const { notes, onNote } = collectNotes();
     const [run] = await openLogs([folder], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
-      `Skipped ${packed}, because it is the same segment as ${plain}.`,
+      `Skipped ${compressed}, because it is the same segment as ${plain}.`,
     ]);
   });
 
@@ -128,7 +128,7 @@ describe('what is odd is told, and read all the same:', () => {
     const { folder, last } = await recordedRun('one');
     const file = join(folder, '20260102T030405Z-two-0001.jsonl');
     await writeFile(file, text);
-    const { notes, onNote } = listening();
+    const { notes, onNote } = collectNotes();
     const [run] = await openLogs([folder], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
@@ -144,7 +144,7 @@ describe('what holds no log is an error that names it:', () => {
     ['empty', 'E2D_LOG_UNREADABLE', /^The directory .*empty contains no event log\.$/],
     ['other.jsonl', 'E2D_LOG_FOREIGN', /other\.jsonl is not an e2d event log/],
   ])('%s', async (name, code, message) => {
-    const folder = await temporaryFolder();
+    const folder = await temporaryDirectory();
     await mkdir(join(folder, 'empty'));
     await writeFile(join(folder, 'other.jsonl'), '{"level":30}');
     await expect(openLogs([join(folder, name)])).rejects.toMatchObject({

@@ -5,24 +5,24 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { type LogNote, type ReadOptions, readLog } from '../../../src/journal/read-log.ts';
-import { collect, Recording, temporaryFolder } from './recording.ts';
+import { collect, Recording, temporaryDirectory } from './recording.ts';
 
 /** A short log as text: a header, four entries, and one repeat. */
 async function recorded(): Promise<string> {
-  const recording = new Recording(await temporaryFolder()).begin();
+  const recording = new Recording(await temporaryDirectory()).begin();
   return `${(await recording.lines()).join('\n')}\n`;
 }
 
-async function* pieces(bytes: Uint8Array, size = bytes.length): AsyncGenerator<Uint8Array> {
+async function* chunks(bytes: Uint8Array, size = bytes.length): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 }
 
 function read(text: string | Uint8Array, options: ReadOptions & { readonly size?: number } = {}) {
-  const bytes = pieces(typeof text === 'string' ? Buffer.from(text) : text, options.size);
+  const bytes = chunks(typeof text === 'string' ? Buffer.from(text) : text, options.size);
   return collect(readLog({ name: 'x.jsonl', bytes }, options));
 }
 
-async function problemOf(reading: Promise<unknown>): Promise<string> {
+async function errorMessageOf(reading: Promise<unknown>): Promise<string> {
   const error = await reading.then(
     () => 'no error',
     (thrown: unknown) => thrown,
@@ -54,7 +54,7 @@ describe('a log reads the same', () => {
   });
 
   test('from a file that was compressed since it was listed', async () => {
-    const folder = await temporaryFolder();
+    const folder = await temporaryDirectory();
     const text = await recorded();
     await writeFile(join(folder, 'x.jsonl.gz'), gzipSync(text));
     expect(await collect(readLog(join(folder, 'x.jsonl')))).toEqual(await read(text));
@@ -63,7 +63,7 @@ describe('a log reads the same', () => {
 
 test('wherever a log is cut off, all whole lines of it are read', async () => {
   const text = await recorded();
-  const whole = await read(text);
+  const allLines = await read(text);
   const headerEnd = text.indexOf('\n');
   for (let length = headerEnd + 1; length < text.length; length += 13) {
     const notes: LogNote[] = [];
@@ -71,7 +71,7 @@ test('wherever a log is cut off, all whole lines of it are read', async () => {
     const lines = await read(cut, { onNote: (note) => notes.push(note) });
     const count = cut.split('\n').length - 1;
     const isTorn = !cut.endsWith('\n') && lines.length === count;
-    expect(lines).toEqual(whole.slice(0, lines.length));
+    expect(lines).toEqual(allLines.slice(0, lines.length));
     expect(lines.length - count).toBeLessThanOrEqual(1);
     expect(notes.map(({ sentence }) => sentence)).toEqual(
       isTorn ? [`x.jsonl ends in the middle of line ${count + 1}. That line was skipped.`] : [],
@@ -80,7 +80,7 @@ test('wherever a log is cut off, all whole lines of it are read', async () => {
 });
 
 describe('what is no event log is said to be none:', () => {
-  const stateDirOwnerError = 'E2D_LOG_FOREIGN: x.jsonl is not an e2d event log:';
+  const notALogPrefix = 'E2D_LOG_FOREIGN: x.jsonl is not an e2d event log:';
   test.each([
     ['nothing', '', 'it is empty'],
     ['text', 'hello\nworld\n', 'its first line is not valid JSON'],
@@ -96,37 +96,37 @@ describe('what is no event log is said to be none:', () => {
     ['a blob', 'x'.repeat(2_000), 'its first line is longer than 1000 bytes'],
     ['compressed text', gzipSync('hello\n'), 'its first line is not valid JSON'],
   ])('%s', async (_, text, problem) => {
-    expect(await problemOf(read(text, { maxLineBytes: 1_000 }))).toBe(
-      `${stateDirOwnerError} ${problem}.`,
+    expect(await errorMessageOf(read(text, { maxLineBytes: 1_000 }))).toBe(
+      `${notALogPrefix} ${problem}.`,
     );
   });
 });
 
 describe('what an event log must not hold is named by its line:', () => {
-  const replaced = (line: number, text: string) => async () => {
+  const withLineReplaced = (line: number, text: string) => async () => {
     const lines = (await recorded()).split('\n');
     lines[line - 1] = text;
     return lines.join('\n');
   };
   const event = '"event":{"type":"x"},"state":"s"';
   test.each([
-    ['other text', replaced(3, 'oops'), 'line 3 is not valid JSON'],
-    ['an empty line', replaced(3, ''), 'line 3 is not valid JSON'],
-    ['a number', replaced(3, '7'), 'line 3 is not a JSON object'],
-    ['another object', replaced(3, '{"a":1}'), 'line 3 is invalid at seq: Invalid input'],
+    ['other text', withLineReplaced(3, 'oops'), 'line 3 is not valid JSON'],
+    ['an empty line', withLineReplaced(3, ''), 'line 3 is not valid JSON'],
+    ['a number', withLineReplaced(3, '7'), 'line 3 is not a JSON object'],
+    ['another object', withLineReplaced(3, '{"a":1}'), 'line 3 is invalid at seq: Invalid input'],
     [
       'an entry without effects',
-      replaced(3, `{"seq":2,"atMs":0,"actor":"node",${event}}`),
+      withLineReplaced(3, `{"seq":2,"atMs":0,"actor":"node",${event}}`),
       'line 3 is invalid at effects: Invalid input',
     ],
     [
       'a negative time',
-      replaced(3, '{"seq":2,"atMs":-1,"again":1}'),
+      withLineReplaced(3, '{"seq":2,"atMs":-1,"again":1}'),
       'line 3 is invalid at atMs: Too small',
     ],
     [
       'a repeat of a missing entry',
-      replaced(3, '{"seq":2,"atMs":1,"again":99}'),
+      withLineReplaced(3, '{"seq":2,"atMs":1,"again":99}'),
       'line 3 repeats entry 99, which is missing',
     ],
     [
@@ -139,16 +139,22 @@ describe('what an event log must not hold is named by its line:', () => {
       async () => '{"format":"e2d-events","version":1}\n',
       'its first line is invalid at run',
     ],
-    ['a line that is too long', replaced(3, ' '.repeat(5_000)), 'line 3 is longer than 4000 bytes'],
+    [
+      'a line that is too long',
+      withLineReplaced(3, ' '.repeat(5_000)),
+      'line 3 is longer than 4000 bytes',
+    ],
   ])('%s', async (_, make, problem) => {
-    const said = await problemOf(read(await make(), { maxLineBytes: 4_000 }));
-    expect(said).toContain(`E2D_LOG_DAMAGED: The event log x.jsonl is damaged: ${problem}`);
+    const errorMessage = await errorMessageOf(read(await make(), { maxLineBytes: 4_000 }));
+    expect(errorMessage).toContain(`E2D_LOG_DAMAGED: The event log x.jsonl is damaged: ${problem}`);
   });
 });
 
 test('a format that is not known is named, with what to do', async () => {
-  const said = await problemOf(read('{"format":"e2d-events","version":3,"new":true}\n'));
-  expect(said).toBe(
+  const errorMessage = await errorMessageOf(
+    read('{"format":"e2d-events","version":3,"new":true}\n'),
+  );
+  expect(errorMessage).toBe(
     'E2D_LOG_VERSION: Cannot read the event log x.jsonl: its format version is 3, but this ' +
       'e2d reads only versions 1 and 2.',
   );
@@ -160,22 +166,22 @@ describe('what cannot be read is said to be unreadable:', () => {
     ['.', 'it is a directory'],
     ['x.jsonl/y', 'part of the path is not a directory'],
   ])('%s', async (name, reason) => {
-    const folder = await temporaryFolder();
+    const folder = await temporaryDirectory();
     await writeFile(join(folder, 'x.jsonl'), 'x');
-    const said = await problemOf(collect(readLog(join(folder, name))));
-    expect(said).toContain('E2D_LOG_UNREADABLE: Cannot read the event log ');
-    expect(said).toContain(`${join(folder, name)}: ${reason}`);
+    const errorMessage = await errorMessageOf(collect(readLog(join(folder, name))));
+    expect(errorMessage).toContain('E2D_LOG_UNREADABLE: Cannot read the event log ');
+    expect(errorMessage).toContain(`${join(folder, name)}: ${reason}`);
   });
 
   test('a compressed file that was cut off', async () => {
-    const packed = gzipSync(await recorded());
-    const said = await problemOf(read(packed.subarray(0, packed.length - 20)));
-    expect(said).toContain('x.jsonl: it is a damaged gzip file (unexpected end of file).');
+    const compressed = gzipSync(await recorded());
+    const errorMessage = await errorMessageOf(read(compressed.subarray(0, compressed.length - 20)));
+    expect(errorMessage).toContain('x.jsonl: it is a damaged gzip file (unexpected end of file).');
   });
 });
 
 describe('no bytes whatever', () => {
-  const reads = async (bytes: Uint8Array) => {
+  const expectOnlyE2dErrors = async (bytes: Uint8Array) => {
     try {
       await read(bytes, { maxLineBytes: 1_000_000 });
     } catch (error) {
@@ -184,7 +190,9 @@ describe('no bytes whatever', () => {
   };
 
   test('make the reader fail otherwise than with a sentence', async () => {
-    await fc.assert(fc.asyncProperty(fc.uint8Array({ maxLength: 500 }), reads), { numRuns: 500 });
+    await fc.assert(fc.asyncProperty(fc.uint8Array({ maxLength: 500 }), expectOnlyE2dErrors), {
+      numRuns: 500,
+    });
   });
 
   test('put into a log do, nor into a compressed one', async () => {
@@ -192,12 +200,12 @@ describe('no bytes whatever', () => {
     const change = fc.tuple(fc.nat(text.length - 1), fc.uint8Array({ maxLength: 8 }), fc.boolean());
     const property = fc.asyncProperty(fc.array(change, { maxLength: 4 }), async (changes) => {
       let bytes: Uint8Array = Buffer.from(text);
-      for (const [at, with_] of changes)
-        bytes = Buffer.concat([bytes.subarray(0, at), with_, bytes.subarray(at + 1)]);
-      await reads(bytes);
-      const packed = Buffer.from(gzipSync(text));
-      for (const [at, [byte = 0]] of changes) packed[at % packed.length] = byte;
-      await reads(packed);
+      for (const [at, replacement] of changes)
+        bytes = Buffer.concat([bytes.subarray(0, at), replacement, bytes.subarray(at + 1)]);
+      await expectOnlyE2dErrors(bytes);
+      const compressed = Buffer.from(gzipSync(text));
+      for (const [at, [byte = 0]] of changes) compressed[at % compressed.length] = byte;
+      await expectOnlyE2dErrors(compressed);
     });
     await fc.assert(property, { numRuns: 300 });
   });
@@ -218,7 +226,7 @@ describe('no bytes whatever', () => {
       const text = lines.map((value) =>
         JSON.stringify(value, (_, inner) => (typeof inner === 'bigint' ? 1 : inner)),
       );
-      await reads(Buffer.from([header, ...text, ''].join('\n')));
+      await expectOnlyE2dErrors(Buffer.from([header, ...text, ''].join('\n')));
     });
     await fc.assert(property, { numRuns: 300 });
   });

@@ -9,10 +9,10 @@ import type { Entry, Header } from '../../../src/journal/entry.ts';
 import type { RecordedStep } from '../../../src/journal/entry-encoder.ts';
 import { type Journal, type JournalOptions, openJournal } from '../../../src/journal/journal.ts';
 import { identity, settings, status } from '../../support/builders.ts';
-import { looked, prepared, probed } from '../../support/chart-run.ts';
+import { hostCheckReply, prepared, probed } from '../../support/chart-run.ts';
 
 /** A folder of its own for a test, gone when it is over. */
-export async function temporaryFolder(): Promise<string> {
+export async function temporaryDirectory(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'e2d-journal-'));
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
   return folder;
@@ -92,8 +92,8 @@ export class Recording {
       this.#last === null ? firstStep(this.#settings) : nextStep(this.#last.snapshot, event);
     this.#last = { ...step, event, atMs: this.nowMs, seq: (this.#last?.seq ?? 0) + 1 };
     this.journal.record(this.#last);
-    const seen = looked(step);
-    return seen === null ? this : this.#record(seen);
+    const hostEvent = hostCheckReply(step);
+    return hostEvent === null ? this : this.#record(hostEvent);
   }
 }
 

@@ -6,11 +6,11 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { openLogs } from '../../../src/journal/open-logs.ts';
 import type { LogNote } from '../../../src/journal/read-log.ts';
 import type { FileCalls } from '../../../src/journal/segment-file.ts';
-import { collect, isHeader, Recording, temporaryFolder } from './recording.ts';
+import { collect, isHeader, Recording, temporaryDirectory } from './recording.ts';
 
-const recovered = 'Writing to the event log has resumed.';
+const resumedMessage = 'Writing to the event log has resumed.';
 
-function lost(problem: string): string {
+function writeFailedMessage(problem: string): string {
   return `Cannot write the event log: ${problem}. The node keeps running and will retry.`;
 }
 
@@ -52,13 +52,13 @@ async function seqsIn(folder: string, notes: LogNote[] = []): Promise<readonly n
 describe('a disk that is full', () => {
   test('costs no line that was whole; a new segment follows once there is room', async () => {
     const disk = new Disk();
-    const recording = new Recording(await temporaryFolder(), { calls: disk.calls }).begin();
+    const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
     const [first = ''] = await recording.files();
     const before = await readFile(join(recording.folder, first), 'utf8');
     disk.room = 10;
     recording.probe(901);
     expect(await readFile(join(recording.folder, first), 'utf8')).toBe(before);
-    expect(recording.told).toEqual([lost('no space left on device')]);
+    expect(recording.told).toEqual([writeFailedMessage('no space left on device')]);
     expect(recording.journal.report()).toEqual({
       state: 'not-recording',
       file: null,
@@ -68,7 +68,7 @@ describe('a disk that is full', () => {
     disk.room = Number.POSITIVE_INFINITY;
     recording.nowMs += 30_000;
     recording.probe(903).probe(904);
-    expect(recording.told).toEqual([lost('no space left on device'), recovered]);
+    expect(recording.told).toEqual([writeFailedMessage('no space left on device'), resumedMessage]);
     expect(recording.journal.report().file).toMatch(/-0002\.jsonl$/);
     const notes: LogNote[] = [];
     const seqs = await seqsIn(recording.folder, notes);
@@ -81,7 +81,7 @@ describe('a disk that is full', () => {
 
   test('is tried again every 30 s at most, and leaves no empty file behind', async () => {
     const disk = new Disk();
-    const recording = new Recording(await temporaryFolder(), { calls: disk.calls }).begin();
+    const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
     disk.room = 0;
     recording.probe(901);
     let attempts = 0;
@@ -100,7 +100,7 @@ describe('a disk that is full', () => {
 
   test('may leave half a line where not even cutting works; it reads without it', async () => {
     const disk = new Disk();
-    const recording = new Recording(await temporaryFolder(), { calls: disk.calls }).begin();
+    const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
     disk.room = 10;
     disk.canTruncate = false;
     recording.probe(901);
@@ -110,11 +110,11 @@ describe('a disk that is full', () => {
   });
 
   test.skipIf(!canMount())('of the real kind does the same', async () => {
-    const folder = await temporaryFolder();
+    const folder = await temporaryDirectory();
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
     onTestFinished(() => void execFileSync('umount', ['-l', folder]));
     const recording = new Recording(join(folder, 'events')).begin().probes(150);
-    expect(recording.told).toEqual([lost('no space left on device')]);
+    expect(recording.told).toEqual([writeFailedMessage('no space left on device')]);
     const before = await seqsIn(recording.folder);
     expect(before.length).toBeGreaterThan(20);
     // Old segments are compressed in the background, and that may lack room as well, or make some.
@@ -122,22 +122,25 @@ describe('a disk that is full', () => {
     for (const file of await recording.files()) await rm(join(recording.folder, file));
     recording.nowMs += 30_000;
     recording.probe(901);
-    const ofRecording = recording.told.filter((sentence) =>
+    const recordingMessages = recording.told.filter((sentence) =>
       /^(Cannot write|Writing to) the event log/.test(sentence),
     );
-    expect(ofRecording).toEqual([lost('no space left on device'), recovered]);
+    expect(recordingMessages).toEqual([
+      writeFailedMessage('no space left on device'),
+      resumedMessage,
+    ]);
     expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
   });
 });
 
 test('a folder that is removed is noticed within a second, and made again', async () => {
-  const recording = new Recording(await temporaryFolder()).begin();
+  const recording = new Recording(await temporaryDirectory()).begin();
   await rm(recording.folder, { recursive: true });
   recording.probe(900);
-  expect(recording.told).toEqual([lost('the file was deleted')]);
+  expect(recording.told).toEqual([writeFailedMessage('the file was deleted')]);
   recording.nowMs += 30_000;
   recording.probe(900);
-  expect(recording.told).toEqual([lost('the file was deleted'), recovered]);
+  expect(recording.told).toEqual([writeFailedMessage('the file was deleted'), resumedMessage]);
   expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
 });
 
@@ -149,19 +152,19 @@ test.each([
 ])('%s from the first moment is told, and the run is recorded later', async (code, problem) => {
   const disk = new Disk();
   disk.refuses = code;
-  const recording = new Recording(await temporaryFolder(), { calls: disk.calls }).begin();
-  expect(recording.told).toEqual([lost(problem)]);
+  const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
+  expect(recording.told).toEqual([writeFailedMessage(problem)]);
   expect(recording.journal.report().problem).toBe(problem);
   disk.refuses = null;
   recording.nowMs += 30_000;
   recording.probe(900);
-  expect(recording.told).toEqual([lost(problem), recovered]);
+  expect(recording.told).toEqual([writeFailedMessage(problem), resumedMessage]);
   expect(recording.journal.report().file).toMatch(/-0001\.jsonl$/);
   expect(await seqsIn(recording.folder)).toEqual([6]);
 });
 
 test('a folder that is a file is told', async () => {
-  const file = join(await temporaryFolder(), 'events');
+  const file = join(await temporaryDirectory(), 'events');
   await writeFile(file, 'mine');
   const recording = new Recording(file).begin();
   expect(recording.told).toHaveLength(1);
@@ -170,11 +173,11 @@ test('a folder that is a file is told', async () => {
 });
 
 test('an event that is no plain data does not reach the driver as an error', async () => {
-  const recording = new Recording(await temporaryFolder()).begin();
-  const circle: Record<string, unknown> = { type: 'gossip.changed', atMs: 1, peers: [] };
-  circle['self'] = circle;
+  const recording = new Recording(await temporaryDirectory()).begin();
+  const circular: Record<string, unknown> = { type: 'gossip.changed', atMs: 1, peers: [] };
+  circular['self'] = circular;
   const { last } = recording;
-  recording.journal.record({ ...last, seq: last.seq + 1, event: circle as typeof last.event });
+  recording.journal.record({ ...last, seq: last.seq + 1, event: circular as typeof last.event });
   expect(recording.told).toEqual([expect.stringContaining('circular')]);
   expect(await seqsIn(recording.folder)).toEqual([1, 2, 3, 4, 5]);
 });

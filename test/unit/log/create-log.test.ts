@@ -48,9 +48,9 @@ test('the level can be changed at runtime', async () => {
 });
 
 describe('a human-readable line', () => {
-  async function told(format: LogOptions['format'], tell: (log: Log) => void, level?: 'debug') {
+  async function told(format: LogOptions['format'], emit: (log: Log) => void, level?: 'debug') {
     const { log, lines } = await logged(level, format);
-    tell(log);
+    emit(log);
     return lines.join('');
   }
   const warns = (log: Log) =>

@@ -27,16 +27,16 @@ test('a standby node compares the members of the running cluster', async () => {
 
 test('hashes are compared only if history is compacted to the same revision', async () => {
   const members = ['a', 'b', 'c'].map((name) => member(name));
-  let asked = 0;
+  let hashCalls = 0;
   const serving = members.map(({ name }) =>
     scriptedEndpoint(clientUrlOf(name), {
       memberList: async () => ({ clusterId: 'c1', members }),
       status: async () => ({ ...status(name, { leaderId: 'mb' }), alarms: [] }),
       hashKv: async () => {
         if (name !== 'c') return { hash: 7, compactRevision: 5, revision: 900 };
-        asked += 1;
+        hashCalls += 1;
         // This member compacts slightly later than the others.
-        return asked === 1
+        return hashCalls === 1
           ? { hash: 8, compactRevision: 1, revision: 900 }
           : { hash: 7, compactRevision: 5, revision: 900 };
       },
@@ -44,5 +44,5 @@ test('hashes are compared only if history is compacted to the same revision', as
   );
   const compared = await compareMembers(scriptedPool(...serving), [clientUrlOf('a')]);
   expect(compared.differences).toEqual([]);
-  expect(asked).toBe(2);
+  expect(hashCalls).toBe(2);
 });

@@ -12,7 +12,7 @@ const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
 function lateComparison(
   hashes: Record<string, number | null>,
   copies: Record<string, boolean | null> = {},
-  dispute = memory(),
+  dispute = memoryDisputeStore(),
 ) {
   const members = Object.keys(hashes).map((name) => member(name));
   const endpoints = members.map(({ name }) =>
@@ -69,12 +69,12 @@ test('S2: a member that was sent the leader’s database does not count in outvo
   expect((await lateComparison(hashes).look(0)).dataVerdict).toEqual(outvoted);
   const five = lateComparison({ ...hashes, d: 8, e: 8 }, { c: true });
   expect((await five.look(0)).dataVerdict).toEqual(outvoted);
-  const doubted = { dataVerdict: { ...outvoted, copies: ['c'] }, goesOn: true };
-  expect(await lateComparison(hashes, { c: null }).look(0), 'untold').toEqual(doubted);
+  const inconclusive = { dataVerdict: { ...outvoted, copies: ['c'] }, goesOn: true };
+  expect(await lateComparison(hashes, { c: null }).look(0), 'untold').toEqual(inconclusive);
   const { look, dispute } = lateComparison(hashes, { c: true });
-  expect(await look(0)).toEqual(doubted);
+  expect(await look(0)).toEqual(inconclusive);
   const restarted = lateComparison({ ...hashes }, {}, dispute);
-  expect(await restarted.look(0), 'after all have been started anew').toEqual(doubted);
+  expect(await restarted.look(0), 'after all have been started anew').toEqual(inconclusive);
   Object.assign(restarted.hashes, { b: 7, c: 7 });
   expect(await restarted.look(60_000)).toEqual({ goesOn: false });
   expect(await dispute.read()).toBeNull();
@@ -85,7 +85,7 @@ test('S2: a member that was sent the leader’s database does not confirm the le
   expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
 });
 
-function memory(): DisputeStore {
+function memoryDisputeStore(): DisputeStore {
   let known: readonly string[] | null = null;
   return {
     read: async () => known,

@@ -5,7 +5,7 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { nodeOn, runningEtcd } from '../node/scripted-host.ts';
 
-interface Scene {
+interface Scenario {
   readonly signs: Awaited<ReturnType<NodeResources['host']['vitalSigns']>>;
   readonly hasServed?: boolean;
   readonly answers?: boolean;
@@ -20,7 +20,7 @@ interface Scene {
 }
 
 /** Returns how etcd was stopped, or why it was spared. */
-async function endedOn({
+async function runScenario({
   signs,
   hasServed = true,
   answers = false,
@@ -28,14 +28,14 @@ async function endedOn({
   isPaused = false,
   answering = 'ours',
   unresponsive = [],
-}: Scene) {
+}: Scenario) {
   const stopped: unknown[] = [];
   const { resources } = await nodeOn({});
   const pausesMs: number[] = [];
   const clock = {
-    setTimeout: (act: () => void, delayMs: number) => {
+    setTimeout: (callback: () => void, delayMs: number) => {
       pausesMs.push(delayMs);
-      queueMicrotask(act);
+      queueMicrotask(callback);
     },
     clearTimeout: () => undefined,
   } as unknown as NodeResources['clock'];
@@ -59,11 +59,11 @@ async function endedOn({
   });
   const etcd = { ...runningEtcd, stop: async (options: unknown) => stopped.push(options) };
   const host = { ...resources.host, vitalSigns: async () => signs };
-  const silent = unresponsive.map((url) => scriptedEndpoint(url, {}));
+  const unreachable = unresponsive.map((url) => scriptedEndpoint(url, {}));
   const endpoints = holder === undefined ? unresponsive : [busy.url];
   const reason = { rule: 'S14', sentence: 'does it hang?' } as const;
   const { spared } = await endHungEtcd(
-    { ...resources, clock, own, etcd, host, endpoints: scriptedPool(busy, ...silent) },
+    { ...resources, clock, own, etcd, host, endpoints: scriptedPool(busy, ...unreachable) },
     { hasServed, endpoints, clusterId: 'ours', reason },
     new AbortController().signal,
   );
@@ -71,18 +71,18 @@ async function endedOn({
 }
 
 test('a suspended etcd is killed immediately, and a hung one gets a grace period', async () => {
-  const stopped = await endedOn({
+  const stopped = await runScenario({
     signs: { condition: 'stopped', responds: false, serves: false },
   });
   const halted = expect.stringContaining('SIGSTOP');
   expect(stopped.stopped).toEqual([{ graceMs: 0, hang: halted }]);
-  const hung = await endedOn({ signs: { condition: 'other', responds: false, serves: false } });
+  const hung = await runScenario({ signs: { condition: 'other', responds: false, serves: false } });
   expect(hung.stopped).toEqual([
     { graceMs: 5_000, hang: expect.stringContaining('did not respond on any port') },
   ]);
 });
 
-test.each<[string, Scene, string | null]>([
+test.each<[string, Scenario, string | null]>([
   [
     'it responds again',
     { signs: { condition: 'stopped', responds: false, serves: false }, answers: true },
@@ -132,8 +132,8 @@ test.each<[string, Scene, string | null]>([
     },
     'the cluster is paused',
   ],
-])('S1: it is spared when %s', async (_, scene, why) => {
-  const { stopped, spared } = await endedOn(scene);
+])('S1: it is spared when %s', async (_, scenario, why) => {
+  const { stopped, spared } = await runScenario(scenario);
   expect(stopped).toEqual([]);
   if (why === null) expect(spared).toBeNull();
   else expect(spared).toContain(why);
@@ -141,17 +141,17 @@ test.each<[string, Scene, string | null]>([
 
 test('S22: ignores another cluster’s etcd at a member’s address', async () => {
   const signs = { condition: 'other', responds: false, serves: false } as const;
-  const { stopped } = await endedOn({ signs, holder: 'node-b', answering: 'theirs' });
+  const { stopped } = await runScenario({ signs, holder: 'node-b', answering: 'theirs' });
   expect(stopped).toHaveLength(1);
 });
 
 test('S14: if no member can grant the restart lock, the nodes stagger their restarts', async () => {
   const signs = { condition: 'other', responds: false, serves: false } as const;
-  const alone = await endedOn({ signs });
-  const first = await endedOn({ signs, unresponsive: ['http://n', 'http://o'] });
-  const last = await endedOn({ signs, unresponsive: ['http://k', 'http://l'] });
+  const alone = await runScenario({ signs });
+  const first = await runScenario({ signs, unresponsive: ['http://n', 'http://o'] });
+  const last = await runScenario({ signs, unresponsive: ['http://k', 'http://l'] });
   expect([alone, first, last].map(({ pausesMs }) => pausesMs)).toEqual([[], [], [60_000]]);
   expect([alone, first, last].map(({ stopped }) => stopped.length)).toEqual([1, 1, 1]);
   const halted = { condition: 'stopped', responds: false, serves: false } as const;
-  expect((await endedOn({ signs: halted, unresponsive: ['http://k'] })).pausesMs).toEqual([]);
+  expect((await runScenario({ signs: halted, unresponsive: ['http://k'] })).pausesMs).toEqual([]);
 });

@@ -8,6 +8,6 @@ test('reports the exit of the watched etcd, even if e2d had requested it', async
   const exited = Promise.resolve({ requested: true, reason });
   const etcd = { pid: 7, exited, stop: async () => null, release: () => undefined };
   const resources = { etcd, clock: { nowMs: () => 5 } } as unknown as NodeResources;
-  const told = await firstValueFrom(createObservers(resources).watchEtcd({ pid: 7 }));
-  expect(told).toEqual({ type: 'etcd.exited', atMs: 5, reason });
+  const event = await firstValueFrom(createObservers(resources).watchEtcd({ pid: 7 }));
+  expect(event).toEqual({ type: 'etcd.exited', atMs: 5, reason });
 });

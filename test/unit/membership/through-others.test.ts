@@ -13,12 +13,12 @@ const policy = {
 };
 
 /** An etcd of the given cluster that has quorum. Each write attempt is recorded in `asked`. */
-function etcdOf(clusterId: string, url: string, asked: string[]) {
+function etcdOf(clusterId: string, url: string, attempts: string[]) {
   return scriptedEndpoint(url, {
     status: async () => ({ clusterId }) as never,
     linearizableRead: async () => undefined,
     grantLease: async () => {
-      asked.push(url);
+      attempts.push(url);
       throw new Error('enough for a test');
     },
   });
@@ -38,27 +38,30 @@ async function changeThrough(pool: EndpointPool, signal: AbortSignal) {
 }
 
 test('S22: a change goes through the first member that responds with our cluster id', async () => {
-  const asked: string[] = [];
-  const pool = scriptedPool(etcdOf('theirs', 'http://a', asked), etcdOf('ours', 'http://b', asked));
+  const attempts: string[] = [];
+  const pool = scriptedPool(
+    etcdOf('theirs', 'http://a', attempts),
+    etcdOf('ours', 'http://b', attempts),
+  );
   await changeThrough(pool, new AbortController().signal);
-  expect(asked).toEqual(['http://b']);
+  expect(attempts).toEqual(['http://b']);
 });
 
 test('a change that is cancelled while the first member is queried tries no other', async () => {
-  const calledOff = new AbortController();
-  const asked: string[] = [];
+  const controller = new AbortController();
+  const attempts: string[] = [];
   const first = scriptedEndpoint('http://a', {
     status: async () => {
-      calledOff.abort();
+      controller.abort();
       throw new Error('aborted');
     },
   });
   const second = scriptedEndpoint('http://b', {
     status: async () => {
-      asked.push('http://b');
+      attempts.push('http://b');
       throw new Error('aborted');
     },
   });
-  await changeThrough(scriptedPool(first, second), calledOff.signal);
-  expect(asked).toEqual([]);
+  await changeThrough(scriptedPool(first, second), controller.signal);
+  expect(attempts).toEqual([]);
 });

@@ -78,7 +78,7 @@ test('commands report why a node exited, until it is started again', async () =>
   const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const ask = () => askNode(controlSocketOf(folder), { method: 'status' }, { timeoutMs: 1 });
-  const ending = async (thrown: unknown) => {
+  const exitWith = async (thrown: unknown) => {
     const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
     await control.recordExit(new Error('of a folder that another e2d has'));
     await control.lockStateDir(folder);
@@ -86,13 +86,13 @@ test('commands report why a node exited, until it is started again', async () =>
     await control.recordExit(thrown);
     await control.close();
   };
-  await ending(new E2dError('The data is of another machine.', { code: 'E2D_REFUSED' }));
+  await exitWith(new E2dError('The data is of another machine.', { code: 'E2D_REFUSED' }));
   await expect(ask()).rejects.toMatchObject({
     code: 'E2D_NOT_RUNNING',
     message: expect.stringMatching(/: it exited \ds ago\. The data is of another machine\.$/),
     remedy: expect.stringMatching(/^Start the node with .*\. Start it again with /),
   });
-  await ending(null);
+  await exitWith(null);
   await expect(ask()).rejects.toMatchObject({
     message: expect.stringMatching(/: it was stopped on request \ds ago\.$/),
     // A later start may have failed before it locked the state directory.

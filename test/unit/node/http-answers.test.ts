@@ -12,12 +12,12 @@ const [own, other] = degraded.members;
 if (own === undefined || other === undefined) throw new Error('the example has two members');
 const etcd = { ...degraded.etcd, memberId: own.id };
 
-async function answers(
-  over: Partial<StatusReport>,
+async function statusCodes(
+  overrides: Partial<StatusReport>,
   paths: readonly string[],
   standsNow = async (_: EtcdCondition) => true,
 ) {
-  const report = { ...degraded, etcd, ...over };
+  const report = { ...degraded, etcd, ...overrides };
   const node = { status: () => report, standsNow };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
@@ -27,40 +27,42 @@ async function answers(
 
 test('a learner fails the readiness and member checks', async () => {
   const members = [{ ...own, learner: true }, other];
-  expect(await answers({ members }, ['/readyz', '/member', '/startupz'])).toEqual([503, 503, 200]);
+  expect(await statusCodes({ members }, ['/readyz', '/member', '/startupz'])).toEqual([
+    503, 503, 200,
+  ]);
 });
 
 test('/leader uses the local etcd’s view, not the cached member list', async () => {
-  expect(await answers({ leader: 'm1' }, ['/leader'])).toEqual([200]);
+  expect(await statusCodes({ leader: 'm1' }, ['/leader'])).toEqual([200]);
   const members = [{ ...own, leader: true }, other];
-  expect(await answers({ leader: 'm2', members }, ['/leader'])).toEqual([503]);
+  expect(await statusCodes({ leader: 'm2', members }, ['/leader'])).toEqual([503]);
 });
 
 test('S24: a load balancer check passes only if etcd confirms it at that moment', async () => {
   const asked: EtcdCondition[] = [];
-  const deny = async (standing: EtcdCondition) => {
-    asked.push(standing);
-    return standing !== 'leads';
+  const deny = async (condition: EtcdCondition) => {
+    asked.push(condition);
+    return condition !== 'leads';
   };
   const paths = ['/leader', '/member', '/livez', '/startupz'];
-  expect(await answers({ leader: 'm1' }, paths, deny)).toEqual([503, 200, 200, 200]);
+  expect(await statusCodes({ leader: 'm1' }, paths, deny)).toEqual([503, 200, 200, 200]);
   expect(asked.sort()).toEqual(['has quorum', 'leads']);
 });
 
 test('/member passes once this etcd process has had quorum, even if it loses it', async () => {
-  const truths: EtcdCondition[] = ['answers'];
+  const conditionsMet: EtcdCondition[] = ['answers'];
   const report = { ...degraded, etcd: { ...etcd, pid: 7 } };
   const node = {
     status: () => report,
-    standsNow: async (one: EtcdCondition) => truths.includes(one),
+    standsNow: async (one: EtcdCondition) => conditionsMet.includes(one),
   };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
   const ask = async () => (await fetch(`http://${address}/member`)).status;
   expect(await ask()).toBe(503);
-  truths.push('has quorum');
+  conditionsMet.push('has quorum');
   expect(await ask()).toBe(200);
-  truths.pop();
+  conditionsMet.pop();
   expect(await ask()).toBe(200);
   report.etcd.pid = 8;
   expect(await ask()).toBe(503);
@@ -93,9 +95,10 @@ test('a handler that throws only closes its connection', async () => {
 test('repeated accept errors do not crash the process', async () => {
   const servers: Server[] = [];
   const channel = 'tracing:net.server.listen:asyncStart';
-  const note = (message: unknown) => void servers.push((message as { server: Server }).server);
-  subscribe(channel, note);
-  onTestFinished(() => void unsubscribe(channel, note));
+  const recordServer = (message: unknown) =>
+    void servers.push((message as { server: Server }).server);
+  subscribe(channel, recordServer);
+  onTestFinished(() => void unsubscribe(channel, recordServer));
   expect(await sendRaw('GET /livez HTTP/1.1', () => degraded)).toMatch(/^HTTP\/1.1 200 /);
   expect(servers).toHaveLength(1);
   for (const _ of [1, 2]) servers[0]?.emit('error', new Error('accept ENFILE'));

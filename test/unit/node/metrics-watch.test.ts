@@ -23,7 +23,7 @@ function metricsPage({ id, fast, slow, leaderChanges }: typeof fresh): string {
   ].join('\n');
 }
 
-async function watched(counters: Partial<typeof fresh> = {}) {
+async function startWatch(counters: Partial<typeof fresh> = {}) {
   const time = new VirtualTime();
   const clock = {
     nowMs: () => time.nowMs(),
@@ -53,7 +53,7 @@ async function watched(counters: Partial<typeof fresh> = {}) {
 }
 
 test('polls a healthy cluster once a minute, and within seconds after a failure', async () => {
-  const { etcd, run, note, pass } = await watched();
+  const { etcd, run, note, pass } = await startWatch();
   etcd.polls = 0;
   await pass(600_000);
   expect(etcd.polls).toBe(10);
@@ -64,7 +64,7 @@ test('polls a healthy cluster once a minute, and within seconds after a failure'
 });
 
 test('slow syncs count even among many fast ones, are logged once, and expire', async () => {
-  const { etcd, watch, pass, lines } = await watched();
+  const { etcd, watch, pass, lines } = await startWatch();
   Object.assign(etcd, { fast: 60_000, slow: 4 });
   await pass(60_000);
   expect(watch.reports()).toMatchObject([{ slowDisk: false }]);
@@ -80,7 +80,7 @@ test('slow syncs count even among many fast ones, are logged once, and expire', 
 });
 
 test('ignores what happened before e2d started or before etcd restarted', async () => {
-  const { etcd, watch, pass } = await watched({ slow: 100, leaderChanges: 50 });
+  const { etcd, watch, pass } = await startWatch({ slow: 100, leaderChanges: 50 });
   expect(watch.reports()).toMatchObject([{ slowDisk: false, leaderChanges: 0 }]);
   Object.assign(etcd, fresh);
   await pass(70_000);
@@ -93,6 +93,6 @@ test('ignores what happened before e2d started or before etcd restarted', async 
 });
 
 test('S22: the metrics of another etcd at the same address are ignored', async () => {
-  const { watch } = await watched({ id: 'bb' });
+  const { watch } = await startWatch({ id: 'bb' });
   expect(watch.reports()).toEqual([]);
 });

@@ -6,16 +6,16 @@ import { settledVoter } from '../../support/chart-run.ts';
 import { load } from '../config/machine.ts';
 
 test('S23: announces to peers that an operator has pinned the etcd version', async () => {
-  const told = async (flags: Record<string, string>, more: Partial<Identity> = {}) => {
+  const announcesPin = async (flags: Record<string, string>, more: Partial<Identity> = {}) => {
     const config = await load({ flags });
     const run = settledVoter(settingsOf(config, { nonce: 'n', jitter: 0 }), more);
     return announcementOf(run.snapshot).etcdIsNamed;
   };
-  expect(await told({ 'etcd-version': '3.5' })).toBe(true);
-  expect(await told({ 'etcd-bin-dir': '/opt/etcd' })).toBe(true);
+  expect(await announcesPin({ 'etcd-version': '3.5' })).toBe(true);
+  expect(await announcesPin({ 'etcd-bin-dir': '/opt/etcd' })).toBe(true);
   // A cluster-wide version overrides `--etcd-version`, but not the binaries in `--etcd-bin-dir`.
-  const ordered = { settings: { flags: {}, version: '3.6.14' } };
-  expect(await told({ 'etcd-version': '3.5' }, ordered)).toBeUndefined();
-  expect(await told({ 'etcd-bin-dir': '/opt/etcd' }, ordered)).toBe(true);
-  expect(await told({})).toBeUndefined();
+  const clusterVersion = { settings: { flags: {}, version: '3.6.14' } };
+  expect(await announcesPin({ 'etcd-version': '3.5' }, clusterVersion)).toBeUndefined();
+  expect(await announcesPin({ 'etcd-bin-dir': '/opt/etcd' }, clusterVersion)).toBe(true);
+  expect(await announcesPin({})).toBeUndefined();
 });

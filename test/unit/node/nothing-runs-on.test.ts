@@ -15,10 +15,10 @@ async function stopOn(script: HostScript, { isReading }: { readonly isReading: b
   };
   const { resources } = await nodeOn({ ...script, etcd });
   const effects = createEffects(resources);
-  const leaving = new AbortController();
-  const reading = isReading ? effects.prepare({ reason }, leaving.signal) : Promise.resolve();
-  leaving.abort();
-  await Promise.allSettled([reading, effects.stopEtcd({ graceMs: 9, reason }, leaving.signal)]);
+  const controller = new AbortController();
+  const reading = isReading ? effects.prepare({ reason }, controller.signal) : Promise.resolve();
+  controller.abort();
+  await Promise.allSettled([reading, effects.stopEtcd({ graceMs: 9, reason }, controller.signal)]);
   return stopped;
 }
 

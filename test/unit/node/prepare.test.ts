@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity, PinnedPlan } from '../../../machines/facts.ts';
 import { prepareNode } from '../../../src/node/prepare.ts';
-import { hostSurvey, identity } from '../../support/builders.ts';
+import { hostCheck, identity } from '../../support/builders.ts';
 import { type HostScript, nodeOn, runningEtcd } from './scripted-host.ts';
 
-const abandonedStart = hostSurvey({ abandonedStart: true });
-const readable = hostSurvey({ data: { kind: 'readable', member: null } });
+const abandonedStart = hostCheck({ abandonedStart: true });
+const readable = hostCheck({ data: { kind: 'readable', member: null } });
 
 function pinned(stage: PinnedPlan['stage']): PinnedPlan {
   return { stage, plan: { id: 'p1', coordinator: 'id-a', members: [] } };
@@ -17,7 +17,7 @@ function restoring(stage: PinnedPlan['stage']): PinnedPlan {
 }
 
 /** An identity that matches the configuration, except for `changes`. */
-async function remembered(changes: Partial<Identity> = {}): Promise<Identity> {
+async function savedIdentity(changes: Partial<Identity> = {}): Promise<Identity> {
   const { config } = await nodeOn({});
   const { urls, requiredSize } = config;
   return identity('a', { peerUrl: urls.peerAdvertise, requiredSize, ...changes });
@@ -71,7 +71,7 @@ describe('a node’s identity', () => {
   });
 
   test('S7: a node that nobody counts on is new at every start: it may be a copy', async () => {
-    const copied = await remembered({ nodeId: 'of-the-original', name: 'node-of-the' });
+    const copied = await savedIdentity({ nodeId: 'of-the-original', name: 'node-of-the' });
     const { prepared, written } = await prepare({ identity: copied });
     expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', name: 'node-00000000' });
     expect(written).toEqual([prepared.identity]);
@@ -83,7 +83,7 @@ describe('a node’s identity', () => {
     const member = { memberId: 'ma', clusterId: 'c1' };
     const at = async (listedAt: string, ...others: readonly string[]) => {
       const members = [listedAt, ...others].map((url) => ({ id: url, name: '', peerUrls: [url] }));
-      const survey = hostSurvey({ data: { kind: 'readable', member, listedAt, members } });
+      const survey = hostCheck({ data: { kind: 'readable', member, listedAt, members } });
       return (await prepare({ survey })).prepared.identity;
     };
     const elsewhere = 'http://10.9.9.9:2380';
@@ -96,7 +96,7 @@ describe('a node’s identity', () => {
 
   test('S2: a spare gets a new ID but remembers the cluster that it stood by for', async () => {
     const standsBy = { clusterId: 'c1', names: ['x'] };
-    const spare = await remembered({ nodeId: 'before', standsBy });
+    const spare = await savedIdentity({ nodeId: 'before', standsBy });
     const { prepared } = await prepare({ identity: spare });
     expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', standsBy });
   });
@@ -104,8 +104,8 @@ describe('a node’s identity', () => {
   test('data that was manually restored for another node must be restored again', async () => {
     const { plan } = restoring('launched');
     const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, isByHand: true } as const;
-    const byHand = { stage: 'launched', plan: { ...plan, snapshot } } as const;
-    const known = await remembered({ plan: byHand, peerUrl: 'http://elsewhere:2380' });
+    const manualRestore = { stage: 'launched', plan: { ...plan, snapshot } } as const;
+    const known = await savedIdentity({ plan: manualRestore, peerUrl: 'http://elsewhere:2380' });
     await expect(prepare({ identity: known, survey: readable })).rejects.toMatchObject({
       code: 'E2D_IDENTITY_CHANGED',
       remedy: expect.stringMatching(/e2d snapshot restore s1 --name \S+ --peer-addr \S+ -n \d/),
@@ -113,13 +113,13 @@ describe('a node’s identity', () => {
   });
 
   test('a node that is not a member and has no plan can change its name', async () => {
-    const { prepared } = await prepare({ identity: await remembered(), name: 'other' });
+    const { prepared } = await prepare({ identity: await savedIdentity(), name: 'other' });
     expect(prepared.identity.name).toBe('other');
   });
 
   test('a node that others count on for a plan is refused at another peer address', async () => {
     const plan = pinned('acknowledged');
-    const known = await remembered({ plan, peerUrl: 'http://elsewhere:2380' });
+    const known = await savedIdentity({ plan, peerUrl: 'http://elsewhere:2380' });
     await expect(prepare({ identity: known, survey: readable })).rejects.toMatchObject({
       code: 'E2D_IDENTITY_CHANGED',
     });
@@ -128,7 +128,7 @@ describe('a node’s identity', () => {
   test.each([true, false])(
     'S22: a single member can move, and may be a copy unless its etcd had stopped: %s',
     async (hasEnded) => {
-      const known = await remembered({ memberId: 'ma', peerUrl: 'http://elsewhere:2380' });
+      const known = await savedIdentity({ memberId: 'ma', peerUrl: 'http://elsewhere:2380' });
       const { prepared } = await prepare({ identity: known, survey: readable, hasEnded });
       const { movedFrom, mayBeCopy = false } = prepared.identity;
       expect([movedFrom, mayBeCopy]).toEqual([known.peerUrl, !hasEnded]);
@@ -137,7 +137,7 @@ describe('a node’s identity', () => {
 
   test('S22: a moved member with peers remembers its old address until it returns', async () => {
     const changes = { memberId: 'ma', clusterId: 'c1', requiredSize: 3 };
-    const known = await remembered({ ...changes, peerUrl: 'http://elsewhere:2380' });
+    const known = await savedIdentity({ ...changes, peerUrl: 'http://elsewhere:2380' });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
     const { prepared } = await prepare({ identity: known, survey: readable, flags });
     expect(prepared.identity).toMatchObject({ movedFrom: known.peerUrl, memberId: 'ma' });
@@ -151,7 +151,7 @@ describe('a node’s identity', () => {
 
   test('S22: a disk that may be a copy is marked as such in the saved identity', async () => {
     const changes = { memberId: 'ma', clusterId: 'c1', requiredSize: 3 };
-    const known = await remembered({ ...changes, peerUrl: 'http://elsewhere:2380' });
+    const known = await savedIdentity({ ...changes, peerUrl: 'http://elsewhere:2380' });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
     const script = { identity: known, survey: readable, hasEnded: false, flags };
     const { prepared, written } = await prepare(script);
@@ -160,7 +160,7 @@ describe('a node’s identity', () => {
   });
 
   test('a member keeps its identity when only its peer URL scheme changes', async () => {
-    const known = await remembered({ memberId: 'ma', clusterId: 'c1' });
+    const known = await savedIdentity({ memberId: 'ma', clusterId: 'c1' });
     const secure = { ...known, peerUrl: known.peerUrl.replace('http:', 'https:') };
     const { prepared, written } = await prepare({ identity: secure });
     expect(prepared.identity).toEqual(known);
@@ -174,41 +174,46 @@ describe('a node’s identity', () => {
 
   test('S22: a member of a just-bootstrapped cluster can also change address', async () => {
     const plan = pinned('launched');
-    const born = await remembered({ plan, requiredSize: 3, peerUrl: 'http://elsewhere:2380' });
+    const bootstrapped = await savedIdentity({
+      plan,
+      requiredSize: 3,
+      peerUrl: 'http://elsewhere:2380',
+    });
     const member = { memberId: 'ma', clusterId: 'c1' };
-    const survey = hostSurvey({ data: { kind: 'readable', member } });
+    const survey = hostCheck({ data: { kind: 'readable', member } });
     const flags = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.9' };
-    const { prepared } = await prepare({ identity: born, survey, flags });
-    const movedFrom = born.peerUrl;
+    const { prepared } = await prepare({ identity: bootstrapped, survey, flags });
+    const movedFrom = bootstrapped.peerUrl;
     expect(prepared.identity).toMatchObject({ ...member, movedFrom, lineage: 'p1', plan: null });
   });
 
   test('a member without data uses its new address and remembers its membership', async () => {
-    const known = await remembered({ memberId: 'ma', clusterId: 'c1' });
+    const known = await savedIdentity({ memberId: 'ma', clusterId: 'c1' });
     const elsewhere = { ...known, peerUrl: 'http://elsewhere:2380' };
     const { identity: now } = (await prepare({ identity: elsewhere })).prepared;
     expect(now).toEqual({ ...known, movedFrom: elsewhere.peerUrl });
   });
 
   test('a node with data from a launched plan cannot change its name', async () => {
-    const known = await remembered({ plan: pinned('launched') });
+    const known = await savedIdentity({ plan: pinned('launched') });
     const script = { identity: known, survey: readable, name: 'other' };
     await expect(prepare(script)).rejects.toMatchObject({ code: 'E2D_IDENTITY_CHANGED' });
   });
 
   test('a member that is started with another size keeps its cluster’s size', async () => {
-    const known = await remembered({ memberId: 'ma', clusterId: 'c1', requiredSize: 3 });
+    const known = await savedIdentity({ memberId: 'ma', clusterId: 'c1', requiredSize: 3 });
     const { prepared } = await prepare({ identity: known, survey: readable });
     expect(prepared.identity.requiredSize).toBe(3);
   });
 
   test('S4: a restore continues even if the cluster had grown beyond -n', async () => {
     for (const stage of ['acknowledged', 'committed', 'launched'] as const) {
-      const known = await remembered({ plan: restoring(stage), requiredSize: 5 });
+      const known = await savedIdentity({ plan: restoring(stage), requiredSize: 5 });
       const { prepared } = await prepare({ identity: known });
       expect(prepared.identity).toEqual(known);
-      const { identity: beside } = (await prepare({ identity: known, survey: readable })).prepared;
-      expect(beside).toMatchObject({ nodeId: known.nodeId, requiredSize: 5 });
+      const { identity: withData } = (await prepare({ identity: known, survey: readable }))
+        .prepared;
+      expect(withData).toMatchObject({ nodeId: known.nodeId, requiredSize: 5 });
     }
   });
 
@@ -218,7 +223,7 @@ describe('a node’s identity', () => {
     ['name', { name: 'typo' }],
   ])('a plan whose etcd never wrote data does not bind the node to a wrong %s', async (_, typo) => {
     for (const stage of ['acknowledged', 'committed', 'launched'] as const) {
-      const known = await remembered({ plan: pinned(stage), ...typo });
+      const known = await savedIdentity({ plan: pinned(stage), ...typo });
       const { prepared } = await prepare({ identity: known, name: 'a' });
       expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', name: 'a', plan: null });
     }
@@ -227,7 +232,7 @@ describe('a node’s identity', () => {
   test('a coordinator drops its plan but keeps the node ID that its peers wait for', async () => {
     const { stage, plan } = pinned('acknowledged');
     const members = ['a', 'b'].map((name) => ({ nodeId: `id-${name}`, name, peerUrl: name }));
-    const known = await remembered({ plan: { stage, plan: { ...plan, members } } });
+    const known = await savedIdentity({ plan: { stage, plan: { ...plan, members } } });
     const { prepared } = await prepare({ identity: known, name: 'other' });
     expect(prepared.identity).toMatchObject({ nodeId: 'id-a', name: 'other', plan: null });
   });
@@ -235,41 +240,41 @@ describe('a node’s identity', () => {
 
 describe('what a node finds at startup', () => {
   test('the data of an etcd that runs is readable, whatever its files look like', async () => {
-    const survey = hostSurvey({ data: { kind: 'unreadable', problem: 'torn' } });
+    const survey = hostCheck({ data: { kind: 'unreadable', problem: 'torn' } });
     const { prepared } = await prepare({ survey, etcd: runningEtcd });
     expect(prepared).toMatchObject({ adoptedPid: 7, data: { kind: 'readable', member: null } });
   });
 
   test('S1: waits for data that it is not allowed to read, and gives a remedy', async () => {
     const data = { kind: 'unknown', problem: 'it is of user 0', remedy: 'chown' } as const;
-    const identity = await remembered({ memberId: 'ma' });
-    const { prepared } = await prepare({ identity, survey: hostSurvey({ data }) });
+    const identity = await savedIdentity({ memberId: 'ma' });
+    const { prepared } = await prepare({ identity, survey: hostCheck({ data }) });
     expect(prepared).toMatchObject({ data, identity });
   });
 
   test('S4: an interrupted restore does not continue until its disk is available', async () => {
     const data = { kind: 'unknown', problem: 'its disk is not mounted' } as const;
-    const identity = await remembered({ plan: restoring('launched') });
-    await expect(prepare({ identity, survey: hostSurvey({ data }) })).rejects.toMatchObject({
+    const identity = await savedIdentity({ plan: restoring('launched') });
+    await expect(prepare({ identity, survey: hostCheck({ data }) })).rejects.toMatchObject({
       code: 'E2D_DISK',
     });
   });
 
   test('a launch that was cut short is made again', async () => {
-    const known = await remembered({ plan: pinned('launched') });
+    const known = await savedIdentity({ plan: pinned('launched') });
     const { prepared, written } = await prepare({ identity: known, survey: abandonedStart });
     expect(prepared.identity.plan?.stage).toBe('committed');
     expect(written).toEqual([prepared.identity]);
   });
 
   test('an etcd that runs is no launch that was cut short', async () => {
-    const known = await remembered({ plan: pinned('launched') });
+    const known = await savedIdentity({ plan: pinned('launched') });
     const script = { identity: known, survey: abandonedStart, etcd: runningEtcd };
     expect((await prepare(script)).prepared.identity.plan?.stage).toBe('launched');
   });
 
   test('a launch that left data stays launched', async () => {
-    const known = await remembered({ plan: pinned('launched') });
+    const known = await savedIdentity({ plan: pinned('launched') });
     const { prepared, written } = await prepare({ identity: known, survey: readable });
     expect(prepared.identity.plan?.stage).toBe('launched');
     expect(written).toEqual([]);
@@ -278,14 +283,14 @@ describe('what a node finds at startup', () => {
 
 describe('an interrupted restore', () => {
   test.each(['acknowledged', 'committed'] as const)('in stage %s is resumed', async (stage) => {
-    const known = await remembered({ plan: restoring(stage) });
+    const known = await savedIdentity({ plan: restoring(stage) });
     const { prepared, written } = await prepare({ identity: known, isStaged: true });
     expect(prepared.identity).toEqual(known);
     expect(written).toEqual([]);
   });
 
   test('whose data is not in place yet is launched again', async () => {
-    const known = await remembered({ plan: restoring('launched') });
+    const known = await savedIdentity({ plan: restoring('launched') });
     const { prepared, written } = await prepare({ identity: known, isStaged: true });
     expect(prepared.identity.plan?.stage).toBe('committed');
     expect(written).toEqual([prepared.identity]);
@@ -296,9 +301,9 @@ describe('an interrupted restore', () => {
     { stage: 'launched', etcd: runningEtcd },
     { stage: 'acknowledged', etcd: null },
   ] as const)('S2: of lost data is off once that is back ($stage)', async ({ stage, etcd }) => {
-    const known = await remembered({ plan: restoring(stage) });
+    const known = await savedIdentity({ plan: restoring(stage) });
     const member = { memberId: 'ma', clusterId: 'c1' };
-    const survey = hostSurvey({ data: { kind: 'readable', member } });
+    const survey = hostCheck({ data: { kind: 'readable', member } });
     const { prepared, written } = await prepare({ identity: known, isStaged: true, survey, etcd });
     expect(prepared.identity).toEqual({ ...known, ...member, plan: null });
     expect(written).toEqual([prepared.identity]);
@@ -308,7 +313,7 @@ describe('an interrupted restore', () => {
     const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
     const plan = { id: 'p1', coordinator: 'id-b', members: [], snapshot };
     const bound = { memberId: 'ma', clusterId: 'c1', lineage: 'l1' };
-    const known = await remembered({ ...bound, plan: { stage: 'acknowledged', plan } });
+    const known = await savedIdentity({ ...bound, plan: { stage: 'acknowledged', plan } });
     const { prepared, written } = await prepare({ identity: known, survey: readable });
     expect(prepared.identity).toEqual({ ...known, plan: null });
     expect(written).toEqual([prepared.identity]);
@@ -320,9 +325,12 @@ describe('an interrupted restore', () => {
       const { plan } = restoring(stage);
       const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, replaces: 'l1' };
       const bound = { stage, plan: { ...plan, snapshot } };
-      const known = await remembered({ plan: bound, lineage: stage === 'committed' ? 'l1' : null });
+      const known = await savedIdentity({
+        plan: bound,
+        lineage: stage === 'committed' ? 'l1' : null,
+      });
       const member = { memberId: 'ma', clusterId: 'c1' };
-      const survey = hostSurvey({ data: { kind: 'readable', member } });
+      const survey = hostCheck({ data: { kind: 'readable', member } });
       const { prepared, written } = await prepare({ identity: known, isStaged: true, survey });
       expect(prepared.identity).toEqual({ ...known, ...member, lineage: 'l1', plan: null });
       expect(written).toEqual([prepared.identity]);
@@ -332,7 +340,7 @@ describe('an interrupted restore', () => {
   );
 
   test('whose data is in place stays launched', async () => {
-    const known = await remembered({ plan: restoring('launched') });
+    const known = await savedIdentity({ plan: restoring('launched') });
     const { prepared } = await prepare({ identity: known, isStaged: false, survey: readable });
     expect(prepared.identity.plan?.stage).toBe('launched');
   });

@@ -1,7 +1,7 @@
 import type { Identity } from '../../../machines/facts.ts';
 import type { EtcdProcess, Host } from '../../../src/runtime/host.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
-import { hostSurvey } from '../../support/builders.ts';
+import { hostCheck } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';
 
 /** The state of a host before e2d starts on it. */
@@ -60,7 +60,7 @@ export async function nodeOn(script: HostScript) {
     rememberReach: async () => undefined,
     rememberMember: async () => undefined,
     readOwner: async () => null,
-    surveyData: async () => survey ?? hostSurvey(),
+    surveyData: async () => survey ?? hostCheck(),
     clearAbandonedStart: async () => {
       done.push('clear');
     },

@@ -9,15 +9,15 @@ test('logs who made a request, in both log formats', async () => {
     address: '10.0.0.9',
     serialNumber: '01',
   };
-  const asked = { method: 'restore', parameters: { order }, isOrder: true, refusal: null };
+  const request = { method: 'restore', parameters: { order }, isOrder: true, refusal: null };
   for (const format of ['json', 'pretty'] as const) {
     const lines: string[] = [];
     const destination = { write: (line: string) => void lines.push(line) };
     const log = await createLog({ level: 'info', format, destination });
-    logAdminRequest({ ...asked, caller }, log);
-    const told = lines.join('');
-    expect(told).toContain('request from olga (operator, 10.0.0.9): restore or recover.');
-    expect(told).toMatch(/askedBy\W+kind\W+remote/);
-    expect(told).not.toContain('[object');
+    logAdminRequest({ ...request, caller }, log);
+    const output = lines.join('');
+    expect(output).toContain('request from olga (operator, 10.0.0.9): restore or recover.');
+    expect(output).toMatch(/askedBy\W+kind\W+remote/);
+    expect(output).not.toContain('[object');
   }
 });

@@ -171,7 +171,7 @@ describe('an announcement', () => {
     ]),
   )('fits with a restore of %i nodes with long DNS names: %s', (requiredSize, name) => {
     const host = `etcd-node-03.${'long-'.repeat(7)}zone.example.org`.padEnd(60, 'x');
-    const told: Partial<Announcement> = {
+    const expected: Partial<Announcement> = {
       name,
       requiredSize,
       status: 'restoring',
@@ -181,22 +181,22 @@ describe('an announcement', () => {
       peerUrl: `https://${host}:2380`,
       clientUrl: `https://${host}:2379`,
     };
-    const bytes = encoded({ ...told, parentLineage: ownLineage });
+    const bytes = encoded({ ...expected, parentLineage: ownLineage });
     expect(bytes.length).toBeLessThanOrEqual(512);
-    expect(decodeAnnouncement(bytes)).toEqual({ ...announcement, ...told });
-    const inCloud = decodeAnnouncement(encoded({ ...told, machine: 'i-0123456789abcdef0' }));
-    expect(inCloud).toEqual({ ...announcement, ...told, machineIsUnknown: true });
+    expect(decodeAnnouncement(bytes)).toEqual({ ...announcement, ...expected });
+    const inCloud = decodeAnnouncement(encoded({ ...expected, machine: 'i-0123456789abcdef0' }));
+    expect(inCloud).toEqual({ ...announcement, ...expected, machineIsUnknown: true });
   });
 
   test.each([
     [5, { machine: 'i-0123456789abcdef0' }],
     [20, { machineIsUnknown: true }],
-  ] as const)('S2: when %i bytes too long, keeps only %o of its location', (excess, told) => {
+  ] as const)('S2: when %i bytes too long, keeps only %o of its location', (excess, expected) => {
     const place = { machine: 'i-0123456789abcdef0', zone: 'eu-west-1b' };
     const known = { unreachable: [], fit: 'x'.repeat(150) };
     const storeUrl = 'x'.repeat(512 + excess - encoded({ ...known, ...place }).length);
     const decoded = decodeAnnouncement(encoded({ ...known, ...place, storeUrl }));
-    expect(decoded).toEqual({ ...announcement, ...known, storeUrl, ...told });
+    expect(decoded).toEqual({ ...announcement, ...known, storeUrl, ...expected });
   });
 
   test('drops unreachable member ids to stay within the size limit', () => {
@@ -214,9 +214,9 @@ describe('an announcement', () => {
   test('of a later version with more fields is read', () => {
     const fit = 's1';
     const log = { term: 2, index: 7, isOlder: true, revision: 5 };
-    for (const told of [{ log }, { fit, log }, { parentLineage: ownLineage, log }]) {
+    for (const expected of [{ log }, { fit, log }, { parentLineage: ownLineage, log }]) {
       const flags = { snapshotsFail: true, mayBeCopy: true } as const;
-      const known: Partial<Announcement> = { ...told, ...flags, storeUrl: 's3://b' };
+      const known: Partial<Announcement> = { ...expected, ...flags, storeUrl: 's3://b' };
       const fields = JSON.parse(new TextDecoder().decode(encoded(known)));
       const later = new TextEncoder().encode(JSON.stringify([...fields, 'more']));
       expect(decodeAnnouncement(later)).toEqual({ ...announcement, ...known });
@@ -227,8 +227,8 @@ describe('an announcement', () => {
     const known = { parentLineage: ownLineage, fit: 's1' };
     for (const length of [260, 400]) {
       const storeUrl = `s3://${'x'.repeat(length)}`;
-      const told = decodeAnnouncement(encoded({ ...known, storeUrl, unreachable: [] }));
-      expect(told).toEqual({ ...announcement, ...known, unreachable: [] });
+      const expected = decodeAnnouncement(encoded({ ...known, storeUrl, unreachable: [] }));
+      expect(expected).toEqual({ ...announcement, ...known, unreachable: [] });
     }
   });
 
@@ -275,9 +275,9 @@ describe('foreign metadata', () => {
       fc.uint8Array({ maxLength: 600 }),
       fc.json().map((text) => new TextEncoder().encode(text)),
       fc.tuple(fc.nat(400), fc.nat(255)).map(([at, value]) => {
-        const hurt = Uint8Array.from(encoded());
-        hurt[at % hurt.length] = value;
-        return hurt;
+        const corrupted = Uint8Array.from(encoded());
+        corrupted[at % corrupted.length] = value;
+        return corrupted;
       }),
     );
     fc.assert(

@@ -12,18 +12,18 @@ import {
   readGossipKeyFile,
 } from '../../../src/peers/gossip-key.ts';
 
-let folder = '';
+let directory = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-gossip-key-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-gossip-key-'));
 });
 
-afterAll(() => rm(folder, { recursive: true }));
+afterAll(() => rm(directory, { recursive: true }));
 
 const bytes = createHash('sha256').update('a gossip key').digest();
 
 async function file(content: string | Uint8Array, mode = 0o600): Promise<string> {
-  const path = join(folder, 'key');
+  const path = join(directory, 'key');
   await rm(path, { force: true });
   await writeFile(path, content);
   await chmod(path, mode);
@@ -56,9 +56,9 @@ describe('the text of a key file', () => {
     [bytes.toString('base64').replace('=', '!'), /^Line 1 /],
     [`${bytes.toString('base64').slice(0, -2)}9=`, /^Line 1 /],
     [Array.from({ length: 9 }, (_, i) => Buffer.alloc(16, i).toString('hex')).join('\n'), /9 keys/],
-  ])('is refused as %j', (text, words) => {
+  ])('is refused as %j', (text, message) => {
     const reading = () => parseGossipKeys(text, 'f');
-    expect(reading).toThrow(words);
+    expect(reading).toThrow(message);
     expect(reading).toThrow(expect.objectContaining({ code: 'E2D_GOSSIP_KEY' }));
   });
 
@@ -95,7 +95,7 @@ describe('a key file', () => {
 
   test('that is missing, a directory or too large is refused', async () => {
     const huge = await file('#'.repeat(70_000));
-    for (const path of [join(folder, 'none'), folder, huge]) {
+    for (const path of [join(directory, 'none'), directory, huge]) {
       await expect(readGossipKeyFile(path)).rejects.toMatchObject({ code: 'E2D_GOSSIP_KEY' });
     }
   });

@@ -15,19 +15,19 @@ import { VirtualClock } from '../../support/gossip-network.ts';
 const [oldKey, newKey] = [Buffer.alloc(32, 1), Buffer.alloc(32, 2)];
 const [oldId, newId] = [new GossipKey(oldKey).id, new GossipKey(newKey).id];
 
-let folder = '';
+let directory = '';
 let path = '';
 let clock: VirtualClock;
-let said: { level: string; text: string }[];
+let logged: { level: string; text: string }[];
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-gossip-keys-'));
-  path = join(folder, 'gossip.key');
+  directory = await mkdtemp(join(tmpdir(), 'e2d-gossip-keys-'));
+  path = join(directory, 'gossip.key');
   clock = new VirtualClock();
-  said = [];
+  logged = [];
 });
 
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 /** Replaces the key file atomically, as a careful operator would. */
 async function put(text: string, mode = 0o600): Promise<void> {
@@ -40,8 +40,8 @@ const lines = (...all: readonly Buffer[]) =>
   all.map((key) => `${key.toString('base64')}\n`).join('');
 
 async function opened(): Promise<GossipKeys> {
-  const say = (level: string) => (_: object, text: string) => said.push({ level, text });
-  const log = { info: say('info'), warn: say('warn') } as never;
+  const logAt = (level: string) => (_: object, text: string) => logged.push({ level, text });
+  const log = { info: logAt('info'), warn: logAt('warn') } as never;
   const config = { gossipKeyFile: path, caKeyFile: '/no/such/ca.key', requiredSize: 3 } as const;
   const scheduler = schedulerOn({
     nowMs: () => clock.nowMs(),
@@ -62,7 +62,7 @@ async function followed(): Promise<GossipKeys> {
 }
 
 /** Advances the clock in steps of five seconds until `isSeen` is true. */
-async function look(isSeen: () => boolean): Promise<void> {
+async function advanceUntil(isSeen: () => boolean): Promise<void> {
   const seen = async () => {
     await clock.run(5_000);
     expect(isSeen()).toBe(true);
@@ -70,7 +70,8 @@ async function look(isSeen: () => boolean): Promise<void> {
   await vi.waitFor(seen, { timeout: 120_000, interval: 1 });
 }
 
-const told = (level: string) => said.filter((one) => one.level === level).map(({ text }) => text);
+const messagesAt = (level: string) =>
+  logged.filter((one) => one.level === level).map(({ text }) => text);
 
 describe('gossip keys from a file', () => {
   test('follow the file through a rotation: added, made primary, removed', async () => {
@@ -81,16 +82,16 @@ describe('gossip keys from a file', () => {
     expect(keys.report()).toEqual({ source: path, ids: [oldId], problem: null });
     await put(lines(oldKey, newKey));
     expect(keyring.keys).toHaveLength(1);
-    await look(() => holds(oldId, newId));
+    await advanceUntil(() => holds(oldId, newId));
     expect(keyring.keys.map((key) => key.export())).toEqual([oldKey, newKey]);
     await put(lines(newKey, oldKey));
-    await look(() => holds(newId, oldId));
+    await advanceUntil(() => holds(newId, oldId));
     expect(keyring.primary.export()).toEqual(newKey);
     await put(lines(newKey));
-    await look(() => holds(newId));
+    await advanceUntil(() => holds(newId));
     expect(keyring.keys.map((key) => key.export())).toEqual([newKey]);
-    expect(told('warn')).toEqual([]);
-    expect(told('info').filter((text) => text.includes('changed'))).toHaveLength(3);
+    expect(messagesAt('warn')).toEqual([]);
+    expect(messagesAt('info').filter((text) => text.includes('changed'))).toHaveLength(3);
   });
 
   test('stay unchanged while the file is invalid, with one warning', async () => {
@@ -98,19 +99,19 @@ describe('gossip keys from a file', () => {
     const keys = await followed();
     const problem = () => keys.report().problem ?? '';
     await put('rubbish\n');
-    await look(() => problem().includes('Line 1'));
-    for (let times = 0; times < 3; times += 1) await look(() => true);
+    await advanceUntil(() => problem().includes('Line 1'));
+    for (let times = 0; times < 3; times += 1) await advanceUntil(() => true);
     expect(keys.keyring.primary.export()).toEqual(oldKey);
-    expect(told('warn')).toEqual(['still using the previous gossip keys']);
+    expect(messagesAt('warn')).toEqual(['still using the previous gossip keys']);
     expect(keys.warnings()).toEqual([expect.stringContaining('Line 1')]);
     await rm(path);
-    await look(() => problem().includes('Cannot read'));
-    expect(told('warn')).toHaveLength(2);
+    await advanceUntil(() => problem().includes('Cannot read'));
+    expect(messagesAt('warn')).toHaveLength(2);
     await put(lines(oldKey, newKey), 0o644);
-    await look(() => problem().includes('0644'));
+    await advanceUntil(() => problem().includes('0644'));
     expect(keys.report().ids).toEqual([oldId]);
     await chmod(path, 0o600);
-    await look(() => keys.report().ids.length === 2);
+    await advanceUntil(() => keys.report().ids.length === 2);
     expect(keys.report()).toMatchObject({ ids: [oldId, newId], problem: null });
     expect(keys.warnings()).toEqual([]);
   });
@@ -119,9 +120,9 @@ describe('gossip keys from a file', () => {
     await put(lines(oldKey));
     const keys = await followed();
     await put(lines(newKey));
-    await look(() => keys.report().ids[0] === newId);
+    await advanceUntil(() => keys.report().ids[0] === newId);
     expect(keys.report().ids).toEqual([newId]);
-    expect(told('warn')).toEqual([expect.stringContaining('not accepted before')]);
+    expect(messagesAt('warn')).toEqual([expect.stringContaining('not accepted before')]);
   });
 
   test('are no longer polled after unsubscribing', async () => {
@@ -149,15 +150,15 @@ describe('gossip keys from a file', () => {
       .observePeers(null)
       .subscribe((event) => events.push(event));
     onTestFinished(() => observing.unsubscribe());
-    await look(() => events.length === 1);
+    await advanceUntil(() => events.length === 1);
     await put(lines(newKey, oldKey));
-    await look(() => events.length === 2);
+    await advanceUntil(() => events.length === 2);
     const ids = [newId, oldId];
     const reading = { inFile: ids, inUse: [oldId], warnings: [], problem: null };
     expect(events[1]).toMatchObject({ type: 'gossipKeys.read', reading });
     for (const key of [oldKey, newKey]) {
       const written = [key.toString('base64'), key.toString('hex'), JSON.stringify([...key])];
-      for (const text of written) expect(JSON.stringify([events, said])).not.toContain(text);
+      for (const text of written) expect(JSON.stringify([events, logged])).not.toContain(text);
     }
     expect(gossipKeys.keyring.primary.export()).toEqual(oldKey);
     const request = { ids, reason: { rule: 'S22', sentence: '' } } as const;

@@ -39,8 +39,8 @@ test('a discovery source is pending until its first lookup has finished', async 
     createGossip({ name: 'a', bind }, { clock, transport }),
   );
   onTestFinished(() => gossip.stop());
-  const looked = firstValueFrom(gossip.looks$);
-  const parts = {
+  const firstLookup = firstValueFrom(gossip.looks$);
+  const deps = {
     methods: [{ name: 'static', argument: '10.0.0.2' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
     port: 7980,
@@ -48,11 +48,11 @@ test('a discovery source is pending until its first lookup has finished', async 
     clock: systemClock,
     log: { info: () => undefined, warn: () => undefined },
   } as const;
-  gossip.discover(parts, 3);
+  gossip.discover(deps, 3);
   expect(gossip.discoveryProblems()).toEqual([
     expect.stringContaining('static has not returned a result yet'),
   ]);
-  await looked;
+  await firstLookup;
   expect(gossip.discoveryProblems()).toEqual([]);
   expect(gossip.search().silent).toEqual(['10.0.0.2:7980']);
 });
@@ -61,18 +61,18 @@ test('S22: only a possible clone gives up its name, and only to the real member'
   const { settings } = poolConfig(await load(), 'a');
   const { liveness: _, ...announcement } = peer('a');
   const withData = { ...announcement, data: 'readable', clusterId: 'c1' } as const;
-  const says = (changes: Partial<Announcement> = {}) =>
+  const metadata = (changes: Partial<Announcement> = {}) =>
     encodeAnnouncement({ ...withData, ...changes }) ?? new Uint8Array(0);
-  const copy = says({ mayBeCopy: true });
+  const copy = metadata({ mayBeCopy: true });
   const nothingYet = new Uint8Array(0);
-  expect(settings?.givesNameUp?.(copy, says())).toBe(true);
+  expect(settings?.givesNameUp?.(copy, metadata())).toBe(true);
   // The copy may be all that is left of the data (S2).
-  const others = [says({ data: 'none', clusterId: null }), says({ clusterId: 'c2' })];
+  const others = [metadata({ data: 'none', clusterId: null }), metadata({ clusterId: 'c2' })];
   for (const claimant of [copy, nothingYet, ...others]) {
     expect(settings?.givesNameUp?.(copy, claimant)).toBe(false);
   }
-  expect(settings?.givesNameUp?.(says(), says())).toBe(false);
-  expect(settings?.givesNameUp?.(nothingYet, says())).toBe(false);
+  expect(settings?.givesNameUp?.(metadata(), metadata())).toBe(false);
+  expect(settings?.givesNameUp?.(nothingYet, metadata())).toBe(false);
 });
 
 test('nodes that forgot each other reconnect at their last known addresses', async () => {

@@ -14,7 +14,7 @@ import type { NodeResources } from '../../../src/runtime/resources.ts';
 const url = 'http://10.0.0.4:2379';
 
 /** A node that gets no gossip from the addresses in `silent`, and probes them for etcd. */
-function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
+function startProbing({ own, clusterId }: { own: string | null; clusterId: string }) {
   const silent: string[] = [];
   const unheard = new Map<string, UngossipedEtcd | null>();
   const written: (readonly string[])[] = [];
@@ -45,7 +45,7 @@ function asking({ own, clusterId }: { own: string | null; clusterId: string }) {
 }
 
 test('an address that becomes unreachable later is probed, and forgotten once it gossips', async () => {
-  const node = asking({ own: null, clusterId: 'c' });
+  const node = startProbing({ own: null, clusterId: 'c' });
   await expect.poll(() => node.rounds).toBeGreaterThan(0);
   node.silent.push('10.0.0.4:7980');
   await expect.poll(() => [...node.unheard]).toEqual([[url, { clusterId: 'c' }]]);
@@ -58,23 +58,23 @@ test.each([
   ['is still listed by a node without a cluster', null, { clusterId: 'c' }, [[url]]],
   ['is still listed by a node that has lost another cluster', 'b', { clusterId: 'c' }, [[url]]],
   ['is dropped if it belonged to the cluster that this node has lost', 'c', null, []],
-])('S7: an etcd that stops responding %s', async (_, own, left, written) => {
-  const node = asking({ own, clusterId: 'c' });
+])('S7: an etcd that stops responding %s', async (_, own, expected, written) => {
+  const node = startProbing({ own, clusterId: 'c' });
   node.silent.push('10.0.0.4:7980');
   await expect.poll(() => node.unheard.get(url)).toEqual({ clusterId: 'c' });
   node.etcd.isUp = false;
   const { rounds } = node;
   await expect.poll(() => node.rounds).toBeGreaterThan(rounds + 1);
-  expect(node.unheard.get(url)).toEqual(left);
+  expect(node.unheard.get(url)).toEqual(expected);
   expect(node.written).toEqual(written);
 });
 
 test('a failing --peer-discovery source emits an event when it fails and when it recovers', async () => {
   const problems = ['--peer-discovery dns failed: no answer'];
-  const looks = { count: 0 };
+  const polls = { count: 0 };
   const discoveryProblems = () => {
-    looks.count += 1;
-    return looks.count < 3 ? problems : [];
+    polls.count += 1;
+    return polls.count < 3 ? problems : [];
   };
   const gossip = { peers: () => [], peers$: () => NEVER, looks$: NEVER, discoveryProblems };
   const resources = {
@@ -91,7 +91,7 @@ test('a failing --peer-discovery source emits an event when it fails and when it
     .observePeers(null)
     .subscribe((event) => events.push(event));
   onTestFinished(() => watching.unsubscribe());
-  await expect.poll(() => looks.count).toBeGreaterThan(3);
+  await expect.poll(() => polls.count).toBeGreaterThan(3);
   const changed = { type: 'gossip.changed', atMs: 0, peers: [] };
   expect(events).toEqual([{ ...changed, undiscovered: problems }, changed]);
   expect(events.map(describeEvent)).toEqual([

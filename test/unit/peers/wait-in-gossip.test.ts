@@ -19,19 +19,19 @@ test.each<[string, Readonly<Record<string, string>>]>([
 ])(
   'S11: %s keeps gossiping while it waits for matching certificates or an address',
   async (_, cluster) => {
-    const folder = await mkdtemp(join(tmpdir(), 'e2d-heard-'));
-    onTestFinished(() => rm(folder, { recursive: true }));
+    const directory = await mkdtemp(join(tmpdir(), 'e2d-heard-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
     const block = new LoopbackBlock();
-    const flags = { 'data-dir': folder, host: block.next() };
+    const flags = { 'data-dir': directory, host: block.next() };
     const config = await load({ flags: { ...flags, ...cluster } });
-    await mkdir(join(folder, 'member/wal'), { recursive: true });
-    await writeFile(join(folder, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
+    await mkdir(join(directory, 'member/wal'), { recursive: true });
+    await writeFile(join(directory, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
     await mkdir(config.stateDir, { recursive: true });
     await writeIdentity(config.stateDir, identity('a', { memberId: 'a', clusterId: 'c' }));
     // The address that the certificates are valid for comes up late, as at boot.
     const late = await load({ flags: { ...flags, ...cluster, host: block.next() } });
     const steps: string[] = [];
-    const getReady = async ({ host }: NodeConfig) => {
+    const prepare = async ({ host }: NodeConfig) => {
       steps.push('tried');
       if (host === late.host) return 'ready';
       throw new E2dError('They do not fit.', { code: 'E2D_TLS_REFUSED' });
@@ -41,8 +41,8 @@ test.each<[string, Readonly<Record<string, string>>]>([
     // This timeout only stops a hang. Loading the gossip modules is slow on a busy machine.
     const signal = AbortSignal.timeout(300_000);
     const log = createLog({ level: 'fatal', format: 'json' });
-    const troubles: string[] = [];
-    const onTrouble = async ({ code }: E2dError) => void troubles.push(code);
+    const errorCodes: string[] = [];
+    const onTrouble = async ({ code }: E2dError) => void errorCodes.push(code);
     const openKeys = async () => {
       const follow = () => {
         steps.push('keys followed');
@@ -51,8 +51,8 @@ test.each<[string, Readonly<Record<string, string>>]>([
       return { keyring: new Keyring([randomBytes(32)]), follow };
     };
     const waiting = { log, signal, reload, onTrouble, openKeys };
-    expect(await prepareWhileGossiping(config, getReady, waiting)).toBe('ready');
-    expect(new Set(troubles)).toEqual(new Set(['E2D_TLS_REFUSED']));
+    expect(await prepareWhileGossiping(config, prepare, waiting)).toBe('ready');
+    expect(new Set(errorCodes)).toEqual(new Set(['E2D_TLS_REFUSED']));
     expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);
   },
 );

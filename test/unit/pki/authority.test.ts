@@ -42,11 +42,11 @@ function refusal(code: string, message: RegExp) {
 }
 
 let pair: KeyPair;
-let authority: Authority;
+let ca: Authority;
 
 beforeAll(async () => {
   pair = await make();
-  authority = openAuthority(pair);
+  ca = openAuthority(pair);
 });
 
 describe('a new CA', () => {
@@ -66,7 +66,7 @@ describe('a new CA', () => {
   });
 
   test('is valid from five minutes ago, rounded to the minute, until the end of its lifetime', () => {
-    const { notBefore, notAfter } = authority;
+    const { notBefore, notAfter } = ca;
     expect(notBefore).toEqual(new Date('2030-01-01T11:56:00Z'));
     expect(notAfter).toEqual(new Date(Date.UTC(2034, 11, 31, 12, 0, 40)));
     expect(read(pair.certificate)).toMatchObject({ notBefore, notAfter });
@@ -79,46 +79,46 @@ describe('an issued certificate', () => {
     ['peer', { server: true, client: true }],
     ['client', { server: false, client: true }],
   ] as const)('of the profile %s has its usages', async (profile, usages) => {
-    const issued = read((await authority.issue({ ...leaf, profile })).certificate);
+    const issued = read((await ca.issue({ ...leaf, profile })).certificate);
     expect(issued.usages).toEqual({ ca: false, ...usages });
   });
 
   test('has its key, and each name once with the right type', async () => {
     const hosts = ['db1.example', '10.0.0.5', 'fd00::5', '10.0.0.5', 'DB1.example', '[fd00:0::5]'];
-    const issued = await authority.issue({ ...leaf, organizations: ['e2d:viewers', 'x'], hosts });
+    const issued = await ca.issue({ ...leaf, organizations: ['e2d:viewers', 'x'], hosts });
     const certificate = read(issued.certificate);
     expect(certificate.names).toEqual({ dns: ['db1.example'], ips: ['10.0.0.5', 'fd00::5'] });
     expect(certificate.subject).toBe('O=e2d:viewers, O=x, CN=etcd peer');
     expect(certificate.issuer).toBe('CN=e2d-ca');
     expect(certificate.x509.checkPrivateKey(createPrivateKey(issued.key))).toBe(true);
-    expect(authority.hasSigned(issued.certificate)).toBe(true);
+    expect(ca.hasSigned(issued.certificate)).toBe(true);
   });
 
   test('has a unique, positive serial of 20 bytes', async () => {
-    const all = await Promise.all(Array.from({ length: 8 }, () => authority.issue(leaf)));
+    const all = await Promise.all(Array.from({ length: 8 }, () => ca.issue(leaf)));
     const serials = all.map(({ certificate }) => read(certificate).serial);
     expect(new Set(serials).size).toBe(8);
     for (const serial of serials) expect(serial).toMatch(/^[4-7][0-9A-F]{39}$/);
   });
 
   test('has the requested key type', async () => {
-    const issued = await authority.issue({ ...leaf, algorithm: 'rsa-2048' });
+    const issued = await ca.issue({ ...leaf, algorithm: 'rsa-2048' });
     expect(read(issued.certificate).key).toMatchObject({ algorithm: 'rsa', bits: 2048 });
     expect(issued.key).toMatch(/^-----BEGIN RSA PRIVATE KEY-----/);
   });
 
   test('never outlives its CA, and reports that it was shortened', async () => {
-    const { isCutShort, notAfter, certificate } = await authority.issue({
+    const { isCutShort, notAfter, certificate } = await ca.issue({
       ...leaf,
       lifetimeMs: lifetimeMs + hourMs,
     });
-    expect({ isCutShort, notAfter }).toEqual({ isCutShort: true, notAfter: authority.notAfter });
-    expect(read(certificate).notAfter).toEqual(authority.notAfter);
-    expect((await authority.issue(leaf)).isCutShort).toBe(false);
+    expect({ isCutShort, notAfter }).toEqual({ isCutShort: true, notAfter: ca.notAfter });
+    expect(read(certificate).notAfter).toEqual(ca.notAfter);
+    expect((await ca.issue(leaf)).isCutShort).toBe(false);
   });
 
   test('with a short lifetime is backdated only slightly', async () => {
-    const { certificate } = await authority.issue({ ...leaf, lifetimeMs: 120_000 });
+    const { certificate } = await ca.issue({ ...leaf, lifetimeMs: 120_000 });
     expect(read(certificate)).toMatchObject({
       notBefore: new Date('2030-01-01T12:00:30Z'),
       notAfter: new Date('2030-01-01T12:02:40Z'),
@@ -140,9 +140,7 @@ describe('an issued certificate', () => {
     [{ commonName: 'x'.repeat(65) }, /must have 1 to 64/],
     [{ organizations: ['a\nb'] }, /but got "a\\nb"/],
   ] as const)('is refused with %j', async (wrong, message) => {
-    await expect(authority.issue({ ...leaf, ...wrong })).rejects.toEqual(
-      refusal('E2D_PKI_NAME', message),
-    );
+    await expect(ca.issue({ ...leaf, ...wrong })).rejects.toEqual(refusal('E2D_PKI_NAME', message));
   });
 
   test.each([
@@ -152,7 +150,7 @@ describe('an issued certificate', () => {
       /not valid before .* this machine's clock shows 2029-01-01T/,
     ],
   ])('is refused at %s', async (at, message) => {
-    await expect(authority.issue({ ...leaf, now: at })).rejects.toEqual(
+    await expect(ca.issue({ ...leaf, now: at })).rejects.toEqual(
       refusal('E2D_PKI_AUTHORITY', message),
     );
   });
@@ -220,7 +218,7 @@ describe('a CA is opened', () => {
   });
 
   test('never with a certificate that is not a CA', async () => {
-    const issued = await authority.issue(leaf);
+    const issued = await ca.issue(leaf);
     expect(() => openAuthority(issued)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /"etcd peer" is not a CA certificate/),
     );
@@ -229,7 +227,7 @@ describe('a CA is opened', () => {
 
 describe('a renewed certificate', () => {
   test('keeps its names, usages and lifetime, and gets a new key', async () => {
-    const old = await authority.issue({
+    const old = await ca.issue({
       ...leaf,
       profile: 'server',
       organizations: ['x'],
@@ -239,16 +237,16 @@ describe('a renewed certificate', () => {
     const later = new Date(now.getTime() + 700 * hourMs);
     const [before, after] = [
       read(old.certificate),
-      read((await authority.renew(old.certificate, { now: later })).certificate),
+      read((await ca.renew(old.certificate, { now: later })).certificate),
     ];
-    const same = ({ subject, names, usages, key, issuer }: typeof before) => ({
+    const fieldsOf = ({ subject, names, usages, key, issuer }: typeof before) => ({
       subject,
       names,
       usages,
       key,
       issuer,
     });
-    expect(same(after)).toEqual(same(before));
+    expect(fieldsOf(after)).toEqual(fieldsOf(before));
     expect(after.notAfter.getTime() - before.notAfter.getTime()).toBe(700 * hourMs);
     expect(after.serial).not.toBe(before.serial);
     const spki = { type: 'spki', format: 'pem' } as const;
@@ -258,11 +256,11 @@ describe('a renewed certificate', () => {
   test.each([1, 10, 119, 3_599, 3_600, 3_660, 86_400])(
     'of %i minutes keeps its lifetime over repeated renewals',
     async (minutes) => {
-      let { certificate } = await authority.issue({ ...leaf, lifetimeMs: minutes * 60_000 });
+      let { certificate } = await ca.issue({ ...leaf, lifetimeMs: minutes * 60_000 });
       let at = now;
       for (let time = 0; time < 3; time += 1) {
         at = new Date(at.getTime() + 37_000);
-        certificate = (await authority.renew(certificate, { now: at })).certificate;
+        certificate = (await ca.renew(certificate, { now: at })).certificate;
       }
       const leftMs = read(certificate).notAfter.getTime() - at.getTime();
       expect(Math.abs(leftMs - minutes * 60_000)).toBeLessThan(4_000);
@@ -270,11 +268,11 @@ describe('a renewed certificate', () => {
   );
 
   test('is refused if another CA signed the old one, even a CA with the same name', async () => {
-    const stranger = await openAuthority(await make()).issue(leaf);
-    await expect(authority.renew(stranger.certificate, { now })).rejects.toEqual(
+    const foreign = await openAuthority(await make()).issue(leaf);
+    await expect(ca.renew(foreign.certificate, { now })).rejects.toEqual(
       refusal('E2D_PKI_AUTHORITY', /was not signed by the CA "e2d-ca"/),
     );
-    await expect(authority.renew('nothing', { now })).rejects.toEqual(
+    await expect(ca.renew('nothing', { now })).rejects.toEqual(
       refusal('E2D_PKI_FILE', /no PEM certificate/),
     );
   });
@@ -286,7 +284,7 @@ describe('a certificate reissued under another CA', () => {
   test.each(['ecdsa-p256', 'rsa-2048'] as const)(
     'keeps its %s key, names, usages and lifetime',
     async (algorithm) => {
-      const old = await authority.issue({
+      const old = await ca.issue({
         ...leaf,
         profile: 'server',
         organizations: ['e2d:viewers', 'x'],
@@ -295,77 +293,72 @@ describe('a certificate reissued under another CA', () => {
       });
       const next = openAuthority(await make('rsa-2048', later));
       const trusted = `${next.certificate}${pair.certificate}`;
-      const { certificate, ...told } = next.reissue(old.certificate, { trusted, now: later });
+      const { certificate, ...result } = next.reissue(old.certificate, { trusted, now: later });
       const [before, after] = [read(old.certificate), read(certificate)];
       expect(after.x509.checkPrivateKey(createPrivateKey(old.key))).toBe(true);
-      const said = ({ subject, organizations, names, usages, key }: typeof before) => ({
+      const identityOf = ({ subject, organizations, names, usages, key }: typeof before) => ({
         subject,
         organizations,
         names,
         usages,
         key,
       });
-      expect(said(after)).toEqual(said(before));
+      expect(identityOf(after)).toEqual(identityOf(before));
       expect(after.serial).not.toBe(before.serial);
-      expect([next.hasSigned(certificate), authority.hasSigned(certificate)]).toEqual([
-        true,
-        false,
-      ]);
+      expect([next.hasSigned(certificate), ca.hasSigned(certificate)]).toEqual([true, false]);
       expect(after.x509.checkIssued(new X509Certificate(next.certificate))).toBe(true);
-      expect(told).toEqual({ notAfter: after.notAfter, isCutShort: false });
+      expect(result).toEqual({ notAfter: after.notAfter, isCutShort: false });
       expect(after.notAfter.getTime() - before.notAfter.getTime()).toBe(700 * hourMs);
       // Reissuing again changes only the dates, so an interrupted run can be repeated.
       const again = next.reissue(certificate, { trusted, now: later, lifetimeMs: hourMs });
-      expect(said(read(again.certificate))).toEqual(said(before));
+      expect(identityOf(read(again.certificate))).toEqual(identityOf(before));
       expect(again.notAfter).toEqual(new Date(later.getTime() - 500 + hourMs));
     },
   );
 
   test('is refused if no trusted CA signed the old one, even with a matching name', async () => {
-    const stranger = await openAuthority(await make()).issue(leaf);
+    const foreign = await openAuthority(await make()).issue(leaf);
     const options = { trusted: pair.certificate, now };
-    expect(() => authority.reissue(stranger.certificate, options)).toThrow(
+    expect(() => ca.reissue(foreign.certificate, options)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /^The certificate to reissue was not signed by a trusted CA/),
     );
-    expect(() => authority.reissue('nothing', options)).toThrow(
+    expect(() => ca.reissue('nothing', options)).toThrow(
       refusal('E2D_PKI_FILE', /no PEM certificate/),
     );
   });
 
   test('is accepted through an intermediate CA that follows it in its file', async () => {
-    const top = new CertificateAuthority('top', lifetime);
-    const between = new CertificateAuthority('between', { ...lifetime, below: top });
-    const old = between.issue('node', ['10.0.0.5'], lifetime);
-    const chain = `${old.certificate}${between.certificate}`;
-    const options = { trusted: top.certificate, now };
-    expect(read(authority.reissue(chain, options).certificate)).toMatchObject({
+    const root = new CertificateAuthority('top', lifetime);
+    const intermediate = new CertificateAuthority('between', { ...lifetime, below: root });
+    const old = intermediate.issue('node', ['10.0.0.5'], lifetime);
+    const chain = `${old.certificate}${intermediate.certificate}`;
+    const options = { trusted: root.certificate, now };
+    expect(read(ca.reissue(chain, options).certificate)).toMatchObject({
       commonName: 'node',
       issuer: 'CN=e2d-ca',
     });
-    expect(() => authority.reissue(old.certificate, options)).toThrow(
-      /was not signed by a trusted CA/,
-    );
+    expect(() => ca.reissue(old.certificate, options)).toThrow(/was not signed by a trusted CA/);
   });
 
   test('is refused for a weak key and for a CA certificate', async () => {
     const old = new CertificateAuthority('old', lifetime);
     const weak = old.issue('node', ['10.0.0.5'], { ...lifetime, rsaBits: 1024 });
     const options = { trusted: old.certificate, now };
-    expect(() => authority.reissue(weak.certificate, options)).toThrow(
+    expect(() => ca.reissue(weak.certificate, options)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /has an RSA key of 1024 bits/),
     );
-    expect(() => authority.reissue(old.certificate, options)).toThrow(
+    expect(() => ca.reissue(old.certificate, options)).toThrow(
       refusal('E2D_PKI_FILE', /"old" is a CA certificate\. A CA must be rotated, not renewed/),
     );
-    await expect(authority.renew(pair.certificate, { now })).rejects.toEqual(
+    await expect(ca.renew(pair.certificate, { now })).rejects.toEqual(
       refusal('E2D_PKI_FILE', /"e2d-ca" is a CA certificate/),
     );
   });
 });
 
 test('Node.js accepts the whole chain', async () => {
-  const issued = new X509Certificate((await authority.issue(leaf)).certificate);
-  const own = new X509Certificate(authority.certificate);
+  const issued = new X509Certificate((await ca.issue(leaf)).certificate);
+  const own = new X509Certificate(ca.certificate);
   expect(issued.checkIssued(own)).toBe(true);
   expect(issued.checkIP('10.0.0.5')).toBe('10.0.0.5');
   expect(issued.checkIP('10.0.0.6')).toBeUndefined();

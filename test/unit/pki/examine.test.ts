@@ -8,12 +8,12 @@ import { CertificateAuthority, type KeyPair } from '../../support/certificates.t
 
 const now = new Date('2026-06-01T12:00:00Z');
 const minute = (count: number) => new Date(now.getTime() + count * 60_000);
-const life = { from: minute(-60), to: minute(60) };
-const root = new CertificateAuthority('root', life);
-const other = new CertificateAuthority('other', life);
+const validity = { from: minute(-60), to: minute(60) };
+const root = new CertificateAuthority('root', validity);
+const other = new CertificateAuthority('other', validity);
 const good = root.issue('etcd server', ['10.0.0.1', '127.0.0.1'], {
   dnsNames: ['db1.example', '*.db.example'],
-  ...life,
+  ...validity,
 });
 
 function files(pair: KeyPair, bundle: string): CertificateCheck {
@@ -30,13 +30,13 @@ function files(pair: KeyPair, bundle: string): CertificateCheck {
 const base = files(good, root.certificate);
 
 /** `code: sentence` of each flaw. */
-function told(request: CertificateCheck): readonly string[] {
+function problemsOf(request: CertificateCheck): readonly string[] {
   return checkCertificate(request).map(({ code, sentence }) => `${code}: ${sentence}`);
 }
 
 describe('finds no flaw', () => {
-  const chained = new CertificateAuthority('between', { ...life, below: root });
-  const below = chained.issue('peer', ['10.0.0.1'], life);
+  const chained = new CertificateAuthority('between', { ...validity, below: root });
+  const below = chained.issue('peer', ['10.0.0.1'], validity);
 
   test.each<[string, CertificateCheck]>([
     ['with a plain pair', base],
@@ -45,11 +45,11 @@ describe('finds no flaw', () => {
     ['with a DNS name', { ...base, hosts: ['db1.example', 'DB1.example', 'x.db.example'] }],
     [
       'without an extended key usage',
-      files(root.issue('x', ['10.0.0.1'], { ...life, usages: null }), root.certificate),
+      files(root.issue('x', ['10.0.0.1'], { ...validity, usages: null }), root.certificate),
     ],
     [
       'if it becomes valid within the allowed clock skew',
-      files(root.issue('x', ['10.0.0.1'], { ...life, from: minute(4) }), root.certificate),
+      files(root.issue('x', ['10.0.0.1'], { ...validity, from: minute(4) }), root.certificate),
     ],
     [
       'with an intermediate CA in the file',
@@ -57,17 +57,17 @@ describe('finds no flaw', () => {
     ],
     ['with a trusted intermediate CA', files(below, chained.certificate)],
   ])('%s', (_, request) => {
-    expect(told(request)).toEqual([]);
+    expect(problemsOf(request)).toEqual([]);
   });
 });
 
 describe('each flaw has its own message', () => {
   const leaf = (options: Parameters<CertificateAuthority['issue']>[2]) =>
-    files(root.issue('x', ['10.0.0.1'], { ...life, ...options }), root.certificate);
+    files(root.issue('x', ['10.0.0.1'], { ...validity, ...options }), root.certificate);
   const pem = (text: string) => ({ path: '/etc/s.crt', pem: text });
   const key = (text: string) => ({ path: '/etc/s.key', pem: text });
   const oldRoot = new CertificateAuthority('root', { from: minute(-90), to: minute(-1) });
-  const below = new CertificateAuthority('between', { ...life, below: root });
+  const below = new CertificateAuthority('between', { ...validity, below: root });
 
   test.each<[CertificateCheck, string]>([
     [
@@ -110,17 +110,17 @@ describe('each flaw has its own message', () => {
         '/etc/ca.crt: its issuer is "CN=root".',
     ],
     [
-      files(good, new CertificateAuthority('root', life).certificate),
+      files(good, new CertificateAuthority('root', validity).certificate),
       'unknown-authority: The certificate /etc/s.crt was not signed by any CA in ' +
         '/etc/ca.crt: the CA named "CN=root" in that file has a different key.',
     ],
     [
-      files(below.issue('x', ['10.0.0.1'], life), root.certificate),
+      files(below.issue('x', ['10.0.0.1'], validity), root.certificate),
       'unknown-authority: The certificate /etc/s.crt was not signed by any CA in ' +
         '/etc/ca.crt: its issuer is "CN=between".',
     ],
     [
-      files(oldRoot.issue('x', ['10.0.0.1'], life), oldRoot.certificate),
+      files(oldRoot.issue('x', ['10.0.0.1'], validity), oldRoot.certificate),
       'expired-authority: The certificate /etc/s.crt was signed by the CA "CN=root" in ' +
         '/etc/ca.crt, which is only valid from 2026-06-01T10:30:00Z to 2026-06-01T11:59:00Z.',
     ],
@@ -140,24 +140,27 @@ describe('each flaw has its own message', () => {
         'etcd server: it lists only db1.example, *.db.example, 10.0.0.1, 127.0.0.1.',
     ],
     [
-      { ...files(root.issue('db9.example', [], life), root.certificate), hosts: ['db9.example'] },
+      {
+        ...files(root.issue('db9.example', [], validity), root.certificate),
+        hosts: ['db9.example'],
+      },
       'wrong-host: The certificate /etc/s.crt is not valid for db9.example: it lists no hosts.',
     ],
     [
       {
-        ...files(root.issue('x', Array(22).fill('10.0.0.1'), life), root.certificate),
+        ...files(root.issue('x', Array(22).fill('10.0.0.1'), validity), root.certificate),
         hosts: ['10.0.0.2'],
       },
       'wrong-host: The certificate /etc/s.crt is not valid for 10.0.0.2: it lists ' +
         `only ${Array(20).fill('10.0.0.1').join(', ')} and 2 more.`,
     ],
   ])('%#', (request, sentence) => {
-    expect(told(request)).toEqual([sentence]);
+    expect(problemsOf(request)).toEqual([sentence]);
     expect(checkCertificate(request)[0]?.remedy).toMatch(/^[A-Z].*\.$/);
   });
 
   test('and all flaws are reported at once', () => {
-    const pair = other.issue('x', [], { ...life, to: minute(-1), usages: ['server'] });
+    const pair = other.issue('x', [], { ...validity, to: minute(-1), usages: ['server'] });
     const request = files({ ...pair, key: root.key }, root.certificate);
     expect(checkCertificate(request).map(({ code }) => code)).toEqual([
       'key-mismatch',
@@ -170,13 +173,13 @@ describe('each flaw has its own message', () => {
 });
 
 describe('a CA bundle', () => {
-  const flaws = (pem: string) =>
+  const bundleProblems = (pem: string) =>
     checkCaBundle({ path: '/etc/ca.crt', pem }).map(({ code, sentence }) => `${code}: ${sentence}`);
 
   test('may hold several CAs, including an expired one', () => {
     const old = new CertificateAuthority('old', { from: minute(-90), to: minute(-1) });
-    expect(flaws(root.certificate + old.certificate)).toEqual([]);
-    expect(told(files(good, old.certificate + root.certificate))).toEqual([]);
+    expect(bundleProblems(root.certificate + old.certificate)).toEqual([]);
+    expect(problemsOf(files(good, old.certificate + root.certificate))).toEqual([]);
   });
 
   test.each([
@@ -191,16 +194,20 @@ describe('a CA bundle', () => {
         'certificates.',
     ],
   ])('%#', (pem, sentence) => {
-    expect(flaws(pem)).toEqual([sentence]);
+    expect(bundleProblems(pem)).toEqual([sentence]);
   });
 
   test('a non-CA certificate cannot sign others, even if its own chain is valid', () => {
-    const forger = new CertificateAuthority('leaf', { ...life, below: root, isAuthority: false });
-    const forged = forger.issue('x', ['10.0.0.1'], life);
+    const forger = new CertificateAuthority('leaf', {
+      ...validity,
+      below: root,
+      isAuthority: false,
+    });
+    const forged = forger.issue('x', ['10.0.0.1'], validity);
     const chain = { ...forged, certificate: forged.certificate + forger.certificate };
-    const sentences = [expect.stringMatching(/^unknown-authority: .* its issuer is "CN=leaf"\.$/)];
-    expect(told(files(chain, root.certificate))).toEqual(sentences);
-    expect(told(files(forged, root.certificate + forger.certificate))).toEqual([
+    const messages = [expect.stringMatching(/^unknown-authority: .* its issuer is "CN=leaf"\.$/)];
+    expect(problemsOf(files(chain, root.certificate))).toEqual(messages);
+    expect(problemsOf(files(forged, root.certificate + forger.certificate))).toEqual([
       expect.stringMatching(/^unknown-authority: /),
     ]);
   });

@@ -7,7 +7,7 @@ const [template] = readCertificates(new CertificateAuthority().certificate);
 const now = new Date('2030-01-01T00:00:00Z');
 const hourMs = 3_600_000;
 
-function endingIn(hours: number): Certificate {
+function expiringIn(hours: number): Certificate {
   if (template === undefined) throw new Error('no certificate was made');
   return { ...template, notAfter: new Date(now.getTime() + hours * hourMs) };
 }
@@ -24,12 +24,12 @@ describe('the expiry stage of a certificate', () => {
     [0, 0],
     [-5, 0],
   ])('with %i hours left is %s', (hours, stage) => {
-    expect(expiryOf([endingIn(hours)], now)).toMatchObject({ stage, leftMs: hours * hourMs });
+    expect(expiryOf([expiringIn(hours)], now)).toMatchObject({ stage, leftMs: hours * hourMs });
   });
 });
 
 test('a file expires with its earliest certificate', () => {
-  const files = [endingIn(900), endingIn(48), endingIn(500)];
+  const files = [expiringIn(900), expiringIn(48), expiringIn(500)];
   expect(expiryOf(files, now)?.notAfter).toEqual(new Date('2030-01-03T00:00:00Z'));
   expect(expiryOf([], now)).toBeNull();
 });
@@ -40,8 +40,10 @@ test.each([
   [24, 'expires at 2030-01-02T00:00:00Z, in one day'],
   [3, 'expires at 2030-01-01T03:00:00Z, in less than a day'],
   [-1, 'expired at 2029-12-31T23:00:00Z'],
-])('with %i hours left, the warning is: %s', (hours, said) => {
-  const expiry = expiryOf([endingIn(hours)], now);
-  const sentence = expiry && expiryWarning('/pki/peer.crt', expiry, 'renew it');
-  expect(sentence).toBe(said === null ? null : `the certificate /pki/peer.crt ${said}: renew it`);
+])('with %i hours left, the warning is: %s', (hours, expected) => {
+  const expiry = expiryOf([expiringIn(hours)], now);
+  const warning = expiry && expiryWarning('/pki/peer.crt', expiry, 'renew it');
+  expect(warning).toBe(
+    expected === null ? null : `the certificate /pki/peer.crt ${expected}: renew it`,
+  );
 });

@@ -4,12 +4,12 @@ import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { cpuTimer } from '../../support/cpu-time.ts';
 
-const authority = new CertificateAuthority('root');
+const ca = new CertificateAuthority('root');
 const from = new Date('2026-01-01T00:00:00Z');
 const to = new Date('2036-01-01T00:00:00Z');
 
 describe('a parsed certificate has', () => {
-  const leaf = authority.issue('etcd server', ['10.0.0.1', '127.0.0.1'], {
+  const leaf = ca.issue('etcd server', ['10.0.0.1', '127.0.0.1'], {
     usages: ['server'],
     dnsNames: ['db1.example', '*.db.example', 'a, DNS:forged.example', 'quo"ted'],
     rsaBits: 2048,
@@ -70,18 +70,18 @@ test('parses a certificate created by openssl', () => {
 
 test('a bundle is read in order, and a file without certificates is empty', () => {
   const other = new CertificateAuthority('other');
-  const bundle = readCertificates(Buffer.from(authority.certificate + other.certificate));
+  const bundle = readCertificates(Buffer.from(ca.certificate + other.certificate));
   expect(bundle.map(({ commonName, usages }) => [commonName, usages.ca])).toEqual([
     ['root', true],
     ['other', true],
   ]);
   expect(readCertificates('')).toEqual([]);
-  expect(readCertificates(authority.key)).toEqual([]);
+  expect(readCertificates(ca.key)).toEqual([]);
 });
 
 test('a damaged certificate is identified by its position', () => {
   const damaged = `-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n`;
-  expect(() => readCertificates(authority.certificate + damaged)).toThrow(
+  expect(() => readCertificates(ca.certificate + damaged)).toThrow(
     expect.objectContaining({
       code: 'E2D_BAD_CERTIFICATE',
       message: expect.stringMatching(/^Cannot parse certificate 2 /),
@@ -90,9 +90,9 @@ test('a damaged certificate is identified by its position', () => {
 });
 
 test('more than 64 certificates are refused unparsed, and 64 are checked quickly', () => {
-  const all = (count: number) => authority.certificate.repeat(count);
+  const all = (count: number) => ca.certificate.repeat(count);
   const cpuMs = cpuTimer();
-  expect(() => readCertificates(all(Math.ceil(1024 ** 2 / authority.certificate.length)))).toThrow(
+  expect(() => readCertificates(all(Math.ceil(1024 ** 2 / ca.certificate.length)))).toThrow(
     expect.objectContaining({
       code: 'E2D_BAD_CERTIFICATE',
       message: expect.stringMatching(/^The file contains \d+ certificates, and the limit is 64\.$/),
@@ -100,14 +100,14 @@ test('more than 64 certificates are refused unparsed, and 64 are checked quickly
   );
   expect(cpuMs()).toBeLessThan(200);
   const bundle = { path: '/bundle.crt', pem: all(64) };
-  const leaf = authority.issue('leaf', ['10.0.0.5']).certificate;
+  const leaf = ca.issue('leaf', ['10.0.0.5']).certificate;
   const chain = { path: '/chain.crt', pem: `${leaf}${all(63)}` };
-  const asked = { purposes: [], hosts: [], now: new Date() };
-  const flaws = checkCertificate({ certificate: chain, authorities: bundle, ...asked });
-  expect(flaws).toEqual([]);
+  const request = { purposes: [], hosts: [], now: new Date() };
+  const problems = checkCertificate({ certificate: chain, authorities: bundle, ...request });
+  expect(problems).toEqual([]);
   const tooMany = checkCertificate({
     certificate: { ...chain, pem: `${chain.pem}${leaf}` },
-    ...asked,
+    ...request,
   });
   expect(tooMany.map(({ sentence }) => sentence)).toEqual([
     'Cannot use /chain.crt: The file contains 65 certificates, and the limit is 64.',

@@ -96,8 +96,8 @@ describe('the screen', () => {
 });
 
 describe('what runs on a node', () => {
-  const shown = (over: Parameters<typeof nodeView>[1]) =>
-    linesOf({ ...wiped, nodes: [nodeView('n1', over)], selected: 0 }, wide)[4];
+  const rowOf = (overrides: Parameters<typeof nodeView>[1]) =>
+    linesOf({ ...wiped, nodes: [nodeView('n1', overrides)], selected: 0 }, wide)[4];
   const both = { e2d: true, etcd: true, paused: false };
 
   test.each([
@@ -105,12 +105,12 @@ describe('what runs on a node', () => {
     [{ ...both, etcd: false }, 'e2d only'],
     [{ e2d: false, etcd: false, paused: false }, 'off'],
     [{ ...both, paused: true }, 'paused'],
-  ])('%j is "%s"', (processes, words) => {
-    expect(shown({ processes })).toMatch(new RegExp(`^> n1 +${words} `));
+  ])('%j is "%s"', (processes, label) => {
+    expect(rowOf({ processes })).toMatch(new RegExp(`^> n1 +${label} `));
   });
 
   test('a node that runs without a network is cut off', () => {
-    expect(shown({ isCut: true })).toMatch(/^> n1 +cut off /);
+    expect(rowOf({ isCut: true })).toMatch(/^> n1 +cut off /);
   });
 });
 

@@ -5,10 +5,10 @@ import { type ObservedNode, viewOf } from '../../../src/playground/view-of.ts';
 import { degraded } from '../cli/status-example.ts';
 import { voting, wiped } from './view-example.ts';
 
-const named = (name: string, over: Partial<StatusReport> = {}): StatusReport => ({
+const named = (name: string, overrides: Partial<StatusReport> = {}): StatusReport => ({
   ...degraded,
   node: { ...degraded.node, name, state: voting },
-  ...over,
+  ...overrides,
 });
 const lost = { state: 'lost', sinceMs: 0, witnesses: [] } as const;
 const held = { state: 'held', sinceMs: 0, witnesses: [] } as const;
@@ -21,9 +21,12 @@ describe('between two reports of a node', () => {
   });
 
   test('losing and regaining quorum are reported', () => {
-    const [with_, without] = [named('m1', { quorum: held }), named('m1', { quorum: lost })];
-    expect(eventsBetween(with_, without)).toEqual(['has lost quorum']);
-    expect(eventsBetween(without, with_)).toEqual(['has quorum']);
+    const [withQuorum, withoutQuorum] = [
+      named('m1', { quorum: held }),
+      named('m1', { quorum: lost }),
+    ];
+    expect(eventsBetween(withQuorum, withoutQuorum)).toEqual(['has lost quorum']);
+    expect(eventsBetween(withoutQuorum, withQuorum)).toEqual(['has quorum']);
   });
 
   test('a node that never had quorum has not lost it', () => {
@@ -59,12 +62,12 @@ describe('between two reports of a node', () => {
 
 describe('the view', () => {
   const processes = { e2d: true, etcd: true, paused: false };
-  const node = (name: string, over: Partial<ObservedNode> = {}): ObservedNode => ({
+  const node = (name: string, overrides: Partial<ObservedNode> = {}): ObservedNode => ({
     name,
     processes,
     isCut: false,
     report: named(name, { quorum: held }),
-    ...over,
+    ...overrides,
   });
   const view = (...nodes: ObservedNode[]) => viewOf({ ...wiped, nodes });
 
@@ -77,21 +80,24 @@ describe('the view', () => {
 
   test('ignores the report of a node that is cut off, paused or without quorum', () => {
     const old = named('m1', { quorum: held, leader: 'm1' });
-    const astray: readonly Partial<ObservedNode>[] = [
+    const untrusted: readonly Partial<ObservedNode>[] = [
       { isCut: true, report: old },
       { processes: { ...processes, paused: true }, report: old },
       { report: { ...old, quorum: lost } },
     ];
-    for (const over of astray) {
-      expect(view(node('m1', over), node('m2'))).toMatchObject({ quorum: 'held', leader: 'm2' });
+    for (const overrides of untrusted) {
+      expect(view(node('m1', overrides), node('m2'))).toMatchObject({
+        quorum: 'held',
+        leader: 'm2',
+      });
     }
   });
 
   test('shows no leader without quorum, and unknown values if no node responds', () => {
     const report = named('m1', { quorum: lost, leader: 'm1' });
     expect(view(node('m1', { report }))).toMatchObject({ quorum: 'lost', leader: null });
-    const silent = view(node('m1', { report: null }));
-    expect(silent).toMatchObject({ quorum: 'unknown', leader: null });
-    expect(silent.nodes[0]).toMatchObject({ role: 'unknown' });
+    const unreachable = view(node('m1', { report: null }));
+    expect(unreachable).toMatchObject({ quorum: 'unknown', leader: null });
+    expect(unreachable.nodes[0]).toMatchObject({ role: 'unknown' });
   });
 });

@@ -2,7 +2,7 @@ import type { NodeView, PlaygroundView } from '../../../src/playground/view.ts';
 
 export const voting = 'active.running.(etcd.up.healthy quorum.held standing.voting)';
 
-export function nodeView(name: string, over: Partial<NodeView> = {}): NodeView {
+export function nodeView(name: string, overrides: Partial<NodeView> = {}): NodeView {
   return {
     name,
     processes: { e2d: true, etcd: true, paused: false },
@@ -15,7 +15,7 @@ export function nodeView(name: string, over: Partial<NodeView> = {}): NodeView {
       sinceMs: 5_000,
       outlook: 'nothing to do',
     },
-    ...over,
+    ...overrides,
   };
 }
 

@@ -5,7 +5,7 @@ import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
 import { cancelDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
-const waiting = { clock: systemClock, signal: new AbortController().signal };
+const deps = { clock: systemClock, signal: new AbortController().signal };
 
 const newer = { cluster: '3.6.0', storage: '3.6.0' };
 const between = { cluster: '3.5.0', storage: '3.6.0' };
@@ -13,15 +13,15 @@ const older = { cluster: '3.5.0', storage: '3.5.0' };
 const first = { minor: '3.5', isBegun: false };
 
 /** A fake etcd that moves to the next of these versions on each downgrade request. */
-function etcdOnItsWay(told: readonly ReportedVersions[], isEnabled = false) {
+function downgradingEtcd(reported: readonly ReportedVersions[], isEnabled = false) {
   const asked: DowngradeRequest[] = [];
-  const left = [...told];
-  const now = () => left[0] ?? older;
+  const remaining = [...reported];
+  const now = () => remaining[0] ?? older;
   const etcd = scriptedEndpoint('http://a', {
     versions: async () => now(),
     downgrade: async (request) => {
       asked.push(request);
-      if (left.length > 1) left.shift();
+      if (remaining.length > 1) remaining.shift();
       if (isEnabled) throw new EtcdFault('already-exists', 'a downgrade job in progress');
       isEnabled = request.action === 'Enable';
     },
@@ -30,23 +30,23 @@ function etcdOnItsWay(told: readonly ReportedVersions[], isEnabled = false) {
 }
 
 test('S23: requests the downgrade and waits until the storage version is lowered', async () => {
-  const { etcd, asked } = etcdOnItsWay([newer, newer, older]);
-  await lowerStorage(etcd, first, waiting);
+  const { etcd, asked } = downgradingEtcd([newer, newer, older]);
+  await lowerStorage(etcd, first, deps);
   expect(asked[0]).toEqual({ action: 'Enable', version: '3.5' });
   expect(asked.at(-1)).toEqual({ action: 'Validate', version: '3.4' });
   expect(await etcd.versions()).toEqual(older);
 });
 
 test('S18: continues a downgrade that another node started', async () => {
-  await lowerStorage(etcdOnItsWay([newer, older], true).etcd, first, waiting);
-  const { etcd, asked } = etcdOnItsWay([{ cluster: '3.5.0' }]);
-  await lowerStorage(etcd, { minor: '3.5', isBegun: true }, waiting);
+  await lowerStorage(downgradingEtcd([newer, older], true).etcd, first, deps);
+  const { etcd, asked } = downgradingEtcd([{ cluster: '3.5.0' }]);
+  await lowerStorage(etcd, { minor: '3.5', isBegun: true }, deps);
   expect(asked).toEqual([]);
 });
 
 test('S23: restarts a cancelled downgrade, because the data would be upgraded again', async () => {
-  const { etcd, asked } = etcdOnItsWay([older, newer, older]);
-  await lowerStorage(etcd, first, waiting);
+  const { etcd, asked } = downgradingEtcd([older, newer, older]);
+  await lowerStorage(etcd, first, deps);
   expect(asked.slice(0, 2)).toEqual([
     { action: 'Validate', version: '3.4' },
     { action: 'Enable', version: '3.5' },
@@ -54,9 +54,9 @@ test('S23: restarts a cancelled downgrade, because the data would be upgraded ag
 });
 
 test('S23: waits while the data still has the newer version', async () => {
-  const { etcd } = etcdOnItsWay([between]);
+  const { etcd } = downgradingEtcd([between]);
   const signal = AbortSignal.timeout(600);
-  const asked = lowerStorage(etcd, { minor: '3.5', isBegun: true }, { ...waiting, signal });
+  const asked = lowerStorage(etcd, { minor: '3.5', isBegun: true }, { ...deps, signal });
   await expect(asked).rejects.toThrow('timeout');
 });
 
@@ -66,7 +66,7 @@ test('passes on etcd’s error if it refuses the downgrade', async () => {
     versions: async () => newer,
     downgrade: () => Promise.reject(problem),
   });
-  await expect(lowerStorage(etcd, first, waiting)).rejects.toBe(problem);
+  await expect(lowerStorage(etcd, first, deps)).rejects.toBe(problem);
 });
 
 test('cancelling is not an error if no downgrade is in progress', async () => {
@@ -77,8 +77,8 @@ test('cancelling is not an error if no downgrade is in progress', async () => {
 });
 
 test('retries the cancellation, because etcd 3.5 cancels without responding', async () => {
-  const answers = [new EtcdFault('deadline', 'no answer'), new EtcdFault('not-found', 'none')];
-  const downgrade = () => Promise.reject(answers.shift());
+  const errors = [new EtcdFault('deadline', 'no answer'), new EtcdFault('not-found', 'none')];
+  const downgrade = () => Promise.reject(errors.shift());
   await cancelDowngrade(scriptedEndpoint('http://a', { downgrade }), {});
-  expect(answers).toEqual([]);
+  expect(errors).toEqual([]);
 });

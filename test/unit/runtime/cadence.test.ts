@@ -15,19 +15,19 @@ test('a single-member cluster polls its desired state more often, because no pee
 test('a node polls sooner when a peer announces a new request', () => {
   const quiet = settledVoter();
   const quietMs = ownProbeEveryMs(quiet.snapshot);
-  const told = peer('b', { lineage: quiet.context.identity.lineage, settingsMark: '0' });
-  quiet.send({ type: 'gossip.changed', atMs: 0, peers: [told] });
+  const announcingPeer = peer('b', { lineage: quiet.context.identity.lineage, settingsMark: '0' });
+  quiet.send({ type: 'gossip.changed', atMs: 0, peers: [announcingPeer] });
   expect(ownProbeEveryMs(quiet.snapshot)).toBeLessThan(quietMs);
 });
 
 test('an observer surveys other clusters once a second, and a normal node more often', () => {
-  const pauseOfSurveys = (observes: boolean) => {
+  const surveyDelays = (observes: boolean) => {
     const scheduler = new VirtualTimeScheduler();
     const resources = { config: { observes }, gossip$: of(null), scheduler, clock: systemClock };
     const observers = createObservers(resources as unknown as NodeResources);
     observers.surveyCluster({} as never).subscribe();
     return scheduler.actions.map(({ delay }) => delay);
   };
-  expect(pauseOfSurveys(false)).toEqual([100]);
-  expect(pauseOfSurveys(true)).toEqual([1_000]);
+  expect(surveyDelays(false)).toEqual([100]);
+  expect(surveyDelays(true)).toEqual([1_000]);
 });

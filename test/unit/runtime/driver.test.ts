@@ -8,11 +8,11 @@ import {
   type Effects,
   type Observers,
 } from '../../../src/runtime/driver.ts';
-import { hostSurvey, identity, peer, settings } from '../../support/builders.ts';
+import { hostCheck, identity, peer, settings } from '../../support/builders.ts';
 import { prepared } from '../../support/chart-run.ts';
 
 /** A clock that moves only when `advance` is called. */
-class HandClock implements Clock {
+class ManualClock implements Clock {
   #nowMs = 0;
   readonly #timers = new Map<object, { readonly atMs: number; readonly run: () => void }>();
 
@@ -52,12 +52,12 @@ function pending(): Promise<never> {
   return new Promise(() => undefined);
 }
 
-const emptyHost: NodeEvent = { type: 'host.surveyed', atMs: 0, survey: hostSurvey() };
+const emptyHost: NodeEvent = { type: 'host.surveyed', atMs: 0, survey: hostCheck() };
 
 /** A driver whose effects never finish, unless the test overrides them. */
-function drive(effects: Partial<Effects> = {}, observers: Partial<Observers> = {}) {
+function createDriver(effects: Partial<Effects> = {}, observers: Partial<Observers> = {}) {
   const entries: DriverEntry[] = [];
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const idle = new Proxy({}, { get: () => pending, has: () => true }) as Effects;
   const quiet = {
     observePeers: () => NEVER,
@@ -92,14 +92,14 @@ const ready = { prepare: () => Promise.resolve(prepared()) };
 const peersSeen: NodeEvent = { type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] };
 
 /** Lets the callbacks of settled promises run. */
-async function turn(): Promise<void> {
+async function flushPromises(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
 
 describe('the driver', () => {
   test('records each step before any of its effects begins', async () => {
     const order: string[] = [];
-    const { driver, entries } = drive({
+    const { driver, entries } = createDriver({
       prepare: () => {
         order.push(`prepare begins after ${entries.length} record`);
         return pending();
@@ -111,9 +111,9 @@ describe('the driver', () => {
   });
 
   test('delivers results as events, numbered in order', async () => {
-    const { driver, entries } = drive(ready);
+    const { driver, entries } = createDriver(ready);
     driver.start();
-    await turn();
+    await flushPromises();
     expect(entries.map(({ seq, event }) => [seq, event.type])).toEqual([
       [1, 'xstate.init'],
       [2, 'xstate.done.actor.prepare'],
@@ -123,7 +123,7 @@ describe('the driver', () => {
   });
 
   test('handles early events after its first step, and starts nothing twice', async () => {
-    const { driver, entries } = drive({
+    const { driver, entries } = createDriver({
       leaveGossip: () => Promise.resolve(null),
       stopEtcd: () => Promise.resolve(null),
     });
@@ -139,7 +139,9 @@ describe('the driver', () => {
   });
 
   test('delivers failures as plain data', async () => {
-    const { driver, entries } = drive({ prepare: () => Promise.reject(new Error('no disk')) });
+    const { driver, entries } = createDriver({
+      prepare: () => Promise.reject(new Error('no disk')),
+    });
     driver.start();
     const last = await driver.ended;
     expect(last.matches('failed')).toBe(true);
@@ -151,26 +153,26 @@ describe('the driver', () => {
   });
 
   test('aborts an effect when its state is left, and drops its late result', async () => {
-    let abandon: AbortSignal | undefined;
+    let abortSignal: AbortSignal | undefined;
     let finish: (written: ReturnType<typeof identity>) => void = () => undefined;
-    const { driver, entries } = drive({
+    const { driver, entries } = createDriver({
       ...ready,
       writeIdentity: (_, signal) => {
-        abandon = signal;
+        abortSignal = signal;
         return new Promise((resolve) => {
           finish = resolve;
         });
       },
     });
     driver.start();
-    await turn();
+    await flushPromises();
     driver.send(peersSeen);
-    expect(abandon?.aborted).toBe(false);
+    expect(abortSignal?.aborted).toBe(false);
     driver.send({ type: 'operator.stop.requested' });
-    expect(abandon?.aborted).toBe(true);
+    expect(abortSignal?.aborted).toBe(true);
     const before = entries.length;
     finish(identity());
-    await turn();
+    await flushPromises();
     expect(entries.length).toBe(before);
   });
 
@@ -182,9 +184,9 @@ describe('the driver', () => {
         subscribers -= 1;
       };
     });
-    const { driver } = drive(ready, { surveyCluster: () => counted });
+    const { driver } = createDriver(ready, { surveyCluster: () => counted });
     driver.start();
-    await turn();
+    await flushPromises();
     expect(subscribers).toBe(1);
     driver.send(peersSeen);
     expect(subscribers).toBe(0);
@@ -192,23 +194,23 @@ describe('the driver', () => {
 
   test('stops the node when an observer fails, because that is a bug in e2d', async () => {
     const broken = new Subject<NodeEvent>();
-    const { driver } = drive(ready, { observePeers: () => broken });
+    const { driver } = createDriver(ready, { observePeers: () => broken });
     driver.start();
-    await turn();
+    await flushPromises();
     broken.error(new Error('gossip broke'));
     const last = await driver.ended;
     expect(last.context.fault).toEqual({ code: 'thrown', message: 'Error: gossip broke' });
   });
 
   test('queues events that arrive during a step', async () => {
-    const { driver, entries } = drive(ready, {
+    const { driver, entries } = createDriver(ready, {
       observePeers: () =>
         new Observable((subscriber) => {
           subscriber.next(peersSeen);
         }),
     });
     driver.start();
-    await turn();
+    await flushPromises();
     expect(entries.map(({ event }) => event.type)).toEqual([
       'xstate.init',
       'xstate.done.actor.prepare',
@@ -218,13 +220,13 @@ describe('the driver', () => {
   });
 
   test('owns the chart’s timers, and clears them when the chart stops', async () => {
-    const { driver, entries, clock } = drive({
+    const { driver, entries, clock } = createDriver({
       ...ready,
       leaveGossip: () => Promise.resolve(null),
       stopEtcd: () => Promise.resolve(null),
     });
     driver.start();
-    await turn();
+    await flushPromises();
     driver.send({ type: 'gossip.changed', atMs: 0, peers: [peer('b')] });
     expect(clock.pending).toBe(1);
     clock.advance(1_800_000);

@@ -2,23 +2,23 @@ import { expect, test } from 'vitest';
 import { ResourceStack } from '../../../src/runtime/owned.ts';
 
 test('releases resources in reverse order, and each only once', async () => {
-  const ended: string[] = [];
+  const released: string[] = [];
   const owned = new ResourceStack();
-  const end = (name: string) => void ended.push(name);
-  expect(owned.add('journal', end)).toBe('journal');
-  expect(owned.add(null, () => end('nothing'))).toBeNull();
-  owned.add('door', async (name) => end(name));
+  const release = (name: string) => void released.push(name);
+  expect(owned.add('journal', release)).toBe('journal');
+  expect(owned.add(null, () => release('nothing'))).toBeNull();
+  owned.add('door', async (name) => release(name));
   await owned.release();
   await owned.release();
-  expect(ended).toEqual(['door', 'journal']);
+  expect(released).toEqual(['door', 'journal']);
 });
 
 test('a failing release is reported and does not block the others', async () => {
-  const ended: string[] = [];
+  const released: string[] = [];
   const owned = new ResourceStack();
-  owned.add('first', (name) => void ended.push(name));
+  owned.add('first', (name) => void released.push(name));
   owned.add('second', () => Promise.reject(new Error('stuck')));
-  owned.add('third', (name) => void ended.push(name));
+  owned.add('third', (name) => void released.push(name));
   await expect(owned.release()).rejects.toThrow('stuck');
-  expect(ended).toEqual(['third', 'first']);
+  expect(released).toEqual(['third', 'first']);
 });

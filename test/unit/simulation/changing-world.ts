@@ -3,7 +3,7 @@ import { RestoredStateChecker } from '../../../src/simulation/checkers/true-stat
 import type { WorldEvent } from '../../../src/simulation/events.ts';
 import { type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import type { SnapshotSettings, World, WorldWatcher } from '../../../src/simulation/world.ts';
-import { answerOf, clientOf, emptyWorld, loseAll, machineAt } from './checkers/run-world.ts';
+import { clientOf, emptyWorld, loseAllDisks, machineAt, resultOf } from './checkers/run-world.ts';
 
 type Chosen = Extract<WorldEvent, { readonly kind: 'chosen' }>;
 
@@ -21,7 +21,11 @@ const snapshots: SnapshotSettings = {
 };
 
 /** A cluster that has taken its first snapshot and is running continuous backup. */
-export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: Options = {}) {
+export async function continuousBackupWorld({
+  size = 1,
+  delayMs = 1_000,
+  ...watcher
+}: Options = {}) {
   const chosen: Chosen[] = [];
   const world = (): World => run.world;
   const [state, stored] = [new RestoredStateChecker(world), new ChangeLogChecker(world)];
@@ -46,7 +50,7 @@ export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: O
       let revision = 0;
       for (let left = times; left > 0; left -= 1) {
         count += 1;
-        revision = Number(await answerOf(run, client.put(`key/${count}`, 'value'), eachMs));
+        revision = Number(await resultOf(run, client.put(`key/${count}`, 'value'), eachMs));
       }
       return revision;
     },
@@ -59,7 +63,7 @@ export async function changingWorld({ size = 1, delayMs = 1_000, ...watcher }: O
     async lose(): Promise<number | null> {
       const before = chosen.length;
       state.look(run.world);
-      await loseAll(run);
+      await loseAllDisks(run);
       await run.pass(5_000);
       return chosen[before]?.keyspace.revision ?? null;
     },

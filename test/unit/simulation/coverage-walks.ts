@@ -3,31 +3,31 @@ import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { votersKeyOf } from '../../../machines/quorum.ts';
 import {
   acknowledgedBootstrapRun,
-  bound,
+  acknowledgedRollbackRun,
   callOff,
-  coordinating,
-  failing,
-  mates,
+  coordinatingRun,
+  failedStagingRun,
+  peersGossip,
 } from '../../support/bound-to-go-back.ts';
-import { hostSurvey, identity, member, peer, settings, status } from '../../support/builders.ts';
+import { hostCheck, identity, member, peer, settings, status } from '../../support/builders.ts';
 import {
   ChartRun,
-  launchedAlone,
+  launchedSingleNode,
   observed,
   prepared,
   probed,
   settledVoter,
 } from '../../support/chart-run.ts';
 import { failed, registeringAddress, undoingRestore } from '../../support/chart-walks.ts';
-import { newMachine, shutdownWalks, storeRead } from '../../support/shutdown-walks.ts';
+import { newMachine, shutdownScenarios, storeRead } from '../../support/shutdown-walks.ts';
 
-const silent = { code: 'unavailable', message: 'nobody answers' } as const;
+const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 const stop = { type: 'operator.stop.requested' } as const;
 const learner = status('a', { learner: true });
 const list = [member('a', { learner: true }), member('b')];
 const statuses = { ma: learner, mb: status('b') };
-const hurry = { type: 'operator.hurry.requested' } as const;
+const forceStop = { type: 'operator.hurry.requested' } as const;
 const killed = {
   type: 'etcd.exited',
   atMs: 0,
@@ -79,7 +79,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
         .send(probed({ size }))
         .done('recordCluster', size)
         .writes('rememberIdentity')
-        .send(probed({ linearizable: silent }))
+        .send(probed({ linearizable: unavailableError }))
         .done('meetPeers', null);
     },
     'standing.settling.retrying',
@@ -107,8 +107,8 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
       const rival = { clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' };
       return settledVoter(settings(), { withstood: ['l2'] })
         .send(observed(0, { members: voters, statuses: { ma: status('a') } }))
-        .send(probed({ linearizable: silent }))
-        .send(mates(rival, { liveness: 'failed' }));
+        .send(probed({ linearizable: unavailableError }))
+        .send(peersGossip(rival, { liveness: 'failed' }));
     },
     'succession.contested',
   ],
@@ -117,7 +117,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
       const fragmented = status('a', { dbSizeBytes: 900_000_000, dbSizeInUseBytes: 100_000_000 });
       const all = { ma: fragmented, mb: status('b'), mc: status('c') };
       return settledVoter(settings('a', { defragMaxStallMs: 30_000 }))
-        .send(mates())
+        .send(peersGossip())
         .send(observed(0, { members: voters, statuses: all }))
         .fails('weighDefragmentation')
         .send(probed({ alarms: ['shut-out'] }));
@@ -167,7 +167,10 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
   ],
   'a first launch cannot be undone after a second signal': [
     () =>
-      stoppingFirstLaunch().send(hurry).done('stopEtcd', null, 'killEtcd').fails('takeLaunchBack'),
+      stoppingFirstLaunch()
+        .send(forceStop)
+        .done('stopEtcd', null, 'killEtcd')
+        .fails('takeLaunchBack'),
     'stopped',
   ],
   'a second signal arrives while a launch is written to disk': [
@@ -177,7 +180,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
         .writes('writeIdentity')
         .writes('writeIdentity')
         .send(stop)
-        .send(hurry),
+        .send(forceStop),
     'stopping.hurrying.killingEtcd',
   ],
 };
@@ -185,7 +188,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
 /** All walks. Each takes one or more transitions that no seed takes. */
 export const walks: Readonly<Record<string, () => ChartRun>> = {
   ...Object.fromEntries(
-    Object.entries({ ...shutdownWalks, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),
+    Object.entries({ ...shutdownScenarios, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),
   ),
   'a node of another size than its cluster is refused': () =>
     new ChartRun().done('prepare', prepared()).send(answer({ requiredSize: 5, lineage: 'l' })),
@@ -197,7 +200,7 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'etcd says that it is of another cluster': () =>
     settledVoter().send(probed({ status: status('a', { clusterId: 'c2' }) })),
   'the port of a first launch is taken, and free again': () => {
-    const run = launchedAlone();
+    const run = launchedSingleNode();
     run.send({ type: 'etcd.exited', atMs: 0, reason: { kind: 'port-taken', sentence: 'taken' } });
     const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
     return run.done('writeIdentity', written, 'takeLaunchBack').elapse('obstructionPause');
@@ -207,7 +210,7 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
     const run = learning();
     run.send(observed(0, { members: list, statuses }));
     run.send(observed(1_000, { members: list, statuses }));
-    run.done('changeMembership', { kind: 'failed', fault: silent }, 'promote');
+    run.done('changeMembership', { kind: 'failed', fault: unavailableError }, 'promote');
     return run.send(probed({ status: status('a') }));
   },
   'what a voter writes down about itself fails, and is tried again': () =>
@@ -219,15 +222,18 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
     unresponsiveLearner().done('stopEtcd', null, 'rouseEtcd'),
   'the etcd of such a learner does not end': () => unresponsiveLearner().fails('rouseEtcd'),
   'an operator calls off what a coordinator that is gone has left': () =>
-    bound({ liveness: 'failed' }).send({ type: 'operator.restore.requested', order: callOff }),
+    acknowledgedRollbackRun({ liveness: 'failed' }).send({
+      type: 'operator.restore.requested',
+      order: callOff,
+    }),
   'an order to go back ends for a node that cannot follow, and what it left stays': () =>
-    coordinating()
-      .send(mates({ cannotGoBack: true }))
+    coordinatingRun()
+      .send(peersGossip({ cannotGoBack: true }))
       .writes('withdrawProposal')
       .elapse('restoreRetry')
       .fails('discardStaged'),
   'what it left is removed': () => {
-    const run = failing(1).send(mates());
+    const run = failedStagingRun(1).send(peersGossip());
     return run.done('discardStaged', null);
   },
   'and a plan for a cluster that does not run yet': () =>
@@ -280,7 +286,7 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'renewal has to wait, and a restart comes first': () =>
     reading({ due: ['peer'] })
       .fails('renewCertificates')
-      .send(probed({ linearizable: silent }))
+      .send(probed({ linearizable: unavailableError }))
       .elapse('obstructionRetry')
       .fails('renewCertificates')
       .send(read({ due: ['peer'], inFiles: 'y' }))
@@ -301,19 +307,19 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
   'etcd is restarted': () => restarted().send(probed()).done('yieldTurn', null),
   'the turn is not given back': () => restarted().send(probed()).fails('yieldTurn'),
   'etcd does not come back while its turn lasts': () => restarted().elapse('turnDeadline'),
-  'nobody takes over before a restart': () => turning().fails('handOverBeforeRestart'),
-  'it takes too long to hand over before a restart': () => turning().elapse('handOverDeadline'),
+  'nobody takes over before a restart': () => holdingLock().fails('handOverBeforeRestart'),
+  'it takes too long to hand over before a restart': () => holdingLock().elapse('handOverDeadline'),
   'the turn is over before etcd is stopped': () =>
-    turning().elapse('handOverDeadline').fails('endBeforeRestart'),
+    holdingLock().elapse('handOverDeadline').fails('endBeforeRestart'),
   'a member whose data differs from that of most joins anew': () =>
     differing().done('stopEtcd', null, 'endDifferingEtcd'),
   'its etcd does not end': () => differing().fails('endDifferingEtcd'),
   'a last snapshot is taken before quorum ends': () =>
-    stoppingAlone().done('takeSnapshot', lastTaken, 'takeLastSnapshot'),
+    stoppingAlone().done('takeSnapshot', finalSnapshot, 'takeLastSnapshot'),
   'it fails': () => stoppingAlone().fails('takeLastSnapshot'),
   'it takes too long': () => stoppingAlone().elapse('lastSnapshotDeadline'),
   'a snapshot is taken before a rejoin': () =>
-    rejoining().done('takeSnapshot', lastTaken, 'secureBeforeAdmission').fails('replaceMember'),
+    rejoining().done('takeSnapshot', finalSnapshot, 'secureBeforeAdmission').fails('replaceMember'),
   'the snapshot before a rejoin fails': () => rejoining().fails('secureBeforeAdmission'),
   'the snapshot before a rejoin takes too long': () => rejoining().elapse('securingDeadline'),
   'the request for a new address fails': () =>
@@ -334,7 +340,7 @@ function rejoining(): ChartRun {
   return new ChartRun(settings('a', { snapshots })).done('prepare', prepared()).send(answer(null));
 }
 
-const lastTaken = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
+const finalSnapshot = { kind: 'taken', id: 's1', revision: 9, storedBytes: 1, atMs: 0 } as const;
 
 function replacing(): ChartRun {
   const continuous = { ...snapshots, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
@@ -347,7 +353,7 @@ function replacing(): ChartRun {
     ended: 'etcd compacted revisions',
   };
   return run
-    .done('takeSnapshot', { ...lastTaken, electorate })
+    .done('takeSnapshot', { ...finalSnapshot, electorate })
     .done('thinStore', { atMs: 0, kept: 1, removed: 0, refusal: null })
     .send({ type: 'changes.followed', atMs: 0, changes });
 }
@@ -376,12 +382,12 @@ function reading(changes: Partial<CertificateReading>): ChartRun {
   return settledVoter().send(read(changes));
 }
 
-function turning(): ChartRun {
+function holdingLock(): ChartRun {
   return reading({ inFiles: 'y' }).done('takeTurn', { kind: 'granted', leaseId: '1', untilMs: 9 });
 }
 
 function restarted(): ChartRun {
-  return turning()
+  return holdingLock()
     .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
     .done('stopEtcd', null, 'endBeforeRestart')
     .done('launchEtcd', { pid: 8 });
@@ -411,7 +417,7 @@ function unresponsiveLearner(): ChartRun {
 
 /** Its cluster lost quorum, and was built anew from another node, which has let this one in. */
 function superseded(): ChartRun {
-  const run = settledVoter().send(probed({ linearizable: silent }));
+  const run = settledVoter().send(probed({ linearizable: unavailableError }));
   const parent = { lineage: 'l1', snapshotId: 's1', revision: 7, replaces: 'l1' };
   const record = { requiredSize: 3, lineage: 'l2', parent };
   const members = [member('b')];
@@ -443,14 +449,14 @@ function learning(): ChartRun {
 function requestCopy(run: ChartRun): ChartRun {
   const order = { kind: 'goBack', snapshotId: null, lineage: 'l1', etcdVersion: '3.4.23' } as const;
   return run
-    .send(mates({ copiesKeys: true }, { copiesKeys: true }))
+    .send(peersGossip({ copiesKeys: true }, { copiesKeys: true }))
     .send({ type: 'operator.restore.requested', order });
 }
 
 function rebuilding(): ChartRun {
   const order = { kind: 'rebuild', snapshotId: null, lineage: 'l1' } as const;
   return settledVoter()
-    .send(probed({ linearizable: silent }))
+    .send(probed({ linearizable: unavailableError }))
     .send({ type: 'operator.restore.requested', order });
 }
 
@@ -484,7 +490,7 @@ function watchingControlFiles(): ChartRun {
 
 /** The node is stopping an etcd that has never answered and has written no data. */
 function stoppingFirstLaunch(): ChartRun {
-  const run = launchedAlone();
-  run.host = hostSurvey();
+  const run = launchedSingleNode();
+  run.host = hostCheck();
   return run.send(stop).done('handOverLeadership', { moved: false });
 }

@@ -14,7 +14,7 @@ import { faultKinds } from '../../../src/simulation/faults.ts';
 import { checkedWalks, walks } from './coverage-walks.ts';
 
 /** What the walks reach, by the names of the page. */
-function walked(): Coverage {
+function walkCoverage(): Coverage {
   const coverage = new Coverage();
   const machines = instrumentedCharts(coverage);
   for (const walk of Object.values(walks)) {
@@ -203,7 +203,7 @@ describe('the page of what the simulation reaches', () => {
   test.each(['States', 'Transitions'])(
     '%s are all reached: by seeds, by hand or by a walk',
     (title) => {
-      const reached = title === 'States' ? walked().states : walked().transitions;
+      const reached = title === 'States' ? walkCoverage().states : walkCoverage().transitions;
       const missed = [...rowsOf(title)].filter(
         ([name, count]) =>
           !(Number(count) > 0) &&

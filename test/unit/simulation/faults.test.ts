@@ -26,7 +26,7 @@ const instant: readonly FaultKind[] = [
 /**
  * Faults after which a cluster does not return to its previous state. They are tested separately.
  */
-const grave: readonly FaultKind[] = [
+const irreversible: readonly FaultKind[] = [
   'disaster',
   'total-loss',
   'store-stale',
@@ -36,7 +36,7 @@ const grave: readonly FaultKind[] = [
   'operator-approve',
 ];
 /** These have tests of their own. */
-const elsewhere: readonly FaultKind[] = [
+const testedSeparately: readonly FaultKind[] = [
   ...[
     ...diskKinds,
     ...neighbourKinds,
@@ -49,7 +49,9 @@ const elsewhere: readonly FaultKind[] = [
   'database-damaged',
   'members-adopted',
 ];
-const lasting = faultKinds.filter((kind) => ![...instant, ...grave, ...elsewhere].includes(kind));
+const lasting = faultKinds.filter(
+  (kind) => ![...instant, ...irreversible, ...testedSeparately].includes(kind),
+);
 
 function faultOf(kind: FaultKind, changes: Partial<Fault> = {}): Fault {
   return { kind, atMs: 0, forMs: 1_000, machines: [1, 2], strength: 0.4, ...changes };
@@ -152,7 +154,7 @@ describe('instant faults', () => {
 });
 
 describe('the scope of a fault', () => {
-  const reachOf = (world: World) =>
+  const reachabilityOf = (world: World) =>
     world.machines.map((one) =>
       world.machines.map((two) => (world.links.reaches(one.address, two.address) ? 1 : 0)).join(''),
     );
@@ -166,7 +168,7 @@ describe('the scope of a fault', () => {
   ])('%s of %j', (kind, changes, expected) => {
     const { world } = emptyWorld();
     inject(world, faultOf(kind, changes));
-    expect(reachOf(world)).toEqual(expected);
+    expect(reachabilityOf(world)).toEqual(expected);
   });
 
   test('crash-at-effect kills e2d before or after the effect that it counts down to', async () => {

@@ -1,16 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import { type Fault, type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import {
-  answerOf,
   clientOf,
   emptyWorld,
   machineAt,
+  resultOf,
   settledWorld,
   type WorldRun,
   withStore,
 } from './checkers/run-world.ts';
 
-function strike({ world }: WorldRun, kind: FaultKind, changes: Partial<Fault> = {}): () => void {
+function injectFault(
+  { world }: WorldRun,
+  kind: FaultKind,
+  changes: Partial<Fault> = {},
+): () => void {
   const fault = { kind, atMs: 0, forMs: 1_000, machines: [1], strength: 0.2, ...changes };
   const end = inject(world, fault);
   if (end === null) throw new Error(`${kind} cannot happen now`);
@@ -41,8 +45,8 @@ describe('disks', () => {
 
   test('an older copy of one disk does not count as data that a quorum can rely on', async () => {
     const run = await settledWorld();
-    const end = strike(run, 'disk-old');
-    await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
+    const end = injectFault(run, 'disk-old');
+    await resultOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
     end();
     const { disk } = machineAt(run.world, 1);
     expect([disk.data === null, disk.kept]).toEqual([false, null]);
@@ -50,16 +54,16 @@ describe('disks', () => {
 
   test('a cluster with all disks rolled back accepts writes again but has lost some', async () => {
     const run = await settledWorld();
-    const end = strike(run, 'cluster-rolled-back');
-    await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
+    const end = injectFault(run, 'cluster-rolled-back');
+    await resultOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
     const isKnown = () => run.world.acknowledged.some(({ key }) => key === 'a');
     expect(isKnown()).toBe(true);
     end();
     await run.pass(20_000);
     expect(isKnown()).toBe(false);
     const client = clientOf(run.world, machineAt(run.world, 0));
-    expect(await answerOf(run, client.get('a'))).toBeNull();
-    await expect(answerOf(run, client.put('b', '2'))).resolves.toBeDefined();
+    expect(await resultOf(run, client.get('a'))).toBeNull();
+    await expect(resultOf(run, client.put('b', '2'))).resolves.toBeDefined();
   });
 });
 
@@ -69,7 +73,7 @@ test('a CA rotation restarts every etcd and ends with only the new CA', async ()
   for (const machine of run.world.machines) machine.startE2d();
   await run.pass(20_000);
   const pids = run.world.machines.map(({ etcd }) => etcd?.pid);
-  strike(run, 'authority-change');
+  injectFault(run, 'authority-change');
   await run.pass(120_000);
   expect(run.world.authorityPhase).toBe('done');
   for (const [index, { certificates, etcd }] of run.world.machines.entries()) {
@@ -80,9 +84,9 @@ test('a CA rotation restarts every etcd and ends with only the new CA', async ()
 
 test('after the TLS migration, members are listed and served over TLS only', async () => {
   const run = await settledWorld();
-  strike(run, 'tls-migration');
+  injectFault(run, 'tls-migration');
   await run.pass(180_000);
-  const { members } = await answerOf(
+  const { members } = await resultOf(
     run,
     clientOf(run.world, machineAt(run.world, 0)).memberList(),
   );
@@ -94,46 +98,49 @@ test('after the TLS migration, members are listed and served over TLS only', asy
 describe('a full database', () => {
   test('rejects requests that would grow it until e2d has freed space', async () => {
     const run = await settledWorld();
-    const awake = run.world.machines.map((machine) => machine.pauseE2d());
+    const resumeAll = run.world.machines.map((machine) => machine.pauseE2d());
     const client = clientOf(run.world, machineAt(run.world, 0));
-    strike(run, 'database-full');
+    injectFault(run, 'database-full');
     await run.pass(100);
-    await expect(answerOf(run, client.put('a', '1'))).rejects.toMatchObject({ code: 'no-space' });
-    await expect(answerOf(run, client.grantLease(60))).rejects.toMatchObject({ code: 'no-space' });
-    const { alarms } = await answerOf(run, client.status());
+    await expect(resultOf(run, client.put('a', '1'))).rejects.toMatchObject({ code: 'no-space' });
+    await expect(resultOf(run, client.grantLease(60))).rejects.toMatchObject({ code: 'no-space' });
+    const { alarms } = await resultOf(run, client.status());
     expect(new Set(alarms.map(({ kind }) => kind))).toEqual(new Set(['nospace']));
-    for (const resume of awake) resume();
+    for (const resume of resumeAll) resume();
     await run.pass(10_000);
-    await expect(answerOf(run, client.put('a', '1'))).resolves.toBeDefined();
+    await expect(resultOf(run, client.put('a', '1'))).resolves.toBeDefined();
   });
 
   test('is not fixed by compaction alone', async () => {
     const run = await settledWorld();
     for (const machine of run.world.machines) machine.pauseE2d();
     const client = clientOf(run.world, machineAt(run.world, 0));
-    strike(run, 'database-full');
+    injectFault(run, 'database-full');
     await run.pass(100);
     const full = { code: 'no-space' };
-    await expect(answerOf(run, client.put('a', '1'))).rejects.toMatchObject(full);
-    await answerOf(run, client.compact(1));
-    const { alarms } = await answerOf(run, client.status());
-    for (const alarm of alarms) await answerOf(run, client.disarm(alarm));
-    await expect(answerOf(run, client.put('a', '1'))).rejects.toMatchObject(full);
+    await expect(resultOf(run, client.put('a', '1'))).rejects.toMatchObject(full);
+    await resultOf(run, client.compact(1));
+    const { alarms } = await resultOf(run, client.status());
+    for (const alarm of alarms) await resultOf(run, client.disarm(alarm));
+    await expect(resultOf(run, client.put('a', '1'))).rejects.toMatchObject(full);
   });
 });
 
 test('S14: mostly empty databases are defragmented, one at a time', async () => {
   const run = await settledWorld();
-  strike(run, 'database-full', { strength: 0.9 });
-  let most = 0;
+  injectFault(run, 'database-full', { strength: 0.9 });
+  let maxConcurrent = 0;
   for (let passedMs = 0; passedMs < 60_000; passedMs += 100) {
     await run.pass(100);
     const processes = [...run.world.etcd.clusters().values()].flatMap((one) => one.processes);
-    most = Math.max(most, processes.filter(({ isDefragmenting }) => isDefragmenting).length);
+    maxConcurrent = Math.max(
+      maxConcurrent,
+      processes.filter(({ isDefragmenting }) => isDefragmenting).length,
+    );
   }
-  expect(most).toBe(1);
+  expect(maxConcurrent).toBe(1);
   for (const machine of run.world.machines) {
-    const { dbSizeBytes } = await answerOf(run, clientOf(run.world, machine).status());
+    const { dbSizeBytes } = await resultOf(run, clientOf(run.world, machine).status());
     expect(dbSizeBytes).toBeLessThan(1_000_000);
   }
 });
@@ -143,19 +150,19 @@ describe('foreign clusters', () => {
     const run = await settledWorld();
     const machine = machineAt(run.world, 1);
     const own = machine.disk.data?.clusterId;
-    const end = strike(run, 'stranger-at-port');
+    const end = injectFault(run, 'stranger-at-port');
     await run.pass(1_000);
     const client = clientOf(run.world, machine);
-    const { clusterId } = await answerOf(run, client.status(), 1_000);
+    const { clusterId } = await resultOf(run, client.status(), 1_000);
     expect(run.world.strangers.has(clusterId)).toBe(true);
     expect(run.world.clusterIds).toEqual([own]);
     end();
-    await expect(answerOf(run, client.status(), 10)).rejects.toMatchObject({ code: 'unavailable' });
+    await expect(resultOf(run, client.status(), 10)).rejects.toMatchObject({ code: 'unavailable' });
   });
 
   test('a node of another cluster is visible in gossip', async () => {
     const run = await settledWorld();
-    strike(run, 'other-cluster');
+    injectFault(run, 'other-cluster');
     await run.pass(10_000);
     const seen = machineAt(run.world, 0).life?.node.resources.gossip?.peers() ?? [];
     expect(seen.map(({ clusterId }) => clusterId)).toContain([...run.world.strangers.keys()][0]);
@@ -166,13 +173,13 @@ describe('faults that do not heal', () => {
   test('a hung etcd stays hung', async () => {
     const run = await settledWorld();
     const { etcd } = machineAt(run.world, 1);
-    strike(run, 'etcd-hangs')();
+    injectFault(run, 'etcd-hangs')();
     expect(etcd?.isPaused).toBe(true);
   });
 
   test('a permanently stopped e2d leaves its etcd running', async () => {
     const run = await settledWorld();
-    strike(run, 'e2d-gone', { strength: 0.8 })();
+    injectFault(run, 'e2d-gone', { strength: 0.8 })();
     await run.pass(20_000);
     const { life, etcd, isE2dGone } = machineAt(run.world, 1);
     expect([life, etcd?.isRunning, isE2dGone]).toEqual([null, true, true]);
@@ -181,7 +188,7 @@ describe('faults that do not heal', () => {
   test('a coordinator is lost after a peer acknowledges, but before it commits', async () => {
     const run = await settledWorld([], withStore);
     await run.pass(10_000);
-    strike(run, 'order-abandoned');
+    injectFault(run, 'order-abandoned');
     await run.pass(5_000);
     const [one, two, three] = run.world.machines;
     expect([one?.isGone, two?.isGone, three?.isGone]).toEqual([false, true, false]);

@@ -15,15 +15,18 @@ const plan: PinnedPlan = {
 
 test('S2: a node about to restore contacts former members that have returned', async () => {
   const { world, pass } = await settledWorld();
-  const back = machineAt(world, 0);
+  const returned = machineAt(world, 0);
   const host = '10.0.0.4';
-  const text = JSON.stringify({ ...back.config, name: 'n4' }).replaceAll(back.config.host, host);
+  const text = JSON.stringify({ ...returned.config, name: 'n4' }).replaceAll(
+    returned.config.host,
+    host,
+  );
   const config = { ...(JSON.parse(text) as NodeConfig), bootstrapAddresses: [] };
   const machine = new SimulatedMachine(world, config, {
     random: world.random.fork(),
     watcher: world,
   });
-  const { peerAdvertise: peerUrl } = back.config.urls;
+  const { peerAdvertise: peerUrl } = returned.config.urls;
   machine.identity = {
     nodeId: '00000000000a',
     name: 'n4',
@@ -32,11 +35,11 @@ test('S2: a node about to restore contacts former members that have returned', a
     memberId: null,
     clusterId: null,
     lineage: null,
-    formerMembers: [{ id: memberIdOf(back), peerUrl }],
+    formerMembers: [{ id: memberIdOf(returned), peerUrl }],
     plan,
   };
   machine.startE2d();
   await pass(5_000);
   const { peers = [] } = machine.life?.node.driver.snapshot.context ?? {};
-  expect(peers.map(({ name }) => name)).toContain(back.name);
+  expect(peers.map(({ name }) => name)).toContain(returned.name);
 });

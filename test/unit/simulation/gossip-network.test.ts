@@ -82,9 +82,9 @@ describe('packets', () => {
   });
 
   test('are lost and duplicated by a bad network', async () => {
-    const fair = links.add({ lossRate: 1 });
+    const endLoss = links.add({ lossRate: 1 });
     one.send(two, 1);
-    fair();
+    endLoss();
     links.add({ duplicateRate: 1 });
     one.send(two, 2);
     await pass(1);

@@ -41,8 +41,8 @@ describe('cuts', () => {
     const net = links();
     const seen: boolean[] = [];
     net.onChange = () => seen.push(net.reaches(a, b));
-    const mend = net.cut([a], [b]);
-    mend();
+    const heal = net.cut([a], [b]);
+    heal();
     expect(seen).toEqual([false, true]);
   });
 });
@@ -89,11 +89,11 @@ describe('a bad network', () => {
     'applies the worst active fault, with faults ending in the order %j',
     (order) => {
       const net = links();
-      const storms = [{ latencyMs: 50 }, { latencyMs: 200 }];
-      const ends = storms.map((fault) => net.add(fault));
+      const faults = [{ latencyMs: 50 }, { latencyMs: 200 }];
+      const ends = faults.map((fault) => net.add(fault));
       expect(net.latencyMs(a, b)).toBe(200);
       ends[order[0] ?? 0]?.();
-      expect(net.latencyMs(a, b)).toBe(storms[order[1] ?? 0]?.latencyMs);
+      expect(net.latencyMs(a, b)).toBe(faults[order[1] ?? 0]?.latencyMs);
       ends[order[1] ?? 0]?.();
       expect(net.latencyMs(a, b)).toBe(0.5);
     },

@@ -3,7 +3,7 @@ import { inject } from '../../../src/simulation/faults.ts';
 import type { RequestFaultKind } from '../../../src/simulation/order-faults.ts';
 import { settledWorld, type WorldRun } from './checkers/run-world.ts';
 
-const order = (kind: RequestFaultKind) => ({
+const requestFault = (kind: RequestFaultKind) => ({
   kind,
   atMs: 0,
   forMs: 1_000,
@@ -20,7 +20,7 @@ test.each<[RequestFaultKind, number]>([
   ['member-leaves', 2],
 ])('%s removes members, and all return once the fault ends', async (kind, fewer) => {
   const run = await settledWorld();
-  const end = inject(run.world, order(kind));
+  const end = inject(run.world, requestFault(kind));
   await run.pass(60_000);
   expect(members(run)).toBe(fewer);
   end?.();
@@ -30,18 +30,18 @@ test.each<[RequestFaultKind, number]>([
 
 test('new settings reach every member and are then reverted', async () => {
   const run = await settledWorld();
-  const marks = () => new Set(run.world.machines.map(({ etcdSettings }) => etcdSettings));
-  const end = inject(run.world, order('settings-ordered'));
+  const settingsHashes = () => new Set(run.world.machines.map(({ etcdSettings }) => etcdSettings));
+  const end = inject(run.world, requestFault('settings-ordered'));
   await run.pass(60_000);
-  expect([...marks()]).toEqual([expect.any(String)]);
+  expect([...settingsHashes()]).toEqual([expect.any(String)]);
   end?.();
   await run.pass(60_000);
-  expect([...marks()]).toEqual([undefined]);
+  expect([...settingsHashes()]).toEqual([undefined]);
 });
 
 test('a new etcd version reaches every member', async () => {
   const run = await settledWorld();
-  const end = inject(run.world, { ...order('settings-ordered'), strength: 0.5 });
+  const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.5 });
   await run.pass(90_000);
   const versions = run.world.machines.map(
     ({ life }) => life?.node.driver.snapshot.context.identity.settings?.version,
@@ -52,7 +52,7 @@ test('a new etcd version reaches every member', async () => {
 
 test('rejected settings are tried on one member only, and all members keep running', async () => {
   const run = await settledWorld();
-  const end = inject(run.world, { ...order('settings-ordered'), strength: 0.8 });
+  const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.8 });
   await run.pass(30_000);
   const refused = run.world.machines.filter(
     ({ life }) => life?.node.driver.snapshot.context.refusedSettings !== null,
@@ -64,9 +64,9 @@ test('rejected settings are tried on one member only, and all members keep runni
 
 test('a paused cluster changes no members until it is resumed', async () => {
   const run = await settledWorld();
-  const resume = inject(run.world, order('cluster-paused'));
+  const resume = inject(run.world, requestFault('cluster-paused'));
   await run.pass(5_000);
-  const end = inject(run.world, order('size-ordered'));
+  const end = inject(run.world, requestFault('size-ordered'));
   await run.pass(30_000);
   expect(members(run)).toBe(3);
   resume?.();

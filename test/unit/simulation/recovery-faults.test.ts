@@ -3,8 +3,8 @@ import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { dataKey } from '../../../src/backup/catalogue/layout.ts';
 import { type Fault, type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import type { World } from '../../../src/simulation/world.ts';
-import { securedWorld } from './checkers/restored-world.ts';
-import { loseAll, machineAt, settledWorld, storeOf, withStore } from './checkers/run-world.ts';
+import { backedUpWorld } from './checkers/restored-world.ts';
+import { loseAllDisks, machineAt, settledWorld, storeOf, withStore } from './checkers/run-world.ts';
 
 function faultOf(kind: FaultKind, changes: Partial<Fault> = {}): Fault {
   return { kind, atMs: 0, forMs: 1_000, machines: [1, 2], strength: 0.4, ...changes };
@@ -20,7 +20,7 @@ describe('a completely lost cluster', () => {
     ['with its identities', 0.9],
     ['without its identities', 0.1],
   ])('%s is restored from its backup store', async (_, strength) => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const end = inject(run.world, faultOf('total-loss', { strength }));
     expect(run.world.machines.map(({ disk }) => disk.state)).toEqual(['none', 'none', 'none']);
     expect(run.world.machines.every(({ identity }) => (identity === null) === strength < 0.5)).toBe(
@@ -34,7 +34,7 @@ describe('a completely lost cluster', () => {
   });
 
   test('is not restored from an older snapshot if its machines are only powered off', async () => {
-    const { run, events } = await securedWorld();
+    const { run, events } = await backedUpWorld();
     const end = inject(run.world, faultOf('power-cycle'));
     await run.pass(1_000);
     end?.();
@@ -44,9 +44,9 @@ describe('a completely lost cluster', () => {
   });
 
   test('waits while its backup store is down, and continues when it is back', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const end = inject(run.world, faultOf('store-down'));
-    await loseAll(run, false);
+    await loseAllDisks(run, false);
     await run.pass(40_000);
     expect(kindsIn(run.world)).toEqual(['none', 'none', 'none']);
     end?.();
@@ -58,8 +58,8 @@ describe('a completely lost cluster', () => {
     const { snapshots } = withStore;
     if (!snapshots) throw new Error('no store');
     const manual = { snapshots: { ...snapshots, restorePolicy: 'manual' } } as const;
-    const { run, events } = await securedWorld([], manual);
-    await loseAll(run);
+    const { run, events } = await backedUpWorld([], manual);
+    await loseAllDisks(run);
     await run.pass(20_000);
     expect(kindsIn(run.world)).toEqual(['none', 'none', 'none']);
     inject(run.world, faultOf('operator-approve'));
@@ -69,10 +69,10 @@ describe('a completely lost cluster', () => {
   });
 
   test('completes the restore even if e2d crashes during it', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const lives = run.world.machines.map((machine) => machine.lives.length);
     inject(run.world, faultOf('restore-crash', { strength: 0.3, machines: [0, 1, 2] }));
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(60_000);
     expect(kindsIn(run.world)).toEqual(restored);
     const died = run.world.machines.filter(
@@ -88,24 +88,24 @@ describe('a snapshot in the backup store', () => {
     ['truncated', 'is waited for: the store may still be being copied', 0.03],
     ['emptied', 'is waited for, too', 0.05],
   ])('that is %s %s', async (damage, _, strength) => {
-    const { run, events } = await securedWorld();
+    const { run, events } = await backedUpWorld();
     const [newest, older] = storeOf(run.world).entries.filter(isE2dEntry);
     inject(run.world, faultOf('snapshot-corrupt', { strength }));
     expect(storeOf(run.world).objects.get(dataKey(newest?.id ?? ''))).toMatchObject({ damage });
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(40_000);
     const chosen = events.flatMap((event) => (event.kind === 'chosen' ? [event.snapshotId] : []));
-    const isWhole = damage === 'flipped';
-    expect(new Set(chosen)).toEqual(new Set(isWhole ? [older?.id] : []));
-    expect(kindsIn(run.world)).toEqual(isWhole ? restored : ['none', 'none', 'none']);
+    const isFullSize = damage === 'flipped';
+    expect(new Set(chosen)).toEqual(new Set(isFullSize ? [older?.id] : []));
+    expect(kindsIn(run.world)).toEqual(isFullSize ? restored : ['none', 'none', 'none']);
   });
 
   test('from another cluster is never restored by a node that knows its own', async () => {
-    const { run, events } = await securedWorld();
+    const { run, events } = await backedUpWorld();
     inject(run.world, faultOf('snapshot-foreign', { strength: 0.9 }));
     const foreign = storeOf(run.world).entries.filter(({ id }) => id.includes('999999'));
     expect(foreign).toHaveLength(1);
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(40_000);
     expect(kindsIn(run.world)).toEqual(restored);
     const chosen = events.flatMap((event) => (event.kind === 'chosen' ? [event.snapshotId] : []));
@@ -130,7 +130,7 @@ describe('a snapshot in the backup store', () => {
 
 describe('an operator', () => {
   test('rolls back a running cluster, which returns with a new cluster ID', async () => {
-    const { run, events } = await securedWorld();
+    const { run, events } = await backedUpWorld();
     const before = [...run.world.etcd.clusterIds];
     inject(run.world, faultOf('operator-restore', { machines: [0] }));
     await run.pass(40_000);
@@ -142,7 +142,7 @@ describe('an operator', () => {
   });
 
   test('rebuilds a cluster from a survivor after permanent quorum loss', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const end = inject(run.world, faultOf('operator-rebuild', { machines: [0] }));
     await run.pass(40_000);
     expect(machineAt(run.world, 0).disk.data?.log[0]?.command.kind).toBe('restored');

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type Fault, inject } from '../../../src/simulation/faults.ts';
 import { clearClusterState } from '../../../src/simulation/operator/actions.ts';
 import { isOneHealthyCluster, repair } from '../../../src/simulation/repair.ts';
-import { emptyWorld, loseAll, machineAt, settledWorld } from './checkers/run-world.ts';
+import { emptyWorld, loseAllDisks, machineAt, settledWorld } from './checkers/run-world.ts';
 
 const ignore = () => undefined;
 
@@ -30,7 +30,7 @@ test('raises the removal limit that keeps a node from rejoining', async () => {
 
 test('resets a node that has lost its disk and has no backup', async () => {
   const run = await settledWorld([], { size: 1 });
-  await loseAll(run);
+  await loseAllDisks(run);
   await run.pass(5_000);
   const { log, violations } = await repair(run.world, ignore);
   expect([log, violations]).toEqual([['e2d reset on n1'], []]);
@@ -38,7 +38,7 @@ test('resets a node that has lost its disk and has no backup', async () => {
 
 test('fails if a remedy does not work', async () => {
   const run = await settledWorld([], { size: 1 });
-  await loseAll(run);
+  await loseAllDisks(run);
   await run.pass(5_000);
   machineAt(run.world, 0).launchEnds = 'bad-flags';
   const { isHealthy, violations } = await repair(run.world, ignore);

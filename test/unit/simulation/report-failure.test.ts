@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { failureLines, faultLines } from '../../../src/simulation/report-failure.ts';
-import { broken, scriptedResult } from './scripted-result.ts';
+import { scriptedResult, violation } from './scripted-result.ts';
 
 describe('the report of a failing seed', () => {
   const failed = scriptedResult({
     seed: 41,
     size: 5,
     violations: [
-      broken('S11', 'member 1a: it was removed while healthy'),
-      broken('liveness', 'n2 hangs'),
+      violation('S11', 'member 1a: it was removed while healthy'),
+      violation('liveness', 'n2 hangs'),
     ],
     tail: ['   1.000s n1 one', '   2.000s n2 two'],
   });

@@ -23,6 +23,6 @@ export function scriptedResult(changes: Partial<ScenarioResult> = {}): ScenarioR
   };
 }
 
-export function broken(rule: Violation['rule'], sentence = 'broken'): Violation {
+export function violation(rule: Violation['rule'], sentence = 'broken'): Violation {
   return { rule, sentence, atMs: 12_340 };
 }

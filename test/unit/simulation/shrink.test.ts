@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { Scenario } from '../../../src/simulation/draw.ts';
 import type { Fault } from '../../../src/simulation/faults.ts';
 import { shrink } from '../../../src/simulation/shrink.ts';
-import { calmDraft } from './checkers/run-world.ts';
-import { broken, scriptedResult } from './scripted-result.ts';
+import { defaultSettings } from './checkers/run-world.ts';
+import { scriptedResult, violation } from './scripted-result.ts';
 
 /** A scenario with `count` faults, each identified by its time. */
 function scenarioOf(count: number): Scenario {
@@ -11,20 +11,20 @@ function scenarioOf(count: number): Scenario {
     { length: count },
     (_, atMs): Fault => ({ kind: 'crash-e2d', atMs, forMs: 1, machines: [0], strength: 0.5 }),
   );
-  return { seed: 7, draft: calmDraft, faults };
+  return { seed: 7, draft: defaultSettings, faults };
 }
 
 /** Shrinks a scenario that violates S11 whenever `fails` holds for the remaining faults. */
 async function shrinkWhile(count: number, fails: (left: readonly number[]) => boolean) {
   const told: number[] = [];
-  const failed = scriptedResult({ violations: [broken('S11', 'at first')] });
+  const failed = scriptedResult({ violations: [violation('S11', 'at first')] });
   const { scenario, result, runs } = await shrink(scenarioOf(count), failed, {
     onRun: (left) => void told.push(left),
     run: async ({ faults }) => {
       const isBroken = fails(faults.map(({ atMs }) => atMs));
       const left = faults.length;
       return scriptedResult({
-        violations: isBroken ? [broken('S11', `with ${left}`)] : [broken('S14', 'another')],
+        violations: isBroken ? [violation('S11', `with ${left}`)] : [violation('S14', 'another')],
       });
     },
   });
@@ -35,7 +35,7 @@ describe('shrinking', () => {
   test('finds the one relevant fault in a few runs', async () => {
     const { left, result, runs } = await shrinkWhile(16, (faults) => faults.includes(11));
     expect(left).toEqual([11]);
-    expect(result.violations).toEqual([broken('S11', 'with 1')]);
+    expect(result.violations).toEqual([violation('S11', 'with 1')]);
     expect(runs).toBeLessThan(16);
   });
 
@@ -55,7 +55,7 @@ describe('shrinking', () => {
   test('keeps all faults and the original result if each fault matters', async () => {
     const { left, result } = await shrinkWhile(5, (faults) => faults.length === 5);
     expect(left).toHaveLength(5);
-    expect(result.violations).toEqual([broken('S11', 'at first')]);
+    expect(result.violations).toEqual([violation('S11', 'at first')]);
   });
 
   test('repeats until no fault can be dropped, even one that was needed at first', async () => {
@@ -77,7 +77,7 @@ describe('shrinking', () => {
   });
 
   test('needs no custom runner, and makes no run for a scenario without faults', async () => {
-    const failed = scriptedResult({ violations: [broken('S11')] });
+    const failed = scriptedResult({ violations: [violation('S11')] });
     const { left, runs } = await shrink({ ...scenarioOf(0), faults: [] }, failed, {
       onRun: () => undefined,
     }).then(({ scenario, runs: count }) => ({ left: scenario.faults, runs: count }));

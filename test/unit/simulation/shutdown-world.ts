@@ -26,10 +26,14 @@ export async function shutdownWorld(
     changes: { delayMs: 5_000, fullIntervalMs: 86_400_000 },
   },
 ) {
-  const get = (): World => run.world;
+  const getWorld = (): World => run.world;
   const checkers: readonly Checker[] = [
-    ...[new AcknowledgedWrites(), new SingleLineageChecker(), new RestoreChecker(get)],
-    ...[new BackupRetentionChecker(get), new RestoredStateChecker(get), new ShutdownChecker(get)],
+    ...[new AcknowledgedWrites(), new SingleLineageChecker(), new RestoreChecker(getWorld)],
+    ...[
+      new BackupRetentionChecker(getWorld),
+      new RestoredStateChecker(getWorld),
+      new ShutdownChecker(getWorld),
+    ],
   ];
   const run = emptyWorld(checkers, {
     onExit: 'stop-etcd',

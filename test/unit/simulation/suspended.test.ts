@@ -15,11 +15,11 @@ test.each([60_000, 244_000])(
     const wakeAll = asleep.map(({ life }) => life?.time.suspend());
     // A suspended machine does not buffer packets.
     const addresses = asleep.map(({ address }) => address);
-    const hearAgain = world.links.cut([survivor.address], addresses);
+    const heal = world.links.cut([survivor.address], addresses);
     await pass(asleepMs);
     const successor = survivor.identity?.clusterId;
     expect(successor).not.toBe(before);
-    hearAgain();
+    heal();
     for (const wake of wakeAll) wake?.();
     endFault?.();
     await pass(60_000);

@@ -41,7 +41,7 @@ describe('the screen', () => {
     const { screen, written, last } = opened();
     expect(written[0]).toContain(`${csi}?1049h`);
     screen.close();
-    for (const back of ['?25h', '?7h', '?1049l']) expect(last()).toContain(`${csi}${back}`);
+    for (const sequence of ['?25h', '?7h', '?1049l']) expect(last()).toContain(`${csi}${sequence}`);
     const before = written.length;
     screen.close();
     screen.draw('late');

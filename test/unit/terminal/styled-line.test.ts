@@ -12,12 +12,12 @@ test.each([
   [5, 'üben…'],
   [1, '…'],
   [0, ''],
-])('on %i columns', (columns, shown) => {
-  expect(styledLine(parts, { columns, colour: false })).toBe(shown);
+])('on %i columns', (columns, expected) => {
+  expect(styledLine(parts, { columns, colour: false })).toBe(expected);
 });
 
 test('styles the visible text of a part, and resets the style after it', () => {
-  const shown = 'üben \u001b[1;36mno\u001b[0m…';
-  expect(styledLine(parts, { columns: 8, colour: true })).toBe(shown);
+  const expected = 'üben \u001b[1;36mno\u001b[0m…';
+  expect(styledLine(parts, { columns: 8, colour: true })).toBe(expected);
   expect(styledLine(parts, { columns: 5, colour: true })).toBe('üben…');
 });

@@ -19,7 +19,7 @@ type Step = 'plain' | 'prepare' | 'switch' | 'done';
 const [plainPeer, securePeer] = ['http://10.0.0.5:2380', 'https://10.0.0.5:2380'];
 const [plainClient, secureClient] = ['http://10.0.0.5:2379', 'https://10.0.0.5:2379'];
 
-function at(step: Step) {
+function configAt(step: Step) {
   const flags = { host: '10.0.0.5', 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.6' };
   if (step === 'plain') return load({ flags });
   const migration = step === 'done' ? {} : { 'tls-migration': step };
@@ -28,7 +28,7 @@ function at(step: Step) {
 
 describe('the etcd flags at each step', () => {
   const flagsAt = async (step: Step) => {
-    const { urls, tls } = await at(step);
+    const { urls, tls } = await configAt(step);
     const args = etcdArguments({
       name: 'a',
       dataDir: '/data',
@@ -40,15 +40,15 @@ describe('the etcd flags at each step', () => {
       advertiseClientUrls: [urls.clientAdvertise],
       ...etcdTlsFlags(tls),
     });
-    const of = (flag: string) =>
+    const valueOf = (flag: string) =>
       args.find((one) => one.startsWith(`--${flag}=`))?.slice(flag.length + 3);
     return [
-      of('listen-client-urls')?.split(',').slice(0, -1).slice(0, 2).map(schemeOf).join(),
-      schemeOf(of('advertise-client-urls') ?? ''),
-      schemeOf(of('listen-peer-urls') ?? ''),
-      of('client-cert-auth') ?? 'false',
-      of('peer-client-cert-auth') ?? 'false',
-      of('peer-cert-file') ?? 'none',
+      valueOf('listen-client-urls')?.split(',').slice(0, -1).slice(0, 2).map(schemeOf).join(),
+      schemeOf(valueOf('advertise-client-urls') ?? ''),
+      schemeOf(valueOf('listen-peer-urls') ?? ''),
+      valueOf('client-cert-auth') ?? 'false',
+      valueOf('peer-client-cert-auth') ?? 'false',
+      valueOf('peer-cert-file') ?? 'none',
     ];
   };
 
@@ -70,7 +70,7 @@ test.each<[Step, readonly string[], string]>([
   ['switch', [plainPeer, securePeer], 'accepted'],
   ['done', [securePeer], 'refused'],
 ])('%s: the member is listed at %s, and plaintext gossip is %s', async (step, urls, plain) => {
-  const config = await at(step);
+  const config = await configAt(step);
   const { peerUrl, peerUrls = [peerUrl] } = settingsOf(config, { nonce: '', jitter: 0 });
   expect(peerUrls).toEqual(urls);
   expect(poolConfig(config, 'a').settings?.plaintext).toBe(plain);
@@ -90,7 +90,7 @@ test.each<[TlsProgress, readonly string[], readonly string[]]>([
 describe('a step that cuts a member off is refused', () => {
   const known = (peerUrl: string, changes: Partial<Identity> = {}) =>
     identity('a', { memberId: 'ma', peerUrl, ...changes });
-  const register = (own: readonly string[], ...others: readonly TlsProgress[]): TlsListing => ({
+  const listingOf = (own: readonly string[], ...others: readonly TlsProgress[]): TlsListing => ({
     ownPeerUrls: [...own],
     others: others.map((standing, index) => ({ name: `n${index + 2}`, standing })),
   });
@@ -108,47 +108,51 @@ describe('a step that cuts a member off is refused', () => {
       'switch before the TLS URL is registered',
       'switch',
       known(plainPeer),
-      register([plainPeer]),
+      listingOf([plainPeer]),
       /plain HTTP/,
     ],
     [
       'switch while another is plain',
       'switch',
       known(plainPeer),
-      register(both, 'prepared', 'plain'),
+      listingOf(both, 'prepared', 'plain'),
       /^These members cannot connect to this node over TLS yet: n3\.$/,
     ],
-    ['switch', 'switch', known(plainPeer), register(both, 'prepared', 'switched'), null],
+    ['switch', 'switch', known(plainPeer), listingOf(both, 'prepared', 'switched'), null],
     [
       'done without switching',
       'done',
       known(plainPeer),
-      register(both, 'prepared', 'prepared'),
+      listingOf(both, 'prepared', 'prepared'),
       null,
     ],
-    ['the end', 'done', known(securePeer), register(both, 'switched', 'done'), null],
-    ['back to prepare', 'prepare', known(securePeer), register(both, 'switched', 'done'), null],
+    ['the end', 'done', known(securePeer), listingOf(both, 'switched', 'done'), null],
+    ['back to prepare', 'prepare', known(securePeer), listingOf(both, 'switched', 'done'), null],
     [
       'back to prepare from done',
       'prepare',
       known(securePeer),
-      register([securePeer], 'done', 'done'),
+      listingOf([securePeer], 'done', 'done'),
       /connect to this node only over TLS/,
     ],
     ['back to plain from done', 'plain', known(securePeer), null, /only over TLS/],
-    ['back to plain', 'plain', known(plainPeer), register(both, 'prepared', 'plain'), null],
+    ['back to plain', 'plain', known(plainPeer), listingOf(both, 'prepared', 'plain'), null],
     [
       'back to plain too early',
       'plain',
       known(plainPeer),
-      register(both, 'prepared', 'switched'),
+      listingOf(both, 'prepared', 'switched'),
       /cannot reach the members that listen over TLS: n3\.$/,
     ],
-  ])('%s: %s', async (_, step, who, seen, sentence) => {
-    const { urls, tls } = await at(step);
-    const refusal = refuseStep({ peerUrl: urls.peerAdvertise, hasTls: tls !== null }, who, seen);
-    if (sentence === null) expect(refusal).toBeNull();
-    else expect(refusal?.sentence).toMatch(sentence);
+  ])('%s: %s', async (_, step, ownIdentity, listing, message) => {
+    const { urls, tls } = await configAt(step);
+    const refusal = refuseStep(
+      { peerUrl: urls.peerAdvertise, hasTls: tls !== null },
+      ownIdentity,
+      listing,
+    );
+    if (message === null) expect(refusal).toBeNull();
+    else expect(refusal?.sentence).toMatch(message);
   });
 });
 
@@ -174,7 +178,7 @@ describe('the migration progress message', () => {
         'HTTP. Switch all clients to https, then restart n2 without --tls-migration, one at ' +
         'a time',
     ],
-  ])('%j', (standings, sentence) => {
-    expect(tlsProgressMessage(members(...standings))).toBe(sentence);
+  ])('%j', (progress, message) => {
+    expect(tlsProgressMessage(members(...progress))).toBe(message);
   });
 });

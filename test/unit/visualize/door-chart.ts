@@ -1,6 +1,6 @@
 import { and, fromPromise, not, setup } from 'xstate';
 
-const unplugged = fromPromise(() => Promise.reject(new Error('not provided')));
+const notProvided = fromPromise(() => Promise.reject(new Error('not provided')));
 
 /** A small chart that uses every feature that the generators know. */
 export const doorMachine = setup({
@@ -9,7 +9,7 @@ export const doorMachine = setup({
     tags: 'serving' | 'danger';
     meta: { rule?: string | readonly string[] };
   },
-  actors: { openLatch: unplugged },
+  actors: { openLatch: notProvided },
   guards: {
     keyFits: () => true,
     isJammed: () => false,
@@ -74,7 +74,7 @@ export const tasksMachine = setup({
   types: {} as {
     events: { type: 'go' } | { type: 'next' } | { type: 'again' | 'over' | 'deep' | 'hm' | 'both' };
   },
-  actors: { watch: unplugged, work: unplugged, rest: unplugged },
+  actors: { watch: notProvided, work: notProvided, rest: notProvided },
   actions: { note: () => undefined, open: () => undefined },
 }).createMachine({
   id: 'tasks',

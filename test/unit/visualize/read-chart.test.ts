@@ -17,7 +17,7 @@ function stateOf(id: string) {
   return state;
 }
 
-function spoken({ trigger, kind, guard, targets, rules }: ChartTransition) {
+function summaryOf({ trigger, kind, guard, targets, rules }: ChartTransition) {
   return { trigger, kind, guard, targets, rules };
 }
 
@@ -44,7 +44,7 @@ describe('reading a machine', () => {
   });
 
   test('gives readable names to events, guards, targets and rules', () => {
-    expect(stateOf('door.locked').transitions.map(spoken)).toEqual([
+    expect(stateOf('door.locked').transitions.map(summaryOf)).toEqual([
       {
         trigger: 'key.turned',
         kind: 'event',
@@ -55,7 +55,7 @@ describe('reading a machine', () => {
       { trigger: 'door.pushed', kind: 'event', guard: null, targets: [], rules: [] },
     ]);
     expect(stateOf('door.locked').transitions[1]?.actions).toEqual(['countPush', 'ring(low)']);
-    expect(door.root.transitions.map(spoken)[0]?.rules).toEqual(['S1', 'S2']);
+    expect(door.root.transitions.map(summaryOf)[0]?.rules).toEqual(['S1', 'S2']);
   });
 
   test('shows the outcomes of an actor, timeouts and eventless transitions', () => {

@@ -102,12 +102,12 @@ describe('the Graphviz source', () => {
 
   test('has a cluster for each state with children, and a box for every other', () => {
     const states = withDescendants(door.root).slice(1);
-    const [around, leaves] = [
+    const [parents, leaves] = [
       states.filter((state) => state.states.length > 0),
       states.filter((state) => state.states.length === 0),
     ];
     expect([...dot.matchAll(/subgraph "cluster_([^"]*)" \{/g)].map(([, id]) => id)).toEqual(
-      around.map(({ id }) => id),
+      parents.map(({ id }) => id),
     );
     for (const { id } of leaves) {
       expect(dot).toContain(`"${id}" [label="`);

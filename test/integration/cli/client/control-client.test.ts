@@ -10,37 +10,37 @@ import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { ChartRun } from '../../../support/chart-run.ts';
 
-let folder = '';
+let directory = '';
 let server: Server | undefined;
 const sockets = new Set<Socket>();
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));
 });
 afterEach(async () => {
   for (const socket of sockets) socket.destroy();
   sockets.clear();
   await new Promise((resolve) => (server ? server.close(resolve) : resolve(undefined)));
   server = undefined;
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 /** Starts a fake node that handles each connection with `treat`. Returns its socket path. */
-function node(treat: (socket: Socket) => void): Promise<string> {
-  const path = join(folder, 'e2d.sock');
+function startFakeNode(onConnection: (socket: Socket) => void): Promise<string> {
+  const path = join(directory, 'e2d.sock');
   server = createServer((socket) => {
     sockets.add(socket);
     socket.on('error', () => undefined);
-    treat(socket);
+    onConnection(socket);
   });
   return new Promise((resolve) => server?.listen(path, () => resolve(path)));
 }
 
-const ask = (path: string, timeoutMs = 120_000) =>
+const requestStatus = (path: string, timeoutMs = 120_000) =>
   askNode(path, { method: 'status' }, { timeoutMs });
 
-async function failure(asking: Promise<unknown>): Promise<E2dError> {
-  const error = await asking.then(
+async function expectFailure(pending: Promise<unknown>): Promise<E2dError> {
+  const error = await pending.then(
     (answer) => new Error(`answered ${JSON.stringify(answer)}`),
     (thrown: unknown) => thrown,
   );
@@ -51,21 +51,21 @@ async function failure(asking: Promise<unknown>): Promise<E2dError> {
 }
 
 test('sends one line and returns the result, even if the response arrives in chunks', async () => {
-  const asked: string[] = [];
-  const path = await node((socket) => {
+  const received: string[] = [];
+  const path = await startFakeNode((socket) => {
     socket.on('data', (chunk) => {
-      asked.push(chunk.toString());
+      received.push(chunk.toString());
       socket.write('{"result":{"na', () => setImmediate(() => socket.write('me":"m1"}}\nrest')));
     });
   });
-  expect(await ask(path)).toEqual({ name: 'm1' });
-  expect(asked).toEqual(['{"method":"status"}\n']);
+  expect(await requestStatus(path)).toEqual({ name: 'm1' });
+  expect(received).toEqual(['{"method":"status"}\n']);
 });
 
 test('reports a refusal with its remedy', async () => {
   const error = { error: { message: 'it knows no method "x"', remedy: 'Upgrade it.' } };
-  const path = await node((socket) => socket.end(`${JSON.stringify(error)}\n`));
-  await expect(ask(path)).rejects.toMatchObject({
+  const path = await startFakeNode((socket) => socket.end(`${JSON.stringify(error)}\n`));
+  await expect(requestStatus(path)).rejects.toMatchObject({
     message: 'e2d refused the request: it knows no method "x"',
     code: 'E2D_CONTROL_REFUSED',
     remedy: 'Upgrade it.',
@@ -84,12 +84,14 @@ test('a node that answers slowly is not mistaken for a missing one', async () =>
     warnings: [],
     clock: systemClock,
   });
-  await node((socket) => setTimeout(() => socket.end(`${JSON.stringify({ result })}\n`), 1_100));
-  expect(await askLocalStatus(folder)).toMatchObject({ node: { pid: 1 } });
+  await startFakeNode((socket) =>
+    setTimeout(() => socket.end(`${JSON.stringify({ result })}\n`), 1_100),
+  );
+  expect(await askLocalStatus(directory)).toMatchObject({ node: { pid: 1 } });
 });
 
 test('reports a missing socket', async () => {
-  const error = await failure(ask(join(folder, 'e2d.sock')));
+  const error = await expectFailure(requestStatus(join(directory, 'e2d.sock')));
   expect(error.code).toBe('E2D_NOT_RUNNING');
   expect(error.message).toMatch(
     /^e2d is not running with this state directory: .*e2d\.sock does not exist\.$/,
@@ -97,23 +99,23 @@ test('reports a missing socket', async () => {
 });
 
 test('reports a socket path that is not a socket', async () => {
-  const path = join(folder, 'e2d.sock');
+  const path = join(directory, 'e2d.sock');
   await writeFile(path, '');
-  expect((await failure(ask(path))).message).toMatch(/is no longer running/);
-  const beneath = await failure(ask(join(path, 'e2d.sock')));
-  expect(beneath.message).toMatch(/Cannot use the control socket .*: .*ENOTDIR/);
+  expect((await expectFailure(requestStatus(path))).message).toMatch(/is no longer running/);
+  const nestedError = await expectFailure(requestStatus(join(path, 'e2d.sock')));
+  expect(nestedError.message).toMatch(/Cannot use the control socket .*: .*ENOTDIR/);
 });
 
 test('times out if the node does not respond', async () => {
-  const path = await node(() => undefined);
-  const error = await failure(ask(path, 50));
+  const path = await startFakeNode(() => undefined);
+  const error = await expectFailure(requestStatus(path, 50));
   expect(error.code).toBe('E2D_CONTROL_TIMEOUT');
   expect(error.message).toMatch(/e2d at .* did not respond within 0\.05 s\.$/);
 });
 
 test('reports a connection that closes before the response', async () => {
-  const path = await node((socket) => socket.end('{"result":'));
-  expect((await failure(ask(path))).message).toMatch(
+  const path = await startFakeNode((socket) => socket.end('{"result":'));
+  expect((await expectFailure(requestStatus(path))).message).toMatch(
     /closed the connection at .* without responding/,
   );
 });
@@ -121,66 +123,67 @@ test('reports a connection that closes before the response', async () => {
 test.each(['SSH-2.0-x\n', '42\n', 'null\n', '{}\n', '[]\n'])(
   'rejects %j as a protocol mismatch',
   async (line) => {
-    const path = await node((socket) => socket.end(line));
-    expect((await failure(ask(path))).code).toBe('E2D_CONTROL_MISMATCH');
+    const path = await startFakeNode((socket) => socket.end(line));
+    expect((await expectFailure(requestStatus(path))).code).toBe('E2D_CONTROL_MISMATCH');
   },
 );
 
 test('aborts an endless response', async () => {
-  const path = await node((socket) => {
-    const more = () => void socket.write('x'.repeat(1024 * 1024), () => setImmediate(more));
-    more();
+  const path = await startFakeNode((socket) => {
+    const writeMore = () =>
+      void socket.write('x'.repeat(1024 * 1024), () => setImmediate(writeMore));
+    writeMore();
   });
-  expect((await failure(ask(path))).code).toBe('E2D_CONTROL_MISMATCH');
+  expect((await expectFailure(requestStatus(path))).code).toBe('E2D_CONTROL_MISMATCH');
 });
 
 describe('the checks before a request is sent', () => {
-  const somebody = 12_345;
+  const otherUid = 12_345;
   const isRoot = process.geteuid?.() === 0;
 
   /** A socket that records the requests it receives. */
-  async function listener() {
+  async function startRecordingNode() {
     const told: string[] = [];
-    const path = await node((socket) => {
+    const path = await startFakeNode((socket) => {
       socket.on('data', (chunk) => {
         told.push(chunk.toString());
         socket.end('{"result":"heard"}\n');
       });
     });
-    await writeFile(join(folder, 'control.token'), 'secret\n', { mode: 0o600 });
+    await writeFile(join(directory, 'control.token'), 'secret\n', { mode: 0o600 });
     return { path, told };
   }
 
   test('the token is sent to the socket in the same directory', async () => {
-    const { path, told } = await listener();
-    expect(await ask(path)).toBe('heard');
+    const { path, told } = await startRecordingNode();
+    expect(await requestStatus(path)).toBe('heard');
     expect(told).toEqual(['{"token":"secret","method":"status"}\n']);
   });
 
   test.each([0o777, 0o770, 0o702])('a directory with mode %o is not trusted', async (mode) => {
-    const { path, told } = await listener();
-    await chmod(folder, mode);
-    const error = await failure(ask(path));
+    const { path, told } = await startRecordingNode();
+    await chmod(directory, mode);
+    const error = await expectFailure(requestStatus(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
-    expect(error.message).toContain(`${folder} is writable by other users`);
+    expect(error.message).toContain(`${directory} is writable by other users`);
     expect(told).toEqual([]);
   });
 
   test.runIf(isRoot)('a socket owned by another user is not trusted', async () => {
-    const { path, told } = await listener();
-    await chown(path, somebody, somebody);
-    const error = await failure(ask(path));
+    const { path, told } = await startRecordingNode();
+    await chown(path, otherUid, otherUid);
+    const error = await expectFailure(requestStatus(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
     expect(error.message).toContain(`${path} is owned by user 12345`);
     expect(told).toEqual([]);
   });
 
   test.runIf(isRoot)('root can use the socket of an e2d that runs as another user', async () => {
-    const { path, told } = await listener();
-    for (const one of [path, folder, join(folder, 'control.token')]) {
-      await chown(one, somebody, somebody);
+    const { path, told } = await startRecordingNode();
+    for (const one of [path, directory, join(directory, 'control.token')]) {
+      await chown(one, otherUid, otherUid);
     }
-    expect(await ask(path)).toBe('heard');
+    expect(await requestStatus(path)).toBe('heard');
     expect(told).toHaveLength(1);
   });
 });

@@ -45,11 +45,11 @@ beforeAll(async () => {
 
 afterAll(() => rm(workDir, { recursive: true, force: true }));
 
-async function damaged(how: (member: string) => Promise<unknown>): Promise<string> {
+async function damagedCopy(damage: (member: string) => Promise<unknown>): Promise<string> {
   const member = join(workDir, 'member');
   await rm(member, { recursive: true, force: true });
   await cp(join(workDir, 'crashed'), member, { recursive: true });
-  await how(member);
+  await damage(member);
   return member;
 }
 
@@ -59,11 +59,11 @@ async function overwriteWal(member: string): Promise<void> {
   }
 }
 
-const all = expect.toBeOneOf([81, 82]);
+const finalRevision = expect.toBeOneOf([81, 82]);
 
 test('the files of a crashed member are not damaged', async () => {
   const check = await checkData(join(workDir, 'crashed'), signal);
-  expect(check).toMatchObject({ damaged: null, end: { revision: all } });
+  expect(check).toMatchObject({ damaged: null, end: { revision: finalRevision } });
 });
 
 test.each<[string, (member: string) => Promise<unknown>]>([
@@ -71,21 +71,21 @@ test.each<[string, (member: string) => Promise<unknown>]>([
   ['it is truncated', (member) => truncate(join(member, 'snap/db'), 9_000)],
   ['it is empty', (member) => truncate(join(member, 'snap/db'), 0)],
   ['it is missing', (member) => rm(join(member, 'snap/db'))],
-])('the database is damaged if %s', async (_, how) => {
-  const check = await checkData(await damaged(how), signal);
+])('the database is damaged if %s', async (_, damage) => {
+  const check = await checkData(await damagedCopy(damage), signal);
   expect(check).toMatchObject({ damaged: 'database', problem: expect.stringContaining('snap/db') });
 });
 
 test.each<[string, (member: string) => Promise<unknown>, unknown]>([
-  ['a changed byte in an applied entry', (member) => flipWalByte(member, 'key-9.'), all],
-  ['a zeroed page of applied entries', (member) => zeroWalPage(member, 'key-9.'), all],
+  ['a changed byte in an applied entry', (member) => flipWalByte(member, 'key-9.'), finalRevision],
+  ['a zeroed page of applied entries', (member) => zeroWalPage(member, 'key-9.'), finalRevision],
   ['a changed byte in an unapplied entry', (member) => flipWalByte(member, 'key-60.'), 59],
   ['nothing but garbage', overwriteWal, 41],
   ['no files', (member) => rm(join(member, 'wal'), { recursive: true }), 41],
 ])(
   'a WAL with %s: recovery keeps the revision that the check reports',
-  async (_, how, revision) => {
-    const member = await damaged(how);
+  async (_, damage, revision) => {
+    const member = await damagedCopy(damage);
     const check = await checkData(member, signal);
     expect(check).toMatchObject({ damaged: 'wal', end: { revision } });
     const file = join(workDir, 'collected.db');

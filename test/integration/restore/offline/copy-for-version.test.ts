@@ -93,21 +93,21 @@ test('S2: no lease expires during the copy, however long it takes', async () => 
   const [{ etcd: from, leases }, { etcd: to }] = [await serve(true), await serve(false)];
   expect([...leases.values()]).toEqual([leaseSeconds]);
   const leasesIn = async (etcd: ScratchEtcd) => {
-    const answer = await etcd.connection.local((one, call) => one.leaseClient.leaseLeases(call));
-    return answer.leases.map(({ ID }) => ID);
+    const response = await etcd.connection.local((one, call) => one.leaseClient.leaseLeases(call));
+    return response.leases.map(({ ID }) => ID);
   };
-  let witness: string | null = null;
+  let controlLeaseId: string | null = null;
   /**
    * Stalls the copy after the lease is granted, until a control lease that is not renewed has
    * expired.
    */
   const local: ScratchEtcd['connection']['local'] = async (rpc, bounds) => {
-    if (witness === null && (await leasesIn(to)).length > 0) {
+    if (controlLeaseId === null && (await leasesIn(to)).length > 0) {
       const request = { TTL: leaseSeconds };
       const granted = await to.connection.quorum((one, call) =>
         one.leaseClient.leaseGrant(request, call),
       );
-      witness = granted.ID;
+      controlLeaseId = granted.ID;
       await waitUntil(async () => !(await leasesIn(to)).includes(granted.ID), {
         what: 'the unrenewed lease has expired',
         withinMs: 20_000,

@@ -36,7 +36,7 @@ interface LiveOptions {
   readonly shortestTtl?: number;
 }
 
-type Replaying = Partial<Omit<ReplayRequest, 'changes'>>;
+type ReplayOverrides = Partial<Omit<ReplayRequest, 'changes'>>;
 
 /** Starts etcd, takes a snapshot and records what is written after it. Ends with the test. */
 export async function liveHistory(method: Method, options: LiveOptions) {
@@ -55,27 +55,27 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   expect(spawnSync(binaries.etcdctl, save, { env: { ETCDCTL_API: '3' } }).status).toBe(0);
   if (login === undefined) await history.follow((await history.revision()) + 1);
   const file = join(folder, 'replayed.db');
-  const replaying = method === 'API' ? await asPreRelease(binaries, folder) : binaries;
+  const replayBinaries = method === 'API' ? await asPreRelease(binaries, folder) : binaries;
 
   async function replay(
     changes: Iterable<StoredRevision> | AsyncIterable<StoredRevision>,
-    more: Replaying = {},
+    more: ReplayOverrides = {},
   ): Promise<number> {
     await copyFile(snapshot, file);
-    async function* given() {
+    async function* changeStream() {
       yield* changes;
     }
-    const parts = { file, workDir: folder, binaries: replaying, signal };
-    return replayChanges({ ...parts, integrity: 'trailer', changes: given(), ...more });
+    const parts = { file, workDir: folder, binaries: replayBinaries, signal };
+    return replayChanges({ ...parts, integrity: 'trailer', changes: changeStream(), ...more });
   }
 
   /** Serves the result of the last replay. */
-  async function serve<T>(look: (etcd: ScratchEtcd) => Promise<T>): Promise<T> {
+  async function serve<T>(inspect: (etcd: ScratchEtcd) => Promise<T>): Promise<T> {
     const parts = { binaries, folder: await makeScratchDirectory(folder), signal };
     await restoreScratch({ ...parts, file, integrity: 'known' });
     const etcd = await startScratchEtcd(parts);
     try {
-      return await look(etcd);
+      return await inspect(etcd);
     } finally {
       await etcd.stop();
       await rm(parts.folder, { recursive: true, force: true });
@@ -83,7 +83,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   }
 
   /** Replays up to the revision of a live hash, and returns the hash of the result. */
-  async function hashLike({ revision, compactRevision }: KeyspaceHash, more: Replaying = {}) {
+  async function hashLike({ revision, compactRevision }: KeyspaceHash, more: ReplayOverrides = {}) {
     const changes = history.changes.filter((change) => change.revision <= revision);
     expect(await replay(changes, more)).toBe(revision);
     return serve(async (etcd) => {

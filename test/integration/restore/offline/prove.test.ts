@@ -17,7 +17,7 @@ import {
   takeSnapshot,
 } from './snapshots.ts';
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const clock = { nowMs: () => performance.now() };
 let snapshot: Snapshot;
 let workDirs = 0;
@@ -29,13 +29,22 @@ afterAll(() => snapshot.clear());
 
 const recorded = () => ({ ...snapshot.hashKv, etcdVersion: binaries.version });
 
-async function request(over: Partial<RestoreTestRequest> = {}): Promise<RestoreTestRequest> {
+async function request(overrides: Partial<RestoreTestRequest> = {}): Promise<RestoreTestRequest> {
   workDirs += 1;
   // This path is longer than a socket path may be.
   const workDir = join(snapshot.dir, `work-${workDirs}`, 'deep'.repeat(20), 'deeper'.repeat(10));
   await mkdir(workDir, { recursive: true });
   const [{ file }, hashKv] = [snapshot, recorded()];
-  return { file, hasTrailer: true, hashKv, binaries, workDir, signal: never, clock, ...over };
+  return {
+    file,
+    hasTrailer: true,
+    hashKv,
+    binaries,
+    workDir,
+    signal: neverAborted,
+    clock,
+    ...overrides,
+  };
 }
 
 async function expectNothingLeft({ workDir }: RestoreTestRequest): Promise<void> {
@@ -45,36 +54,36 @@ async function expectNothingLeft({ workDir }: RestoreTestRequest): Promise<void>
 
 describe('a restore test', () => {
   test('passes a snapshot that matches the cluster’s data', async () => {
-    const wanted = await request();
-    const proof = await proveSnapshot(wanted);
+    const testRequest = await request();
+    const result = await proveSnapshot(testRequest);
     const { revision } = snapshot.hashKv;
-    expect(proof).toMatchObject({
+    expect(result).toMatchObject({
       outcome: 'proven',
       sentence: `Restored to revision ${revision}, ${keyCount} keys; the hash at revision ${revision} matches.`,
       keys: keyCount,
       revision,
     });
-    expect(proof.servingMs).toBeGreaterThan(0);
-    expect(proof.tookMs).toBeGreaterThan(proof.servingMs ?? Number.POSITIVE_INFINITY);
-    await expectNothingLeft(wanted);
+    expect(result.servingMs).toBeGreaterThan(0);
+    expect(result.tookMs).toBeGreaterThan(result.servingMs ?? Number.POSITIVE_INFINITY);
+    await expectNothingLeft(testRequest);
   });
 
   test('fails a snapshot whose hash differs from the recorded one', async () => {
     const hashKv = { ...recorded(), hash: snapshot.hashKv.hash + 1 };
-    const wanted = await request({ hashKv });
-    expect(await proveSnapshot(wanted)).toMatchObject({
+    const testRequest = await request({ hashKv });
+    expect(await proveSnapshot(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(
         `is ${snapshot.hashKv.hash} instead of the recorded ${hashKv.hash}`,
       ),
     });
-    await expectNothingLeft(wanted);
+    await expectNothingLeft(testRequest);
   });
 
   test('fails a snapshot that does not reach the recorded revision', async () => {
     const revision = snapshot.hashKv.revision + 1;
-    const wanted = await request({ hashKv: { ...recorded(), revision } });
-    expect(await proveSnapshot(wanted)).toMatchObject({
+    const testRequest = await request({ hashKv: { ...recorded(), revision } });
+    expect(await proveSnapshot(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(`expected at least revision ${revision}`),
     });
@@ -84,9 +93,9 @@ describe('a restore test', () => {
     ['made by another version', { etcdVersion: '3.4.1' }],
     ['compacted at another revision', { compactRevision: 5 }],
     ['compacted beyond the recorded revision', { revision: 5, compactRevision: 3 }],
-  ])('is inconclusive with a hash that was %s', async (_, over) => {
-    const wanted = await request({ hashKv: { ...recorded(), ...over, hash: 1 } });
-    expect(await proveSnapshot(wanted)).toMatchObject({
+  ])('is inconclusive with a hash that was %s', async (_, overrides) => {
+    const testRequest = await request({ hashKv: { ...recorded(), ...overrides, hash: 1 } });
+    expect(await proveSnapshot(testRequest)).toMatchObject({
       outcome: 'inconclusive',
       sentence: expect.stringContaining('the hashes cannot be compared'),
       keys: keyCount,
@@ -95,66 +104,66 @@ describe('a restore test', () => {
 
   test('only opens the snapshot and counts its keys if no hash was recorded', async () => {
     const file = await snapshot.copy('bare', cutTrailer);
-    const wanted = await request({ file, hasTrailer: false, hashKv: null });
-    expect(await proveSnapshot(wanted)).toMatchObject({ outcome: 'proven', keys: keyCount });
+    const testRequest = await request({ file, hasTrailer: false, hashKv: null });
+    expect(await proveSnapshot(testRequest)).toMatchObject({ outcome: 'proven', keys: keyCount });
   });
 
   test('fails a damaged snapshot', async () => {
     const file = await snapshot.copy('flipped', flipPages);
-    const wanted = await request({ file });
-    expect(await proveSnapshot(wanted)).toMatchObject({
+    const testRequest = await request({ file });
+    expect(await proveSnapshot(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining('is not a valid snapshot'),
       keys: null,
       servingMs: null,
     });
-    await expectNothingLeft(wanted);
+    await expectNothingLeft(testRequest);
   });
 
   test('does not blame the snapshot if etcd cannot be started', async () => {
-    const wanted = await request({ binaries: { ...binaries, etcd: '/nowhere/etcd' } });
-    await expect(proveSnapshot(wanted)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
-    await expectNothingLeft(wanted);
+    const testRequest = await request({ binaries: { ...binaries, etcd: '/nowhere/etcd' } });
+    await expect(proveSnapshot(testRequest)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
+    await expectNothingLeft(testRequest);
   });
 
   test('leaves nothing behind if it is aborted while etcd starts', async () => {
     const abort = new AbortController();
-    const wanted = await request({ signal: abort.signal });
-    const proving = proveSnapshot(wanted);
-    proving.catch(() => undefined);
-    await waitUntil(() => processesIn(wanted.workDir, 'etcd').length > 0, {
+    const testRequest = await request({ signal: abort.signal });
+    const testing = proveSnapshot(testRequest);
+    testing.catch(() => undefined);
+    await waitUntil(() => processesIn(testRequest.workDir, 'etcd').length > 0, {
       what: 'the scratch etcd runs',
       withinMs: 20_000,
       everyMs: 1,
     });
     abort.abort(new Error('enough'));
-    await expect(proving).rejects.toThrow('enough');
-    await expectNothingLeft(wanted);
+    await expect(testing).rejects.toThrow('enough');
+    await expectNothingLeft(testRequest);
   });
 
   test('also checks the keys and hash of a cluster with authentication', async () => {
-    const guarded = await takeSnapshot({ users: true });
+    const authSnapshot = await takeSnapshot({ users: true });
     try {
-      const wanted = await request({
-        file: guarded.file,
-        hashKv: { ...recorded(), ...guarded.hashKv },
+      const testRequest = await request({
+        file: authSnapshot.file,
+        hashKv: { ...recorded(), ...authSnapshot.hashKv },
       });
-      expect(await proveSnapshot(wanted)).toMatchObject({
+      expect(await proveSnapshot(testRequest)).toMatchObject({
         outcome: 'proven',
         sentence: expect.stringContaining(
-          `the hash at revision ${guarded.hashKv.revision} matches`,
+          `the hash at revision ${authSnapshot.hashKv.revision} matches`,
         ),
-        keys: tellsUsersRevision ? keyCount : null,
+        keys: reportsAuthRevision ? keyCount : null,
       });
-      const hashKv = { ...recorded(), ...guarded.hashKv, hash: guarded.hashKv.hash + 1 };
-      const other = await request({ file: guarded.file, hashKv });
+      const hashKv = { ...recorded(), ...authSnapshot.hashKv, hash: authSnapshot.hashKv.hash + 1 };
+      const other = await request({ file: authSnapshot.file, hashKv });
       expect(await proveSnapshot(other)).toMatchObject({ outcome: 'failed' });
       await expectNothingLeft(other);
     } finally {
-      guarded.clear();
+      authSnapshot.clear();
     }
   });
 });
 
 /** etcd before 3.5 does not report its auth revision, and without it e2d cannot count the keys. */
-const tellsUsersRevision = compareVersions(binaries.version, '3.5.0') >= 0;
+const reportsAuthRevision = compareVersions(binaries.version, '3.5.0') >= 0;

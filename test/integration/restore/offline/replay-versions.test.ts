@@ -30,7 +30,7 @@ function largeAt(revision: number) {
   return changeAt(revision, puts);
 }
 
-function use(version: string) {
+function useVersion(version: string) {
   vi.stubEnv('E2D_ETCD_BIN_DIR', join(cacheDir, version));
   onTestFinished(() => void vi.unstubAllEnvs());
   return locateEtcd({ env: process.env, signal, onProgress: () => undefined });
@@ -39,7 +39,7 @@ function use(version: string) {
 test.each(versions.flatMap((version) => methods.map((method) => [version, method] as const)))(
   'a replay on etcd %s through the %s has the hash of the live etcd',
   async (version, method) => {
-    const binaries = await use(version);
+    const binaries = await useVersion(version);
     expect(binaries.version).toBe(version);
     const before = (history: RandomHistory) => history.steps(50);
     const options = { seed: 7, binaries, before, shortestTtl: 600 };
@@ -49,8 +49,8 @@ test.each(versions.flatMap((version) => methods.map((method) => [version, method
     await touchKeysTwice(history);
     const last = await history.note();
     await history.close();
-    const replaying = { portionBytes: 1_000_000 };
-    for (const hash of history.hashes) expect(await hashLike(hash, replaying)).toEqual(hash);
+    const replayOptions = { portionBytes: 1_000_000 };
+    for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
     expect(await replay([...history.changes, largeAt(last + 1)])).toBe(last + 1);
   },
 );
@@ -60,7 +60,7 @@ test.each([
   [versions.at(-1) ?? '', 'WAL'],
   [versions.at(-1) ?? '', 'API'],
 ] as const)('etcd %s replays through the %s with authentication', async (version, method) => {
-  const binaries = await use(version);
+  const binaries = await useVersion(version);
   const options = { binaries, before: enableAuthentication, login: 'root:secret' };
   const { replay, file } = await liveHistory(method, options);
   const leased = (revision: number) => changeAt(revision, [putOf(`${revision}`, { leaseId: '5' })]);

@@ -88,8 +88,8 @@ describe.each(methods)('replay through the %s', (method) => {
     await history.call('kv/put', { key: base64('last'), value });
     await history.note();
     await history.close();
-    const replaying = { portionBytes: 4_000_000, forgetBefore: () => Number.POSITIVE_INFINITY };
-    for (const hash of history.hashes) expect(await hashLike(hash, replaying)).toEqual(hash);
+    const replayOptions = { portionBytes: 4_000_000, forgetBefore: () => Number.POSITIVE_INFINITY };
+    for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
     expect((await readDatabaseLeases(file)).get(lease)).toBe(700);
     expect((await stat(file)).size).toBeLessThan(30_000_000);
   });
@@ -133,9 +133,9 @@ describe.each(methods)('replay through the %s', (method) => {
 
   test('a failure names the last revision that restores', async () => {
     const { replay } = await liveHistory(method, { before: putOne });
-    async function* failing(problem: Error) {
+    async function* failing(error: Error) {
       yield putAt(3);
-      throw problem;
+      throw error;
     }
     const broken: readonly (readonly StoredRevision[] | AsyncIterable<StoredRevision>)[] = [
       [putAt(3), changeAt(4, [putOf('a', { version: 7 })]), putAt(5)],
@@ -145,9 +145,9 @@ describe.each(methods)('replay through the %s', (method) => {
       failing(new RangeError('Maximum call stack size exceeded')),
     ];
     for (const changes of broken) {
-      const problem = await replay(changes).catch((thrown: unknown) => thrown);
-      expect(problem).toBeInstanceOf(BrokenChangeLogError);
-      expect(problem).toMatchObject({ lastGoodRevision: 3 });
+      const error = await replay(changes).catch((thrown: unknown) => thrown);
+      expect(error).toBeInstanceOf(BrokenChangeLogError);
+      expect(error).toMatchObject({ lastGoodRevision: 3 });
     }
     const outage = new E2dError('No answer.', { code: 'E2D_STORE_UNREACHABLE' });
     await expect(replay(failing(outage))).rejects.toBe(outage);

@@ -37,18 +37,18 @@ const measured = (bytes: Buffer) => ({
 
 /** Creates a backup store with the snapshot and one change after it. */
 async function backup() {
-  const folder = await mkdtemp(join(snapshot.dir, 'store-'));
+  const directory = await mkdtemp(join(snapshot.dir, 'store-'));
   const content = await readFile(snapshot.file);
   const data = gzipSync(content);
   const { revision } = snapshot.hashKv;
   const sizes = { content: measured(content), stored: measured(data) };
   const record = buildRecord({ ...sizes, revision, etcdVersion: binaries.version });
   for (const [key, body] of Object.entries({ ...objectsOf(record), [dataKey(record.id)]: data })) {
-    await mkdir(dirname(join(folder, key)), { recursive: true });
-    await writeFile(join(folder, key), body);
+    await mkdir(dirname(join(directory, key)), { recursive: true });
+    await writeFile(join(directory, key), body);
   }
-  await storeChanges(folder, record, [changeAt(revision + 1, [putOf('new')])]);
-  const open = () => new Catalogue(openFileStore(folder));
+  await storeChanges(directory, record, [changeAt(revision + 1, [putOf('new')])]);
+  const open = () => new Catalogue(openFileStore(directory));
   const entry = async () => {
     const [found] = (await open().list({ signal })).entries;
     if (found?.kind !== 'e2d') throw new Error('the backup store has no snapshot');
@@ -60,7 +60,7 @@ async function backup() {
     const workDir = await mkdtemp(join(snapshot.dir, 'work-'));
     return restoreTestEntry(await entry(), { snapshots, workDir, clock, binaries, signal });
   };
-  const results = async () => (await readdir(join(folder, record.id))).filter(isRestoreTestFile);
+  const results = async () => (await readdir(join(directory, record.id))).filter(isRestoreTestFile);
   return { entry, prove, results, revision };
 }
 
@@ -71,20 +71,20 @@ function overflow(): never {
 test('a bug in the replay fails the restore test, and the snapshot stays usable', async () => {
   const { prove, entry, revision } = await backup();
   vi.mocked(transactionOf).mockImplementation(overflow);
-  const proof = await prove();
-  expect(proof).toMatchObject({ outcome: 'proven', revision });
-  expect(proof.withoutChanges).toContain('Maximum call stack size exceeded');
-  expect(reportedTestOutcome(proof)).toBe('failed');
-  expect((await entry()).proof).toEqual(proof);
+  const result = await prove();
+  expect(result).toMatchObject({ outcome: 'proven', revision });
+  expect(result.withoutChanges).toContain('Maximum call stack size exceeded');
+  expect(reportedTestOutcome(result)).toBe('failed');
+  expect((await entry()).proof).toEqual(result);
   expect(defectOf(await entry())).toBeNull();
 });
 
 test('a bug that prevents testing the snapshot itself also fails the restore test', async () => {
   const { prove, entry } = await backup();
   vi.mocked(proveSnapshot).mockImplementation(overflow);
-  const proof = await prove();
-  expect(reportedTestOutcome(proof)).toBe('failed');
-  expect((await entry()).proof).toEqual(proof);
+  const result = await prove();
+  expect(reportedTestOutcome(result)).toBe('failed');
+  expect((await entry()).proof).toEqual(result);
   expect(defectOf(await entry())).toBeNull();
 });
 

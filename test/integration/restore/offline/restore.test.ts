@@ -26,18 +26,18 @@ import {
 const tool = snapshotTool(binaries);
 const { signal } = new AbortController();
 let snapshot: Snapshot;
-let folders = 0;
+let dirCount = 0;
 
 beforeAll(async () => {
   snapshot = await takeSnapshot();
 });
 afterAll(() => snapshot.clear());
 
-function request(over: Partial<RestoreRequest> = {}): RestoreRequest {
-  folders += 1;
+function request(overrides: Partial<RestoreRequest> = {}): RestoreRequest {
+  dirCount += 1;
   return {
     file: snapshot.file,
-    dataDir: join(snapshot.dir, `restored-${folders}`),
+    dataDir: join(snapshot.dir, `restored-${dirCount}`),
     name: 'a',
     peerUrl: 'http://127.0.0.1:2380',
     initialCluster: 'a=http://127.0.0.1:2380',
@@ -45,12 +45,12 @@ function request(over: Partial<RestoreRequest> = {}): RestoreRequest {
     integrity: 'trailer',
     bumpRevision: null,
     signal,
-    ...over,
+    ...overrides,
   };
 }
 
 /** Ways to damage a snapshot file. No tool may accept the results. */
-const altered = [
+const corruptions = [
   ['cut in half', cutInHalf],
   ['with flipped pages', flipPages],
   ['of text', fillWithText],
@@ -66,7 +66,7 @@ describe('the status of a snapshot', () => {
     expect(status.sizeBytes).toBeGreaterThan(size / 2);
   });
 
-  test.each(altered)('refuses a file %s', async (name, alter) => {
+  test.each(corruptions)('refuses a file %s', async (name, alter) => {
     const file = await snapshot.copy(`status ${name}`, alter);
     await expect(tool.status(file, { signal })).rejects.toMatchObject({
       code: 'E2D_SNAPSHOT_CORRUPT',
@@ -86,11 +86,11 @@ describe('a restore', () => {
     const initialCluster = `a=${urls[0]},b=${urls[1]},c=${urls[2]}`;
     const found: unknown[] = [];
     for (const [index, name] of ['a', 'b'].entries()) {
-      const wanted = request({ name, peerUrl: urls[index] ?? '', initialCluster });
-      await tool.restore(wanted);
-      expect(await readdir(wanted.dataDir)).toEqual(['member']);
-      expect((await stat(wanted.dataDir)).mode & 0o777).toBe(0o700);
-      found.push(await verifyRestoredDataDir(wanted.dataDir));
+      const restoreRequest = request({ name, peerUrl: urls[index] ?? '', initialCluster });
+      await tool.restore(restoreRequest);
+      expect(await readdir(restoreRequest.dataDir)).toEqual(['member']);
+      expect((await stat(restoreRequest.dataDir)).mode & 0o777).toBe(0o700);
+      found.push(await verifyRestoredDataDir(restoreRequest.dataDir));
     }
     const otherToken = request({ peerUrl: urls[0] ?? '', initialCluster, token: 'another' });
     await tool.restore(otherToken);
@@ -108,18 +108,20 @@ describe('a restore', () => {
 
   test('reports the same IDs that etcd then uses', async () => {
     const folder = await makeScratchDirectory(snapshot.dir);
-    const wanted = request({ dataDir: join(folder, 'data') });
-    await tool.restore(wanted);
-    const told = await verifyRestoredDataDir(wanted.dataDir);
-    const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });
-    expect(etcd.ids).toEqual(told);
+    const restoreRequest = request({ dataDir: join(folder, 'data') });
+    await tool.restore(restoreRequest);
+    const reportedIds = await verifyRestoredDataDir(restoreRequest.dataDir);
+    const etcd = await startScratchEtcd({ binaries, folder, signal, ...restoreRequest });
+    expect(etcd.ids).toEqual(reportedIds);
     await etcd.stop();
   });
 
-  test.each(altered)('refuses a file %s and leaves nothing behind', async (name, alter) => {
-    const wanted = request({ file: await snapshot.copy(`restore ${name}`, alter) });
-    await expect(tool.restore(wanted)).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
-    expect(existsSync(wanted.dataDir)).toBe(false);
+  test.each(corruptions)('refuses a file %s and leaves nothing behind', async (name, alter) => {
+    const restoreRequest = request({ file: await snapshot.copy(`restore ${name}`, alter) });
+    await expect(tool.restore(restoreRequest)).rejects.toMatchObject({
+      code: 'E2D_SNAPSHOT_CORRUPT',
+    });
+    expect(existsSync(restoreRequest.dataDir)).toBe(false);
   });
 
   test.each([
@@ -130,9 +132,11 @@ describe('a restore', () => {
       await cutTrailer(path, bytes);
       await alter(path, bytes);
     });
-    const wanted = request({ file, integrity: 'pages' });
-    await expect(tool.restore(wanted)).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
-    expect(existsSync(wanted.dataDir)).toBe(false);
+    const restoreRequest = request({ file, integrity: 'pages' });
+    await expect(tool.restore(restoreRequest)).rejects.toMatchObject({
+      code: 'E2D_SNAPSHOT_CORRUPT',
+    });
+    expect(existsSync(restoreRequest.dataDir)).toBe(false);
   });
 
   test('accepts a database without the trailing hash only on request', async () => {
@@ -145,58 +149,64 @@ describe('a restore', () => {
   });
 
   test('refuses an existing directory and leaves it unchanged', async () => {
-    const wanted = request();
-    await mkdir(wanted.dataDir);
-    await writeFile(join(wanted.dataDir, 'precious'), 'data');
-    await expect(tool.restore(wanted)).rejects.toMatchObject({
+    const restoreRequest = request();
+    await mkdir(restoreRequest.dataDir);
+    await writeFile(join(restoreRequest.dataDir, 'precious'), 'data');
+    await expect(tool.restore(restoreRequest)).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',
-      message: `Cannot restore into ${wanted.dataDir}: it already exists.`,
+      message: `Cannot restore into ${restoreRequest.dataDir}: it already exists.`,
     });
-    expect(await readdir(wanted.dataDir)).toEqual(['precious']);
+    expect(await readdir(restoreRequest.dataDir)).toEqual(['precious']);
   });
 
   test('leaves neither a directory nor a process if it is aborted', async () => {
     const abort = new AbortController();
-    const wanted = request({ signal: abort.signal });
-    const restoring = tool.restore(wanted);
+    const restoreRequest = request({ signal: abort.signal });
+    const restoring = tool.restore(restoreRequest);
     restoring.catch(() => undefined);
-    while (!existsSync(join(wanted.dataDir, 'restoring', 'member'))) {
+    while (!existsSync(join(restoreRequest.dataDir, 'restoring', 'member'))) {
       await new Promise((done) => setImmediate(done));
     }
     abort.abort(new Error('enough'));
     await expect(restoring).rejects.toThrow('enough');
-    expect(existsSync(wanted.dataDir)).toBe(false);
-    for (const program of ['etcdutl', 'etcdctl']) {
-      expect(processesIn(snapshot.dir, program)).toEqual([]);
+    expect(existsSync(restoreRequest.dataDir)).toBe(false);
+    for (const binary of ['etcdutl', 'etcdctl']) {
+      expect(processesIn(snapshot.dir, binary)).toEqual([]);
     }
   });
 
   test('does not report a snapshot as corrupt if the tool is missing', async () => {
     const etcdutl = join(snapshot.dir, 'no-etcdutl');
     const broken = snapshotTool({ ...binaries, etcdutl });
-    const wanted = request();
-    await expect(broken.restore(wanted)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
-    expect(existsSync(wanted.dataDir)).toBe(false);
+    const restoreRequest = request();
+    await expect(broken.restore(restoreRequest)).rejects.toMatchObject({
+      code: 'E2D_RESTORE_FAILED',
+    });
+    expect(existsSync(restoreRequest.dataDir)).toBe(false);
   });
 });
 
 describe('a revision bump', () => {
-  const can = execFileSync(binaries.etcdutl ?? binaries.etcdctl, ['snapshot', 'restore', '-h'], {
-    encoding: 'utf8',
-    env: { ETCDCTL_API: '3' },
-  }).includes('--bump-revision');
+  const supportsBump = execFileSync(
+    binaries.etcdutl ?? binaries.etcdctl,
+    ['snapshot', 'restore', '-h'],
+    {
+      encoding: 'utf8',
+      env: { ETCDCTL_API: '3' },
+    },
+  ).includes('--bump-revision');
 
   test('is available on 3.6, and on 3.5 if its tool has the option', async () => {
-    expect(await tool.canBump({ signal })).toBe(can);
-    if (compareVersions(binaries.version, '3.6.0') >= 0) expect(can).toBe(true);
-    if (compareVersions(binaries.version, '3.5.0') < 0) expect(can).toBe(false);
+    expect(await tool.canBump({ signal })).toBe(supportsBump);
+    if (compareVersions(binaries.version, '3.6.0') >= 0) expect(supportsBump).toBe(true);
+    if (compareVersions(binaries.version, '3.5.0') < 0) expect(supportsBump).toBe(false);
   });
 
-  test.skipIf(!can)('cancels a watch from an old revision', async () => {
+  test.skipIf(!supportsBump)('cancels a watch from an old revision', async () => {
     const folder = await makeScratchDirectory(snapshot.dir);
-    const wanted = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
-    await tool.restore(wanted);
-    const etcd = await startScratchEtcd({ binaries, folder, signal, ...wanted });
+    const restoreRequest = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
+    await tool.restore(restoreRequest);
+    const etcd = await startScratchEtcd({ binaries, folder, signal, ...restoreRequest });
     try {
       const { revision } = snapshot.hashKv;
       expect(etcd.revision).toBe(revision + 1_000_000);

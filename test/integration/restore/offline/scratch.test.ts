@@ -22,7 +22,7 @@ afterEach(() => {
 });
 afterAll(() => snapshot.clear());
 
-interface Owned {
+interface OwnerProcess {
   readonly owner: ChildProcess;
   readonly ended: Promise<unknown>;
   readonly etcdPid: number;
@@ -30,14 +30,14 @@ interface Owned {
 }
 
 /** Starts a separate process that owns a running scratch etcd. */
-async function startOwner(action: 'stay' | 'exit'): Promise<Owned> {
+async function startOwner(action: 'stay' | 'exit'): Promise<OwnerProcess> {
   const parentDir = await mkdtemp(join(snapshot.dir, 'scratch-of-'));
   const args = ['--import', 'tsx', script, snapshot.file, parentDir, action];
   const owner = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   owners.push(owner);
   const ended = once(owner, 'exit');
-  const [said] = await Promise.race([once(owner.stdout, 'data'), ended.then(() => [''])]);
-  const etcdPid = Number(String(said));
+  const [output] = await Promise.race([once(owner.stdout, 'data'), ended.then(() => [''])]);
+  const etcdPid = Number(String(output));
   if (!(etcdPid > 0)) throw new Error('the owner did not start its etcd');
   return { owner, ended, etcdPid, parentDir };
 }
@@ -47,7 +47,7 @@ function childrenOf({ pid }: ChildProcess): readonly number[] {
   return children.trim().split(' ').map(Number);
 }
 
-async function gone(pid: number): Promise<void> {
+async function waitForExit(pid: number): Promise<void> {
   await waitUntil(() => !isRunning(pid), { what: 'etcd is gone', withinMs: 10_000, everyMs: 10 });
 }
 
@@ -60,25 +60,25 @@ describe('a scratch etcd', () => {
     );
     const inodes = new Set(links.flatMap((link) => /^socket:\[(\d+)\]$/.exec(link)?.[1] ?? []));
     expect(inodes.size).toBeGreaterThan(0);
-    const ofNetwork = ['tcp', 'tcp6'].flatMap((table) =>
+    const tcpSockets = ['tcp', 'tcp6'].flatMap((table) =>
       readFileSync(`/proc/${etcdPid}/net/${table}`, 'utf8')
         .split('\n')
         .filter((line) => inodes.has(line.trim().split(/\s+/)[9] ?? '')),
     );
-    expect(ofNetwork).toEqual([]);
+    expect(tcpSockets).toEqual([]);
   });
 
   test('stops when its owner exits', async () => {
     const { ended, etcdPid } = await startOwner('exit');
     await ended;
-    await gone(etcdPid);
+    await waitForExit(etcdPid);
   });
 
   test('stops when its owner is killed', async () => {
     const { owner, ended, etcdPid } = await startOwner('stay');
     owner.kill('SIGKILL');
     await ended;
-    await gone(etcdPid);
+    await waitForExit(etcdPid);
   });
 });
 

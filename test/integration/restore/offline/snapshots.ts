@@ -77,7 +77,7 @@ export async function takeSnapshot({
     const [, leaseId = ''] = lease.split(' ');
     for (const key of leased) etcdctl(clientUrl, ['put', key, 'for now', `--lease=${leaseId}`]);
     etcdctl(clientUrl, ['compact', '10']);
-    const login = users ? demandUsers(clientUrl) : [];
+    const login = users ? enableAuth(clientUrl) : [];
     snapshot.hashKv = hashOf(clientUrl, login);
     etcdctl(clientUrl, [...login, 'snapshot', 'save', snapshot.file]);
     return snapshot;
@@ -86,7 +86,7 @@ export async function takeSnapshot({
   }
 }
 
-function demandUsers(clientUrl: string): readonly string[] {
+function enableAuth(clientUrl: string): readonly string[] {
   etcdctl(clientUrl, ['user', 'add', 'root:secret']);
   etcdctl(clientUrl, ['user', 'grant-role', 'root', 'root']);
   etcdctl(clientUrl, ['auth', 'enable']);
@@ -94,18 +94,18 @@ function demandUsers(clientUrl: string): readonly string[] {
 }
 
 function hashOf(clientUrl: string, login: readonly string[]): HashKv {
-  const [answer] = JSON.parse(etcdctl(clientUrl, [...login, 'endpoint', 'hashkv', '-w', 'json']));
-  const { hash, compact_revision: compactRevision, header } = answer.HashKV;
+  const [response] = JSON.parse(etcdctl(clientUrl, [...login, 'endpoint', 'hashkv', '-w', 'json']));
+  const { hash, compact_revision: compactRevision, header } = response.HashKV;
   return { revision: header.revision, compactRevision, hash };
 }
 
 function etcdctl(clientUrl: string, args: readonly string[]): string {
-  const ran = spawnSync(binaries.etcdctl, [`--endpoints=${clientUrl}`, ...args], {
+  const result = spawnSync(binaries.etcdctl, [`--endpoints=${clientUrl}`, ...args], {
     encoding: 'utf8',
     env: { ETCDCTL_API: '3' },
   });
-  if (ran.status !== 0) throw new Error(ran.stderr);
-  return ran.stdout;
+  if (result.status !== 0) throw new Error(result.stderr);
+  return result.stdout;
 }
 
 /** etcd appends the SHA-256 of the database to a snapshot. */

@@ -10,23 +10,23 @@ import { waitUntil } from '../../../support/wait-until.ts';
 import { FollowedEtcd, key } from './followed.ts';
 
 const { signal } = new AbortController();
-let folder: string;
+let directory: string;
 let etcd: FollowedEtcd;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-coverage-'));
-  etcd = await FollowedEtcd.start(folder);
+  directory = await mkdtemp(join(tmpdir(), 'e2d-coverage-'));
+  etcd = await FollowedEtcd.start(directory);
 });
 
 afterAll(async () => {
   await etcd?.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 const until = <T>(what: string, find: () => T | Promise<T>) =>
   waitUntil(async () => find(), { what, withinMs: 30_000, everyMs: 20 });
 
-const chain = () => listChangeLog(etcd.objects, etcd.record, { keys: [key], signal });
+const changeLog = () => listChangeLog(etcd.objects, etcd.record, { keys: [key], signal });
 
 const idleAfter = (timeMs: number) =>
   until('an idle record', async () =>
@@ -36,13 +36,13 @@ const idleAfter = (timeMs: number) =>
 test('idle records cover the time without writes, and add no raft entries', async () => {
   await etcd.newSnapshot('idle');
   await etcd.node();
-  expect(await idleAfter(0)).toMatchObject((await chain()).end);
+  expect(await idleAfter(0)).toMatchObject((await changeLog()).end);
   const { raftAppliedIndex } = await etcd.endpoint.status();
   await idleAfter(Date.now());
   expect(await etcd.endpoint.status()).toMatchObject({ raftAppliedIndex });
   await etcd.put('/a');
   const record = await idleAfter(Date.now());
-  expect(record).toMatchObject({ ...(await chain()).end, revision: etcd.record.revision + 1 });
+  expect(record).toMatchObject({ ...(await changeLog()).end, revision: etcd.record.revision + 1 });
 });
 
 test('a node that takes over dates what it missed from the last idle record', async () => {
@@ -71,8 +71,8 @@ test('a lagging watch gets no idle record, and its revisions get a time span', a
     },
     watch: async (options) =>
       (async function* () {
-        for await (const answer of await etcd.endpoint.watch(options))
-          yield gate.then(() => answer);
+        for await (const response of await etcd.endpoint.watch(options))
+          yield gate.then(() => response);
       })(),
   };
   await etcd.node({ endpoint });
@@ -122,7 +122,7 @@ test.each([
     return;
   }
   await until('the end or a segment', () => node.told.some((one) => one.ended || one.waits));
-  expect((await chain()).segments).toEqual([]);
+  expect((await changeLog()).segments).toEqual([]);
   expect(node.told.at(-1)?.ended).toMatch(/compacted/);
   expect(await etcd.records('gap')).toMatchObject([{ revision: revision - 1, upTo: revision }]);
   expect(node.keeper.abandonedId).toBeNull();
@@ -138,9 +138,9 @@ test('a compaction during the upload of a snapshot leaves no gap after it', asyn
     ...etcd.endpoint,
     watch: async (options) =>
       (async function* () {
-        for await (const answer of await etcd.endpoint.watch(options)) {
-          yield answer;
-          received += answer.events.length;
+        for await (const response of await etcd.endpoint.watch(options)) {
+          yield response;
+          received += response.events.length;
         }
       })(),
   };
@@ -150,15 +150,17 @@ test('a compaction during the upload of a snapshot leaves no gap after it', asyn
     await until('the watch has read them', () => received === 3);
     await etcd.endpoint.compact(revision + 3);
     await node.keeper.store(signal);
-    expect(await chain()).toMatchObject({ segments: [], coverage: [] });
+    expect(await changeLog()).toMatchObject({ segments: [], coverage: [] });
   });
-  const told: FollowedChanges[] = [];
-  const following = node.keeper.follow({ snapshotId, endpoint }).subscribe((one) => told.push(one));
+  const updates: FollowedChanges[] = [];
+  const subscription = node.keeper
+    .follow({ snapshotId, endpoint })
+    .subscribe((one) => updates.push(one));
   await until(
     'all are stored',
     async () => (await node.keeper.store(signal))?.revision === revision + 3,
   );
-  following.unsubscribe();
+  subscription.unsubscribe();
   expect(await etcd.stored()).toHaveLength(3);
-  expect(told.at(-1)?.ended).toBeUndefined();
+  expect(updates.at(-1)?.ended).toBeUndefined();
 });

@@ -6,21 +6,21 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/chain.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import { healthy } from '../../../support/etcd-launcher.ts';
+import { waitUntilEtcdHealthy } from '../../../support/etcd-launcher.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { FollowedEtcd } from './followed.ts';
 
-let folder: string;
+let directory: string;
 let etcd: FollowedEtcd;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-changes-'));
-  etcd = await FollowedEtcd.start(folder);
+  directory = await mkdtemp(join(tmpdir(), 'e2d-changes-'));
+  etcd = await FollowedEtcd.start(directory);
 });
 
 afterAll(async () => {
   await etcd?.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 /** Returns the keys that exist after these revisions, each with its etcd metadata. */
@@ -40,7 +40,7 @@ function stateAfter(revisions: readonly StoredRevision[]) {
   return state;
 }
 
-async function expectWhole(): Promise<readonly StoredRevision[]> {
+async function expectCompleteLog(): Promise<readonly StoredRevision[]> {
   const stored = await etcd.stored();
   expect(stored.map(({ revision }) => revision)).toEqual(stored.map((_, at) => at + 2));
   const { kvs } = await etcd.client.getAll().exec();
@@ -63,7 +63,7 @@ test('the change log is complete even if its writer stops in the middle of a seg
   for (let at = 0; at < 20; at += 1) await etcd.put(`/a/${at % 7}`);
   const lease = etcd.client.lease(600);
   await lease.put('/leased').value('x');
-  const stored = await expectWhole();
+  const stored = await expectCompleteLog();
   expect(stored.flatMap(({ leases }) => leases)).toEqual([
     { id: await lease.grant(), grantedSeconds: 600 },
   ]);
@@ -71,14 +71,14 @@ test('the change log is complete even if its writer stops in the middle of a seg
   first.stop();
   await etcd.put('/b', 'written while nobody looks');
   await etcd.node();
-  const late = (await expectWhole()).at(-1);
+  const late = (await expectCompleteLog()).at(-1);
   expect(late?.seen.fromMs).toBeLessThan(late?.seen.toMs ?? 0);
 });
 
 test('two concurrent writers produce one consistent change log', async () => {
   const nodes = [await etcd.node({ delayMs: 30 }), await etcd.node({ delayMs: 70 })];
   for (let at = 0; at < 50; at += 1) await etcd.put(`/c/${at % 7}`);
-  await expectWhole();
+  await expectCompleteLog();
   for (const node of nodes) node.stop();
   expect(nodes.flatMap(({ problems }) => problems)).toEqual([]);
 });
@@ -97,33 +97,33 @@ function storeWith(calls: Partial<ObjectStore>): ObjectStore {
   };
 }
 
-const refusal = (code: 'E2D_STORE_FAILED' | 'E2D_STORE_FULL') => () =>
+const rejectWith = (code: 'E2D_STORE_FAILED' | 'E2D_STORE_FULL') => () =>
   Promise.reject(new E2dError('It takes nothing.', { code }));
 
 test.each([
-  ['away', refusal('E2D_STORE_FAILED')],
-  ['full', refusal('E2D_STORE_FULL')],
-  ['slow', (mended: Promise<unknown>) => mended],
-])('a backup store that is %s later receives all writes, in a few segments', async (_, trouble) => {
-  const mending = new AbortController();
-  const mended = once(mending.signal, 'abort');
-  let isAsked = false;
+  ['away', rejectWith('E2D_STORE_FAILED')],
+  ['full', rejectWith('E2D_STORE_FULL')],
+  ['slow', (recovered: Promise<unknown>) => recovered],
+])('a backup store that is %s later receives all writes, in a few segments', async (_, fail) => {
+  const recovery = new AbortController();
+  const recovered = once(recovery.signal, 'abort');
+  let wasCalled = false;
   const created: string[] = [];
   const objects = storeWith({
     create: async (key, body, bounds) => {
       if (!key.endsWith('.gz')) return etcd.objects.create(key, body, bounds);
-      isAsked = true;
-      if (!mending.signal.aborted) await trouble(mended);
+      wasCalled = true;
+      if (!recovery.signal.aborted) await fail(recovered);
       created.push(key);
       return etcd.objects.create(key, body, bounds);
     },
   });
   const node = await etcd.node({ objects, delayMs: 10 });
   for (let at = 0; at < 100; at += 1) await etcd.put(`/d/${at}`);
-  await waitFor('the store is asked', () => isAsked);
+  await waitFor('the store is asked', () => wasCalled);
   expect(node.told.at(-1)?.waits).toBe(true);
-  mending.abort();
-  await expectWhole();
+  recovery.abort();
+  await expectCompleteLog();
   expect(created.length).toBeLessThan(10);
   node.stop();
 });
@@ -139,7 +139,7 @@ test('a writer that sees a stale listing stores some changes again without confl
     (await etcd.objects.list(prefix, bounds)).filter(({ key }) => key.endsWith('.gz')).slice(0, -2);
   const late = await etcd.node({ objects: storeWith({ list }) });
   await etcd.put('/j/4');
-  await expectWhole();
+  await expectCompleteLog();
   late.stop();
   expect(late.problems).toEqual([]);
 });
@@ -158,7 +158,7 @@ test('stores large values, and the deletion of 100,000 keys at once', async () =
     await Promise.all(hundred.slice(0, 10).map(put));
   }
   await etcd.client.delete().prefix('/f/');
-  const stored = await expectWhole();
+  const stored = await expectCompleteLog();
   expect(stored.at(-1)?.events).toHaveLength(100_000);
   node.stop();
 });
@@ -171,9 +171,9 @@ test('the change log continues after etcd is killed and restarted', async () => 
   // Other members could accept writes meanwhile, so the node must report that it is stuck.
   await waitFor('it is stuck', () => !!node.told.at(-1)?.isStuck);
   etcd.cluster.member(0).restart();
-  await healthy(etcd.cluster.member(0));
+  await waitUntilEtcdHealthy(etcd.cluster.member(0));
   await etcd.put('/g', 'after');
-  await expectWhole();
+  await expectCompleteLog();
   expect(node.told.at(-1)?.ended).toBeUndefined();
   node.stop();
 });
@@ -181,7 +181,7 @@ test('the change log continues after etcd is killed and restarted', async () => 
 test('a compaction that overtakes the watch ends the change log, and is recorded as a gap', async () => {
   await etcd.node();
   await etcd.put('/h', 'stored');
-  const last = (await expectWhole()).at(-1)?.revision ?? 0;
+  const last = (await expectCompleteLog()).at(-1)?.revision ?? 0;
   etcd.stopNodes();
   await etcd.put('/h', 'missed');
   await etcd.put('/h', 'kept');
@@ -198,12 +198,12 @@ test('a diverged history is not appended to the change log', async () => {
   const { revision } = await etcd.endpoint.status();
   const { usersMark: _, ...known } = etcd.record;
   etcd.record = { ...known, id: 'third', revision };
-  const copy = join(folder, 'copy');
+  const copy = join(directory, 'copy');
   const member = etcd.cluster.member(0);
   await member.kill();
   await cp(member.dataDir, copy, { recursive: true });
   member.restart();
-  await healthy(member);
+  await waitUntilEtcdHealthy(member);
   const node = await etcd.node();
   await etcd.put('/i', 'one history');
   await etcd.stored();
@@ -212,7 +212,7 @@ test('a diverged history is not appended to the change log', async () => {
   await member.wipe();
   await rename(copy, member.dataDir);
   member.restart();
-  await healthy(member);
+  await waitUntilEtcdHealthy(member);
   const behind = await etcd.node();
   await waitFor('the end', () => behind.told.at(-1)?.ended !== undefined);
   expect(behind.told.at(-1)?.ended).toMatch(/^the cluster was rolled back: etcd is at revision/);
@@ -225,6 +225,6 @@ test('a diverged history is not appended to the change log', async () => {
   expect(beyond.keeper.abandonedId).toBe('third');
 });
 
-function waitFor(what: string, holds: () => boolean): Promise<unknown> {
-  return waitUntil(async () => holds(), { what, withinMs: 20_000, everyMs: 10 });
+function waitFor(what: string, condition: () => boolean): Promise<unknown> {
+  return waitUntil(async () => condition(), { what, withinMs: 20_000, everyMs: 10 });
 }

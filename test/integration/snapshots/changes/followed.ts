@@ -17,14 +17,14 @@ import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../../support/etcd-launcher.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { patientEndpoint } from './patient-endpoint.ts';
+import { longTimeoutEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 export const key = new SnapshotKey(Buffer.alloc(32, 5));
 
 /** One etcd whose changes after a given revision go to a backup store on disk. */
 export class FollowedEtcd {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #nodes: FollowingNode[] = [];
   readonly cluster: EtcdCluster;
   readonly endpoint: EtcdEndpoint;
@@ -33,11 +33,11 @@ export class FollowedEtcd {
   /** The record of the full snapshot. The tests do not need its data. */
   record: SnapshotRecord;
 
-  private constructor(folder: string, cluster: EtcdCluster, store: string) {
+  private constructor(directory: string, cluster: EtcdCluster, store: string) {
     const { clientUrl } = cluster.member(0);
-    this.#folder = folder;
+    this.#directory = directory;
     this.cluster = cluster;
-    this.endpoint = patientEndpoint(clientUrl);
+    this.endpoint = longTimeoutEndpoint(clientUrl);
     this.client = new Etcd3({
       hosts: clientUrl,
       grpcOptions: { 'grpc.max_receive_message_length': -1 },
@@ -48,9 +48,9 @@ export class FollowedEtcd {
     this.record = { ...known, ...sizes, revision: 1, encryptionKeyId: key.id } as SnapshotRecord;
   }
 
-  static async start(folder: string): Promise<FollowedEtcd> {
-    const store = await mkdtemp(join(folder, 'store-'));
-    return new FollowedEtcd(folder, await startEtcdCluster(1), store);
+  static async start(directory: string): Promise<FollowedEtcd> {
+    const store = await mkdtemp(join(directory, 'store-'));
+    return new FollowedEtcd(directory, await startEtcdCluster(1), store);
   }
 
   /** Starts watching and storing changes, as another node would. */
@@ -59,7 +59,7 @@ export class FollowedEtcd {
     delayMs = 50,
     endpoint = this.endpoint,
   } = {}): Promise<FollowingNode> {
-    const stateDir = await mkdtemp(join(this.#folder, 'state-'));
+    const stateDir = await mkdtemp(join(this.#directory, 'state-'));
     const node = new FollowingNode({ ...this, objects, delayMs, endpoint, stateDir });
     this.#nodes.push(node);
     return node;
@@ -78,9 +78,9 @@ export class FollowedEtcd {
       withinMs: 30_000,
       everyMs: 20,
     });
-    const chain = await list();
+    const changeLog = await list();
     const found: StoredRevision[] = [];
-    for await (const one of readChangeLog(this.objects, chain, { signal })) found.push(one);
+    for await (const one of readChangeLog(this.objects, changeLog, { signal })) found.push(one);
     return found;
   }
 
@@ -110,7 +110,7 @@ export class FollowedEtcd {
   }
 }
 
-interface NodeParts {
+interface NodeOptions {
   readonly endpoint: EtcdEndpoint;
   readonly record: SnapshotRecord;
   readonly objects: ObjectStore;
@@ -122,15 +122,15 @@ export class FollowingNode {
   readonly keeper: ContinuousBackup;
   readonly told: FollowedChanges[] = [];
   readonly problems: string[] = [];
-  readonly #ending = new AbortController();
+  readonly #abort = new AbortController();
   #storing: Promise<unknown> | null = null;
-  readonly #following: { unsubscribe(): void };
+  readonly #subscription: { unsubscribe(): void };
 
-  constructor({ objects, endpoint, record, stateDir, delayMs }: NodeParts) {
+  constructor({ objects, endpoint, record, stateDir, delayMs }: NodeOptions) {
     const entries = [{ kind: 'e2d', id: record.id, storedBytes: 1, record }];
     const catalogue = { store: { objects }, list: async () => ({ entries }) } as unknown;
     const open = async () => ({ catalogue: catalogue as Catalogue, keys: [key] });
-    const onProblem = (sentence: string) => this.problems.push(sentence);
+    const onProblem = (message: string) => this.problems.push(message);
     this.keeper = new ContinuousBackup({
       clock: systemClock,
       files: segmentFilesIn(stateDir),
@@ -138,21 +138,23 @@ export class FollowingNode {
       open,
       onProblem,
     });
-    this.#following = this.keeper.follow({ snapshotId: record.id, endpoint }).subscribe((news) => {
-      this.told.push(news);
-      this.#store();
-    });
+    this.#subscription = this.keeper
+      .follow({ snapshotId: record.id, endpoint })
+      .subscribe((update) => {
+        this.told.push(update);
+        this.#store();
+      });
   }
 
   /** Uploads as the chart does: one upload at a time, with a retry after a failure. */
   #store(): void {
-    if (this.#storing !== null || !this.told.at(-1)?.waits || this.#ending.signal.aborted) return;
-    this.#storing = this.keeper.store(this.#ending.signal).then(
+    if (this.#storing !== null || !this.told.at(-1)?.waits || this.#abort.signal.aborted) return;
+    this.#storing = this.keeper.store(this.#abort.signal).then(
       () => {
         this.#storing = null;
       },
-      (problem: unknown) => {
-        this.problems.push(String(problem));
+      (error: unknown) => {
+        this.problems.push(String(error));
         this.#storing = null;
         setTimeout(() => this.#store(), 50).unref();
       },
@@ -161,7 +163,7 @@ export class FollowingNode {
 
   /** Stops the node. Changes that it has not uploaded yet are lost with it. */
   stop(): void {
-    this.#following.unsubscribe();
-    this.#ending.abort();
+    this.#subscription.unsubscribe();
+    this.#abort.abort();
   }
 }

@@ -12,25 +12,25 @@ import { findLatestLogBase } from '../../../../src/backup/change-log/continue-be
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
-import { askE2d, callE2d } from '../../../support/call-e2d.ts';
+import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { RandomHistory } from '../../../support/random-history.ts';
 import { segmentsIn } from '../../../support/stored-history.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { patientEndpoint } from './patient-endpoint.ts';
+import { longTimeoutEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
 /** An hour passes in little more than a second. */
-const pace = 3_000;
-const hurried: Clock = {
+const speedup = 3_000;
+const fastClock: Clock = {
   ...systemClock,
-  nowMs: () => performance.now() * pace,
-  setTimeout: (run, delayMs) => setTimeout(run, delayMs / pace),
+  nowMs: () => performance.now() * speedup,
+  setTimeout: (run, delayMs) => setTimeout(run, delayMs / speedup),
 };
 
 /** The keeper may add a file to a directory while the test is removing it. */
-const whileInUse = { recursive: true, maxRetries: 10 };
+const rmOptions = { recursive: true, maxRetries: 10 };
 
 let cluster: TestCluster;
 
@@ -42,25 +42,32 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 /** Saves a snapshot to a new backup store, and starts a change log after it. */
-async function followed() {
+async function startChangeLog() {
   const node = cluster.node(0);
   const url = `http://${node.endpoint}`;
   const folder = await mkdtemp(join(cluster.folder, 'store-'));
-  const saved = await askE2d('snapshot', 'save', '--to', `file://${folder}`, '--host', node.host);
+  const saved = await callE2dJson(
+    'snapshot',
+    'save',
+    '--to',
+    `file://${folder}`,
+    '--host',
+    node.host,
+  );
   const record = saved['record'] as SnapshotRecord;
   const catalogue = new Catalogue(openFileStore(folder));
   const stateDir = await mkdtemp(join(cluster.folder, 'state-'));
   const keeper = new ContinuousBackup({
-    clock: hurried,
+    clock: fastClock,
     files: segmentFilesIn(stateDir),
     config: { backupDelayMs: 60_000 },
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,
   });
-  const endpoint = patientEndpoint(url);
-  let told: FollowedChanges | undefined;
-  const following = keeper.follow({ snapshotId: record.id, endpoint }).subscribe((news) => {
-    told = news;
+  const endpoint = longTimeoutEndpoint(url);
+  let lastUpdate: FollowedChanges | undefined;
+  const following = keeper.follow({ snapshotId: record.id, endpoint }).subscribe((update) => {
+    lastUpdate = update;
   });
   onTestFinished(() => {
     following.unsubscribe();
@@ -72,13 +79,15 @@ async function followed() {
     await history.steps(10);
     await keeper.store(signal);
     const { objects } = catalogue.store;
-    const chain = await listChangeLog(objects, record, { keys: [], signal });
+    const changeLog = await listChangeLog(objects, record, { keys: [], signal });
     const stored = [];
-    for await (const change of readChangeLog(objects, chain, { signal })) stored.push(change);
-    return { stored, segments: chain.segments.length };
+    for await (const change of readChangeLog(objects, changeLog, { signal })) stored.push(change);
+    return { stored, segments: changeLog.segments.length };
   };
-  const writeUntil = (what: string, isSo: (found: Awaited<ReturnType<typeof write>>) => boolean) =>
-    waitUntil(async () => isSo(await write()), { what, withinMs: 30_000, everyMs: 20 });
+  const writeUntil = (
+    what: string,
+    predicate: (found: Awaited<ReturnType<typeof write>>) => boolean,
+  ) => waitUntil(async () => predicate(await write()), { what, withinMs: 30_000, everyMs: 20 });
   return {
     folder,
     stateDir,
@@ -90,13 +99,14 @@ async function followed() {
     writeUntil,
     prove: () =>
       callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
-    endedNow: () => told?.ended,
-    ended: () => waitUntil(() => told?.ended, { what: 'the change log ends', withinMs: 30_000 }),
+    endedNow: () => lastUpdate?.ended,
+    ended: () =>
+      waitUntil(() => lastUpdate?.ended, { what: 'the change log ends', withinMs: 30_000 }),
   };
 }
 
 test('the hourly hash from etcd verifies the changes before it', async () => {
-  const { record, write, writeUntil, prove } = await followed();
+  const { record, write, writeUntil, prove } = await startChangeLog();
   await writeUntil('a hash is stored', ({ stored }) => stored.some(({ liveHash }) => liveHash));
   const { liveHash } = (await write()).stored.findLast((one) => one.liveHash) ?? {};
   expect(liveHash?.revision).toBeGreaterThan(record.revision);
@@ -107,7 +117,7 @@ test('the hourly hash from etcd verifies the changes before it', async () => {
 });
 
 test('a change log without segments is continued only if etcd has the hash of its snapshot', async () => {
-  const { folder, record, following, endpoint } = await followed();
+  const { folder, record, following, endpoint } = await startChangeLog();
   following.unsubscribe();
   await endpoint.put('/while', 'no node follows');
   const find = () => {
@@ -121,14 +131,14 @@ test('a change log without segments is continued only if etcd has the hash of it
 });
 
 test('S24: the change log ends if its snapshot is missing', async () => {
-  const { folder, record, writeUntil, ended } = await followed();
+  const { folder, record, writeUntil, ended } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
-  await rm(join(folder, record.id), whileInUse);
+  await rm(join(folder, record.id), rmOptions);
   expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
 test('S24: the change log ends if a segment is missing', async () => {
-  const { folder, record, writeUntil, ended } = await followed();
+  const { folder, record, writeUntil, ended } = await startChangeLog();
   await writeUntil('two segments are stored', ({ segments }) => segments > 1);
   const [first = ''] = await segmentsIn(folder, record);
   await rm(first);
@@ -136,17 +146,17 @@ test('S24: the change log ends if a segment is missing', async () => {
 });
 
 test('S24: the change log ends if a segment failed its restore test', async () => {
-  const { folder, record, writeUntil, prove, ended } = await followed();
+  const { folder, record, writeUntil, prove, ended } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   const [first = ''] = await segmentsIn(folder, record);
   await truncate(first, 30);
   expect(await prove()).toMatchObject({ exit: 1 });
-  expect(await listed(folder)).toContain('FAILED');
+  expect(await listSnapshots(folder)).toContain('FAILED');
   expect(await ended()).toBe('it failed its restore test');
 });
 
 test('the final upload reads the latest changes from etcd, even if the watch missed them', async () => {
-  const { keeper, following, endpoint, writeUntil } = await followed();
+  const { keeper, following, endpoint, writeUntil } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   following.unsubscribe();
   await endpoint.put('/last', 'words');
@@ -155,24 +165,24 @@ test('the final upload reads the latest changes from etcd, even if the watch mis
 });
 
 test('the change log ends if a segment is lost from the state directory', async () => {
-  const { stateDir, keeper, endpoint, writeUntil, endedNow } = await followed();
+  const { stateDir, keeper, endpoint, writeUntil, endedNow } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
   const spool = join(stateDir, 'changes');
   await endpoint.put('/waits', 'for the store');
   const isReady = async () => (await readdir(spool)).some((name) => /^\d+\.gz$/.test(name));
   await waitUntil(isReady, { what: 'a segment is ready to upload', withinMs: 30_000 });
-  await rm(spool, whileInUse);
+  await rm(spool, rmOptions);
   const hasEnded = async () => {
     await keeper.store(signal);
     await endpoint.put('/after', 'it');
     return endedNow();
   };
-  const why = await waitUntil(hasEnded, { what: 'the change log ends', withinMs: 30_000 });
-  expect(why).toBe('a segment was lost before it could be stored');
+  const reason = await waitUntil(hasEnded, { what: 'the change log ends', withinMs: 30_000 });
+  expect(reason).toBe('a segment was lost before it could be stored');
 });
 
 test('a hash that cannot be compared neither verifies a snapshot nor clears an earlier failure', async () => {
-  const { folder, record, following, prove } = await followed();
+  const { folder, record, following, prove } = await startChangeLog();
   following.unsubscribe();
   const hashKv = { ...record.hashKv, hash: 1 };
   const recordAs = (etcdVersion: string) =>
@@ -180,18 +190,18 @@ test('a hash that cannot be compared neither verifies a snapshot nor clears an e
       join(folder, record.id, 'e2d.json'),
       JSON.stringify({ ...record, hashKv, etcdVersion }),
     );
-  const proveAs = async (etcdVersion: string) => {
+  const verifyAs = async (etcdVersion: string) => {
     await recordAs(etcdVersion);
     // Restore test results are named by the second, so wait for the next one.
     await pause(1_000 - (Date.now() % 1_000));
     expect(await prove()).toMatchObject({ exit: 1 });
-    return listed(folder);
+    return listSnapshots(folder);
   };
-  expect(await proveAs('3.4.1')).toContain('inconclusive');
-  expect(await proveAs(record.etcdVersion)).toContain('FAILED');
-  expect(await proveAs('3.4.1')).toContain('FAILED');
+  expect(await verifyAs('3.4.1')).toContain('inconclusive');
+  expect(await verifyAs(record.etcdVersion)).toContain('FAILED');
+  expect(await verifyAs('3.4.1')).toContain('FAILED');
 });
 
-async function listed(folder: string): Promise<string> {
+async function listSnapshots(folder: string): Promise<string> {
   return (await callE2d('snapshot', 'list', '--snapshot-backup-url', `file://${folder}`)).out;
 }

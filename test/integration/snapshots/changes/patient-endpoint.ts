@@ -2,17 +2,17 @@ import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.
 import type { CallOptions, EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 
 const timeoutMs = 60_000;
-const patient = (options?: CallOptions): CallOptions => ({ ...options, timeoutMs });
+const withLongTimeout = (options?: CallOptions): CallOptions => ({ ...options, timeoutMs });
 
 /** These tests are not about timeouts, and a busy machine can exceed the usual 1 to 4 seconds. */
-export function patientEndpoint(url: string): EtcdEndpoint {
+export function longTimeoutEndpoint(url: string): EtcdEndpoint {
   const endpoint = createEtcdEndpoint(url, { timeoutMs });
   return {
     ...endpoint,
-    status: (options) => endpoint.status(patient(options)),
-    linearizableRead: (options) => endpoint.linearizableRead(patient(options)),
-    usersMark: (options) => endpoint.usersMark(patient(options)),
-    put: (key, value, options) => endpoint.put(key, value, patient(options)),
-    addRole: (name, options) => endpoint.addRole(name, patient(options)),
+    status: (options) => endpoint.status(withLongTimeout(options)),
+    linearizableRead: (options) => endpoint.linearizableRead(withLongTimeout(options)),
+    usersMark: (options) => endpoint.usersMark(withLongTimeout(options)),
+    put: (key, value, options) => endpoint.put(key, value, withLongTimeout(options)),
+    addRole: (name, options) => endpoint.addRole(name, withLongTimeout(options)),
   };
 }

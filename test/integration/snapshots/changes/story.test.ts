@@ -7,7 +7,7 @@ import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { type FileTestStore, fileTestStore } from '../../../support/shelf.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
-import { patientEndpoint } from './patient-endpoint.ts';
+import { longTimeoutEndpoint } from './patient-endpoint.ts';
 
 const { signal } = new AbortController();
 
@@ -16,8 +16,9 @@ async function revisionsIn({ folder, shelf }: FileTestStore): Promise<Map<number
   const { objects } = openFileStore(folder);
   const found = new Map<number, StoredRevision>();
   for (const record of await shelf.snapshots()) {
-    const chain = await listChangeLog(objects, record, { keys: [], signal });
-    for await (const one of readChangeLog(objects, chain, { signal })) found.set(one.revision, one);
+    const changeLog = await listChangeLog(objects, record, { keys: [], signal });
+    for await (const one of readChangeLog(objects, changeLog, { signal }))
+      found.set(one.revision, one);
   }
   return found;
 }
@@ -61,16 +62,16 @@ test('S6: every write is backed up although the leader is killed', async () => {
   expect(from).toBeLessThanOrEqual(first.revision + 1);
   expect(revisions, 'none is missing').toEqual(revisions.map((_, at) => from + at));
   expect((await kept.shelf.snapshots()).length, 'full snapshots are rare').toBeLessThan(8);
-  const shown = await Promise.all(
+  const output = await Promise.all(
     cluster.nodes
       .filter((node) => node !== leader)
       .map(async (node) => (await callE2d('status', '--data-dir', node.dataDir)).out),
   );
-  expect(shown.join('\n')).toMatch(/Backup: .*revision \d+/);
+  expect(output.join('\n')).toMatch(/Backup: .*revision \d+/);
 });
 
 /** Waits until the change logs in the store have every revision from `from` to `to`. */
-function hasEvery(
+function waitForRevisions(
   kept: FileTestStore,
   [from, to]: readonly [number, number],
   cluster: TestCluster,
@@ -89,7 +90,7 @@ function hasEvery(
 }
 
 /** Starts a cluster whose snapshot interval is too long for a second periodic snapshot. */
-async function started(size: number) {
+async function startCluster(size: number) {
   const kept = fileTestStore();
   onTestFinished(kept.remove);
   const flags = [...kept.shelf.access, '--backup-delay', '1s', '--snapshot-interval', '1h'];
@@ -101,11 +102,11 @@ async function started(size: number) {
 }
 
 test('R6: a new role triggers a snapshot immediately, and no write is missed', async () => {
-  const { kept, cluster, first } = await started(1);
+  const { kept, cluster, first } = await startCluster(1);
   const node = cluster.node(0);
   const writer = cluster.writer();
   await writer.hasWritten(20);
-  const endpoint = patientEndpoint(`http://${node.endpoint}`);
+  const endpoint = longTimeoutEndpoint(`http://${node.endpoint}`);
   onTestFinished(() => endpoint.close());
   await endpoint.addRole('reader');
   const second = await kept.shelf.hasSnapshot(first.revision + 1, { cluster });
@@ -113,13 +114,13 @@ test('R6: a new role triggers a snapshot immediately, and no write is missed', a
   await writer.hasWritten(20);
   await writer.stop();
   const { revision } = await endpoint.status();
-  await hasEvery(kept, [first.revision + 1, revision], cluster);
+  await waitForRevisions(kept, [first.revision + 1, revision], cluster);
   // e2d writes keys of its own after a snapshot, so the revision can still grow.
   const metrics = await waitUntil(
     async () => {
       const restorable = (await node.report()).snapshots?.health?.restorableRevision;
-      const shown = await callE2d('metrics', '--data-dir', node.dataDir);
-      return restorable === (await endpoint.status()).revision && shown;
+      const output = await callE2d('metrics', '--data-dir', node.dataDir);
+      return restorable === (await endpoint.status()).revision && output;
     },
     { what: 'the status shows that everything is restorable', withinMs: 30_000, everyMs: 250 },
   );
@@ -128,18 +129,22 @@ test('R6: a new role triggers a snapshot immediately, and no write is missed', a
 });
 
 test('R16: no revision is left out when all nodes stop while none writes the change log', async () => {
-  const { kept, cluster, first } = await started(3);
+  const { kept, cluster, first } = await startCluster(3);
   const leader = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== leader);
   const writer = cluster.writer(others);
   await writer.hasWritten(10);
-  await hasEvery(kept, [first.revision + 1, first.revision + 10], cluster);
+  await waitForRevisions(kept, [first.revision + 1, first.revision + 10], cluster);
   // As in the middle of a rolling restart, the writer of the log is gone and has no successor yet.
   await leader.killE2d();
   await writer.hasWritten(15);
   await writer.stop();
   await Promise.all(others.map((node) => node.stop(90_000)));
-  await hasEvery(kept, [first.revision + 1, writer.acknowledged.at(-1)?.revision ?? 0], cluster);
+  await waitForRevisions(
+    kept,
+    [first.revision + 1, writer.acknowledged.at(-1)?.revision ?? 0],
+    cluster,
+  );
   await leader.killBoth();
   cluster.start();
   await cluster.isHealthy();
@@ -148,5 +153,5 @@ test('R16: no revision is left out when all nodes stop while none writes the cha
     what: 'etcd reports its revision',
     withinMs: 30_000,
   });
-  await hasEvery(kept, [first.revision + 1, revision], cluster);
+  await waitForRevisions(kept, [first.revision + 1, revision], cluster);
 });

@@ -9,17 +9,21 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { packSnapshot } from '../../../../src/backup/formats/pack-snapshot.ts';
 import { keyFromCaKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
-import { emptyEtcdCluster, healthy, startEtcdCluster } from '../../../support/etcd-launcher.ts';
+import {
+  emptyEtcdCluster,
+  startEtcdCluster,
+  waitUntilEtcdHealthy,
+} from '../../../support/etcd-launcher.ts';
 
 const run = promisify(execFile);
 const fixtures = new URL('../../../fixtures/e2d-go-snapshots/', import.meta.url);
 const signal = new AbortController().signal;
-let folder = '';
+let directory = '';
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-formats-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-formats-'));
 });
-afterAll(() => rm(folder, { recursive: true, force: true }));
+afterAll(() => rm(directory, { recursive: true, force: true }));
 
 function tool(name: 'etcdctl' | 'etcdutl'): string {
   return join(process.env['E2D_ETCD_BIN_DIR'] ?? '', name);
@@ -49,13 +53,13 @@ async function restoredPairs(database: string, hasTrailer: boolean): Promise<str
   if (!hasTrailer) restore.push('--skip-hash-check');
   await run(tool(offline), restore, { env: { ETCDCTL_API: '3' } });
   member.start('new', `${name}=${peerUrl}`);
-  await healthy(member);
+  await waitUntilEtcdHealthy(member);
   return pairsIn(member.clientUrl);
 }
 
 describe('a snapshot of the first e2d', () => {
   test.each(['plain', 'gzip', 'encrypted'])('that is %s restores to its keys', async (name) => {
-    const to = join(folder, `${name}.db`);
+    const to = join(directory, `${name}.db`);
     const keys = [keyFromCaKey(await readFile(new URL('ca-key.der', fixtures)))];
     const source = createReadStream(new URL(name, fixtures));
     const { hasTrailer } = await unpackSnapshot(source, { to, keys, signal });
@@ -65,10 +69,10 @@ describe('a snapshot of the first e2d', () => {
       .map(([key, value]) => [`/app/${key}`, value]);
     expect(expected).toHaveLength(60);
     const pairs = await restoredPairs(to, hasTrailer);
-    const isOwn = ([key = '']: string[]) => key.startsWith('/_e2d/');
-    expect(pairs.filter((pair) => !isOwn(pair))).toEqual(expected);
-    const own = pairs.filter(isOwn).map(([key]) => key);
-    expect(own).toEqual(['/_e2d/Cluster/1', '/_e2d/Cluster/_table']);
+    const isE2dKey = ([key = '']: string[]) => key.startsWith('/_e2d/');
+    expect(pairs.filter((pair) => !isE2dKey(pair))).toEqual(expected);
+    const e2dKeys = pairs.filter(isE2dKey).map(([key]) => key);
+    expect(e2dKeys).toEqual(['/_e2d/Cluster/1', '/_e2d/Cluster/_table']);
   });
 });
 
@@ -81,7 +85,7 @@ describe('a snapshot of a real etcd', () => {
     const etcdctl = (...args: string[]) =>
       run(tool('etcdctl'), ['--endpoints', clientUrl, ...args]);
     for (const [key = '', value = ''] of pairs) await etcdctl('put', key, value);
-    const saved = join(folder, 'saved');
+    const saved = join(directory, 'saved');
     await etcdctl('snapshot', 'save', saved);
 
     const key = keyFromCaKey(await readFile(new URL('ca-key.der', fixtures)));
@@ -93,15 +97,15 @@ describe('a snapshot of a real etcd', () => {
     ] as const) {
       const options = { compression, key: keyOrNull, contentBytes };
       const pack = packSnapshot(createReadStream(saved), options);
-      const stored = join(folder, form);
+      const stored = join(directory, form);
       await pipeline(pack.stored, createWriteStream(stored));
-      const to = join(folder, `${form}.db`);
+      const to = join(directory, `${form}.db`);
       const expected = pack.summary();
-      const unpacking = { to, keys: [key], expected, signal };
-      expect(await unpackSnapshot(createReadStream(stored), unpacking)).toEqual(expected);
+      const unpackOptions = { to, keys: [key], expected, signal };
+      expect(await unpackSnapshot(createReadStream(stored), unpackOptions)).toEqual(expected);
       expect(expected.hasTrailer).toBe(true);
       expect((await readFile(to)).equals(await readFile(saved))).toBe(true);
     }
-    expect(await restoredPairs(join(folder, 'encrypted.db'), true)).toEqual(pairs);
+    expect(await restoredPairs(join(directory, 'encrypted.db'), true)).toEqual(pairs);
   });
 });

@@ -19,13 +19,13 @@ export async function startAzure() {
   return { server, store, end: () => server.close() };
 }
 
-async function google() {
+async function startGoogle() {
   const server = await startGoogleServer();
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-google-'));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-google-'));
   vi.stubEnv('STORAGE_EMULATOR_HOST', server.url);
-  vi.stubEnv('GOOGLE_APPLICATION_CREDENTIALS', await writeCredentials(folder, server));
+  vi.stubEnv('GOOGLE_APPLICATION_CREDENTIALS', await writeCredentials(directory, server));
   const store = await openStore('gs://backups/prod/etcd', settings);
-  const end = () => server.close().then(() => rm(folder, { recursive: true }));
+  const end = () => server.close().then(() => rm(directory, { recursive: true }));
   return { server, store, end };
 }
 
@@ -35,5 +35,5 @@ async function google() {
  */
 export const clouds = [
   { name: 'a container of Azure', start: startAzure, last: /^PUT .*comp=blocklist/, one: /^PUT / },
-  { name: 'a bucket of Google', start: google, last: /^PUT \/session/, one: /^PUT \/session/ },
+  { name: 'a bucket of Google', start: startGoogle, last: /^PUT \/session/, one: /^PUT \/session/ },
 ];

@@ -35,7 +35,7 @@ test('S19: pruning does not fail where unfinished uploads may not be listed', as
     binaries: () => {
       throw new Error('No etcd is needed.');
     },
-    onProblem: (sentence) => problems.push(sentence),
+    onProblem: (message) => problems.push(message),
     node: { dataDir: join(stateDir, 'data'), env: { STATE_DIRECTORY: stateDir } },
     lineage: async () => 'oak',
     revision: async () => null,

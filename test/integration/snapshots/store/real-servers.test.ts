@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { lastRevisionIn } from '../../../../src/backup/chain/chain-folders.ts';
 import { openStore } from '../../../../src/backup/store/open-store.ts';
 import { TestCluster } from '../../../support/cluster.ts';
-import { anyTime, describeStoreContract, textOf } from '../../../support/store-contract.ts';
+import { defaultBounds, describeStoreContract, textOf } from '../../../support/store-contract.ts';
 import {
   azurite,
   moto,
@@ -35,8 +35,8 @@ function describeServer(kind: StoreServerKind, traits: { verifiesChecksums?: boo
   test('does not mistake the directory of the store for a single snapshot', async () => {
     const { objects, single } = await openEmpty();
     onTestFinished(() => objects.close());
-    await objects.create('a/x', textOf('x'), anyTime());
-    expect(await single(anyTime())).toBeNull();
+    await objects.create('a/x', textOf('x'), defaultBounds());
+    expect(await single(defaultBounds())).toBeNull();
   });
   return openEmpty;
 }
@@ -60,11 +60,11 @@ describe.skipIf(!seaweedFs.isInstalled)('SeaweedFS', () => {
     onTestFinished(() => cluster.destroy());
     await cluster.startHealthy();
     const node = cluster.node(0);
-    const stored = () => objects.list('', anyTime());
-    const patience = { withinMs: 120_000, everyMs: 250, explain: () => cluster.explain() };
+    const stored = () => objects.list('', defaultBounds());
+    const waitOptions = { withinMs: 120_000, everyMs: 250, explain: () => cluster.explain() };
     await waitUntil(async () => (await stored()).some(({ key }) => key.endsWith('.meta')), {
       what: 'the first snapshot is stored',
-      ...patience,
+      ...waitOptions,
     });
     for (const round of ['first', 'second']) {
       let revision = 0;
@@ -73,7 +73,7 @@ describe.skipIf(!seaweedFs.isInstalled)('SeaweedFS', () => {
       }
       await waitUntil(async () => lastRevisionIn(await stored()) >= revision, {
         what: `revision ${revision} is in the change log`,
-        ...patience,
+        ...waitOptions,
       });
     }
     const written = await node.gateway.list('/data/');

@@ -18,11 +18,11 @@ async function startProxy(to: string) {
   const proxy = createServer().on('connect', (request, socket) => {
     asked.push(`${request.url} ${request.headers['proxy-authorization']}`);
     const { hostname, port } = new URL(to);
-    const onward = connect(Number(port), hostname, () => {
+    const upstream = connect(Number(port), hostname, () => {
       socket.write('HTTP/1.1 200 OK\r\n\r\n');
-      onward.pipe(socket).pipe(onward);
+      upstream.pipe(socket).pipe(upstream);
     });
-    for (const end of [socket, onward]) end.on('error', () => undefined);
+    for (const side of [socket, upstream]) side.on('error', () => undefined);
   });
   proxy.listen(0, '127.0.0.1');
   await once(proxy, 'listening');
@@ -32,21 +32,21 @@ async function startProxy(to: string) {
 }
 
 test('a virtual-hosted bucket works through a proxy and with a private CA', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-s3-access-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const authority = new CertificateAuthority();
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-s3-access-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ca = new CertificateAuthority();
   const dnsNames = ['s3.test', '*.s3.test'];
   const server = await startS3Server({
     buckets: ['backups'],
     credentials: [{ accessKeyId: KEY.id, secretAccessKey: KEY.secret }],
-    tls: authority.issue('s3', [], { dnsNames }),
+    tls: ca.issue('s3', [], { dnsNames }),
   });
   onTestFinished(() => server.close());
   const proxy = await startProxy(server.url);
-  const caCertFile = join(folder, 'ca.pem');
-  await writeFile(caCertFile, authority.certificate);
-  const way = { endpoint: 'https://s3.test:9000', proxy: proxy.url, isHostStyle: true };
-  const { objects } = await openStore(server, { ...way, caCertFile });
+  const caCertFile = join(directory, 'ca.pem');
+  await writeFile(caCertFile, ca.certificate);
+  const connection = { endpoint: 'https://s3.test:9000', proxy: proxy.url, isHostStyle: true };
+  const { objects } = await openStore(server, { ...connection, caCertFile });
   await objects.create('it', bodyOf('x'), bounds());
   expect(server.objects()).toEqual([{ bucket: 'backups', key: 'prod/etcd/it', sizeBytes: 1 }]);
   expect(server.headersOf('backups', 'prod/etcd/it')).toMatchObject({
@@ -55,12 +55,12 @@ test('a virtual-hosted bucket works through a proxy and with a private CA', asyn
   const login = `Basic ${Buffer.from('ann:hunter2').toString('base64')}`;
   expect(new Set(proxy.asked)).toEqual(new Set([`backups.s3.test:9000 ${login}`]));
 
-  const without = await openStore(server, way);
-  await expect(without.objects.list('', bounds())).rejects.toMatchObject({
+  const withoutCa = await openStore(server, connection);
+  await expect(withoutCa.objects.list('', bounds())).rejects.toMatchObject({
     code: 'E2D_STORE_UNREACHABLE',
     message: expect.not.stringContaining('hunter2'),
   });
-  const missing = openStore(server, { caCertFile: join(folder, 'none.pem') });
+  const missing = openStore(server, { caCertFile: join(directory, 'none.pem') });
   await expect(missing).rejects.toMatchObject({ code: 'E2D_TLS_FILE' });
 });
 

@@ -33,7 +33,7 @@ async function startInstance(assume: 'allowed' | 'denied') {
       Expiration: inAnHour(),
     }),
   };
-  const answerSts = async (incoming: IncomingMessage) => {
+  const handleSts = async (incoming: IncomingMessage) => {
     let form = '';
     for await (const piece of incoming) form += piece;
     seen.push(form);
@@ -58,7 +58,7 @@ async function startInstance(assume: 'allowed' | 'denied') {
     // The SDK starts paths with two slashes, which the real service treats as one.
     const known = metadata[incoming.url?.replace('//', '/') ?? ''];
     const [status, text] =
-      incoming.url === '/' ? await answerSts(incoming) : [known ? 200 : 404, known];
+      incoming.url === '/' ? await handleSts(incoming) : [known ? 200 : 404, known];
     res.writeHead(status).end(text);
   });
   server.listen(9100, host);
@@ -120,8 +120,8 @@ test('the default credential chain reads the environment', async () => {
  * reloaded.
  */
 function credentialsFile() {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
-  const file = join(folder, 'credentials');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-credentials-'));
+  const file = join(directory, 'credentials');
   vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', file);
   const { nowMs } = systemClock;
   let aheadMs = 0;
@@ -129,7 +129,7 @@ function credentialsFile() {
   onTestFinished(() => {
     vi.unstubAllEnvs();
     vi.restoreAllMocks();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   return {
     write: (id: string, secret: string) =>
@@ -188,28 +188,28 @@ test('missing credentials are reported with a remedy', async () => {
 });
 
 test('with a session name, the instance role is assumed', async () => {
-  const asked = await startInstance('allowed');
+  const stsRequests = await startInstance('allowed');
   const server = await startBucketOf(sessionKey, 'session-token');
   const { objects } = await openStore(server, { accessKey: null, roleSessionName: 'node-1' });
   await objects.create('it', bodyOf('x'), bounds());
   expect(server.objects()).toHaveLength(1);
-  const form = new URLSearchParams(asked[0]);
+  const form = new URLSearchParams(stsRequests[0]);
   expect(Object.fromEntries(form)).toMatchObject({
     Action: 'AssumeRole',
     RoleArn: 'arn:aws:iam::123456789012:role/etcd-role',
     RoleSessionName: 'node-1',
     DurationSeconds: '900',
   });
-  expect(asked).toHaveLength(1);
+  expect(stsRequests).toHaveLength(1);
 });
 
 test('a role that may not assume itself is used directly', async () => {
-  const asked = await startInstance('denied');
+  const stsRequests = await startInstance('denied');
   const server = await startBucketOf(instanceKey, 'instance-token');
   const { objects } = await openStore(server, { accessKey: null, roleSessionName: 'node-1' });
   await objects.create('it', bodyOf('x'), bounds());
   expect(server.objects()).toHaveLength(1);
-  expect(asked.length).toBeGreaterThan(0);
+  expect(stsRequests.length).toBeGreaterThan(0);
 });
 
 test('a session name outside EC2 is denied with a remedy', async () => {

@@ -32,18 +32,18 @@ describe('S3 error responses', () => {
       const { server, objects } = await start();
       await server.write('backups', 'prod/etcd/it', 'x');
       server.faults.add(fault);
-      const acts = [
+      const operations = [
         ['list "i"', objects.list('i', bounds())],
         ['read "it"', objects.read('it', bounds())],
         ['write "new"', objects.create('new', bodyOf('x'), bounds())],
         ['write "large"', objects.create('large', mebibytes(9), bounds())],
         ['remove "it"', objects.remove('it', bounds())],
       ] as const;
-      const ends = await Promise.allSettled(acts.map(([, act]) => act));
-      for (const [at, end] of ends.entries()) {
-        expect(end).toMatchObject({ status: 'rejected', reason: { code } });
-        const { message } = (end as PromiseRejectedResult).reason as Error;
-        expect(message).toContain(`s3://backups/prod/etcd: cannot ${acts[at]?.[0]}: `);
+      const results = await Promise.allSettled(operations.map(([, call]) => call));
+      for (const [at, result] of results.entries()) {
+        expect(result).toMatchObject({ status: 'rejected', reason: { code } });
+        const { message } = (result as PromiseRejectedResult).reason as Error;
+        expect(message).toContain(`s3://backups/prod/etcd: cannot ${operations[at]?.[0]}: `);
         expect(message).not.toContain(KEY.secret);
       }
     },
@@ -98,15 +98,18 @@ describe('a backup store that is down', () => {
     const { server, store, objects } = await start();
     await objects.create('it', bodyOf('x'), bounds());
     await server.goDown();
-    const acts = [
+    const operations = [
       objects.list('', bounds()),
       objects.read('it', bounds()),
       objects.create('new', mebibytes(9), bounds()),
       objects.remove('it', bounds()),
       store.single(bounds()),
     ];
-    for (const end of await Promise.allSettled(acts)) {
-      expect(end).toMatchObject({ status: 'rejected', reason: { code: 'E2D_STORE_UNREACHABLE' } });
+    for (const result of await Promise.allSettled(operations)) {
+      expect(result).toMatchObject({
+        status: 'rejected',
+        reason: { code: 'E2D_STORE_UNREACHABLE' },
+      });
     }
     await server.comeUp();
     expect(await objects.list('', bounds())).toEqual([{ key: 'it', sizeBytes: 1 }]);
@@ -142,10 +145,10 @@ describe('a backup store that is down', () => {
   test('is not retried after the caller aborts', async () => {
     const { server, objects } = await start();
     await server.goDown();
-    const control = new AbortController();
+    const controller = new AbortController();
     const reason = new Error('stopped');
-    const listing = objects.list('', { signal: control.signal });
-    control.abort(reason);
+    const listing = objects.list('', { signal: controller.signal });
+    controller.abort(reason);
     await expect(listing).rejects.toBe(reason);
   });
 });
@@ -227,9 +230,9 @@ describe('a download', () => {
     const { server, objects } = await start();
     await objects.create('it', mebibytes(2), bounds());
     server.faults.add({ bytesPerSecond: 1000 });
-    const control = new AbortController();
-    const stream = await objects.read('it', { signal: control.signal });
-    setTimeout(() => control.abort(new Error('enough')), 100);
+    const controller = new AbortController();
+    const stream = await objects.read('it', { signal: controller.signal });
+    setTimeout(() => controller.abort(new Error('enough')), 100);
     await expect(contentOf(stream)).rejects.toThrow('enough');
   });
 });

@@ -38,19 +38,22 @@ export async function startServer(): Promise<S3Server> {
 export async function openStore(
   server: S3Server,
   settings: Partial<S3Settings> = {},
-  where: Partial<S3Location> = {},
+  locationOverrides: Partial<S3Location> = {},
 ): Promise<S3Store> {
   const store = await openS3Store(
-    { ...location, ...where },
+    { ...location, ...locationOverrides },
     { ...noSettings, endpoint: server.url, accessKey: KEY, region: 'eu-central-1', ...settings },
   );
   onTestFinished(() => store.objects.close());
   return store;
 }
 
-export async function start(settings: Partial<S3Settings> = {}, where: Partial<S3Location> = {}) {
+export async function start(
+  settings: Partial<S3Settings> = {},
+  locationOverrides: Partial<S3Location> = {},
+) {
   const server = await startServer();
-  const store = await openStore(server, settings, where);
+  const store = await openStore(server, settings, locationOverrides);
   return { server, store, objects: store.objects };
 }
 

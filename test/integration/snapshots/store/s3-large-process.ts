@@ -11,19 +11,19 @@ function extraMib(): number {
   return Math.round((process.resourceUsage().maxRSS - before) / 1024);
 }
 
-async function moved(work: () => Promise<number>): Promise<number> {
+async function measureMibPerSecond(work: () => Promise<number>): Promise<number> {
   const from = performance.now();
   const pieces = await work();
   return Math.round((pieces * 1000) / (performance.now() - from));
 }
 
-async function down(key: string): Promise<number> {
+async function download(key: string): Promise<number> {
   let bytes = 0;
   for await (const piece of await objects.read(key, bounds())) bytes += piece.length;
   return bytes / 1024 / 1024;
 }
 
-async function up(key: string, pieces: number): Promise<number> {
+async function upload(key: string, pieces: number): Promise<number> {
   await objects.create(key, inSmallPieces(mebibytes(pieces)), bounds());
   return pieces;
 }
@@ -35,12 +35,12 @@ async function* inSmallPieces(body: AsyncIterable<Buffer>) {
   }
 }
 
-await up('warm', 1);
-await down('warm');
+await upload('warm', 1);
+await download('warm');
 const before = process.resourceUsage().maxRSS;
-const upPerSecond = await moved(() => up('large', size));
+const upPerSecond = await measureMibPerSecond(() => upload('large', size));
 const extraUpMib = extraMib();
-const downPerSecond = await moved(() => down('large'));
+const downPerSecond = await measureMibPerSecond(() => download('large'));
 process.stdout.write(
   JSON.stringify({ size, extraUpMib, extraMib: extraMib(), upPerSecond, downPerSecond }),
 );

@@ -15,8 +15,8 @@ test('uploads and downloads 300 MiB with little memory', async () => {
     server.url,
     '300',
   ]);
-  const told = JSON.parse(stdout) as Readonly<Record<string, number>>;
-  expect(told['extraMib']).toBeLessThan(72);
+  const measured = JSON.parse(stdout) as Readonly<Record<string, number>>;
+  expect(measured['extraMib']).toBeLessThan(72);
   expect(server.objects()).toContainEqual({
     bucket: 'backups',
     key: 'prod/etcd/large',

@@ -34,9 +34,9 @@ test.each([
 
 test('a request that is not signed is denied', async () => {
   const { server } = await startSdk();
-  const answer = await fetch(`${server.url}/backups/a/it`);
-  expect(answer.status).toBe(403);
-  expect(await answer.text()).toContain('<Code>AccessDenied</Code>');
+  const response = await fetch(`${server.url}/backups/a/it`);
+  expect(response.status).toBe(403);
+  expect(await response.text()).toContain('<Code>AccessDenied</Code>');
 });
 
 test('directories are listed as prefixes, and range requests work', async () => {
@@ -61,8 +61,10 @@ test('a small part that is not the last is refused, and so is an unknown upload'
     const part = { ...it, UploadId, PartNumber, Body: 'too small' };
     Parts.push({ PartNumber, ETag: (await s3.uploadPart(part)).ETag });
   }
-  const whole = { ...it, UploadId, MultipartUpload: { Parts } };
-  await expect(s3.completeMultipartUpload(whole)).rejects.toMatchObject({ name: 'EntityTooSmall' });
-  const other = { ...whole, UploadId: 'other' };
+  const completion = { ...it, UploadId, MultipartUpload: { Parts } };
+  await expect(s3.completeMultipartUpload(completion)).rejects.toMatchObject({
+    name: 'EntityTooSmall',
+  });
+  const other = { ...completion, UploadId: 'other' };
   await expect(s3.completeMultipartUpload(other)).rejects.toMatchObject({ name: 'NoSuchUpload' });
 });

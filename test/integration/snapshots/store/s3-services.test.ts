@@ -56,9 +56,9 @@ test.each([
   ['confirms CRC-32', {}],
   ['ignores CRC-32', { ignoresCrc: true }],
   ['rejects CRC-32', { checksums: false }],
-])('a bucket with object lock that %s accepts every kind of write', async (_, traits) => {
+])('a bucket with object lock that %s accepts every kind of write', async (_, faults) => {
   const { server, objects } = await start();
-  Object.assign(server.faults, { requiresChecksum: true, ...traits });
+  Object.assign(server.faults, { requiresChecksum: true, ...faults });
   await objects.create('large-first', mebibytes(6), bounds());
   await objects.replace('control/first', 'x', bounds());
   await objects.create('small', bodyOf('x'), bounds());
@@ -101,9 +101,9 @@ describe('conditional writes', () => {
   test.each([
     ['ignores', { ignoresConditions: true }],
     ['rejects', { conditionalWrites: false }],
-  ])('are missing at a service that %s If-None-Match', async (_, traits) => {
+  ])('are missing at a service that %s If-None-Match', async (_, faults) => {
     const { server, objects } = await start();
-    Object.assign(server.faults, traits);
+    Object.assign(server.faults, faults);
     expect(await hasConditionalWrites(objects, bounds())).toBe(false);
     expect(server.objects()).toEqual([]);
   });

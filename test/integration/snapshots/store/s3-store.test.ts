@@ -151,9 +151,12 @@ describe('an existing object', () => {
       const server = await startServer();
       const stores = await Promise.all([openStore(server), openStore(server), openStore(server)]);
       const writes = stores.map((store) => store.objects.create('it', mebibytes(size), bounds()));
-      const ends = await Promise.allSettled(writes);
-      const lost = ends.filter((end) => end.status === 'rejected');
-      expect(lost.map((end) => end.reason.code)).toEqual(['E2D_STORE_EXISTS', 'E2D_STORE_EXISTS']);
+      const results = await Promise.allSettled(writes);
+      const lost = results.filter((result) => result.status === 'rejected');
+      expect(lost.map((result) => result.reason.code)).toEqual([
+        'E2D_STORE_EXISTS',
+        'E2D_STORE_EXISTS',
+      ]);
       expect(server.uploads()).toEqual([]);
       expect(server.objects()).toHaveLength(1);
     },
@@ -179,13 +182,13 @@ describe('an upload that is aborted', () => {
     const { server, objects } = await start();
     const slow = { operation, delayMs: 60_000 };
     server.faults.add(operation === 'CreateMultipartUpload' ? { ...slow, delayMs: 500 } : slow);
-    const control = new AbortController();
+    const controller = new AbortController();
     const reason = new Error('the leader has changed');
     const size = operation === 'PutObject' ? 1 : 10;
-    const creating = objects.create('it', mebibytes(size), { signal: control.signal });
+    const creating = objects.create('it', mebibytes(size), { signal: controller.signal });
     await new Promise((resolve) => setTimeout(resolve, 200));
     const from = performance.now();
-    control.abort(reason);
+    controller.abort(reason);
     await expect(creating).rejects.toBe(reason);
     // An ignored abort would wait for the store's shortest limit on these requests, which is 10 s.
     expect(performance.now() - from).toBeLessThan(9_000);
@@ -195,16 +198,16 @@ describe('an upload that is aborted', () => {
 
   test('ends although its body is stalled', async () => {
     const { server, objects } = await start();
-    const control = new AbortController();
-    let waits = false;
+    const controller = new AbortController();
+    let isStalled = false;
     async function* body() {
       yield* mebibytes(12);
-      waits = true;
+      isStalled = true;
       await new Promise(() => {});
     }
-    const creating = objects.create('it', body(), { signal: control.signal });
-    await waitUntil(() => waits, { what: 'the body waits', withinMs: 10_000, everyMs: 5 });
-    control.abort(new Error('enough'));
+    const creating = objects.create('it', body(), { signal: controller.signal });
+    await waitUntil(() => isStalled, { what: 'the body waits', withinMs: 10_000, everyMs: 5 });
+    controller.abort(new Error('enough'));
     await expect(creating).rejects.toThrow('enough');
     expect(server.uploads()).toEqual([]);
     expect(server.objects()).toEqual([]);
@@ -223,14 +226,14 @@ describe('an upload that is aborted', () => {
   test('by a crash is cleaned up after a day', async () => {
     const { server, store } = await start();
     const id = makeSnapshotId({ takenAtMs: 0, revision: 7, suffix: 'abc123' });
-    const control = new AbortController();
+    const controller = new AbortController();
     server.faults.add({ operation: 'AbortMultipartUpload', status: 403 });
     const undo = server.faults.add({ operation: 'UploadPart', status: 403 });
     await expect(
-      store.objects.create(dataKey(id), mebibytes(10), { signal: control.signal }),
+      store.objects.create(dataKey(id), mebibytes(10), { signal: controller.signal }),
     ).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
     await expect(
-      store.objects.create('of-another-program', mebibytes(10), { signal: control.signal }),
+      store.objects.create('of-another-program', mebibytes(10), { signal: controller.signal }),
     ).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
     undo();
     server.faults.clear();

@@ -13,19 +13,22 @@ import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-mark.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
 
-async function temporary(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  return folder;
+async function tempDirectory(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-mark-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  return directory;
 }
 
 /** Sets up a node that has already used the backup store at `share`. */
-async function acquainted() {
-  const folder = await temporary();
-  const share = join(folder, 'share');
+async function nodeWithKnownStore() {
+  const directory = await tempDirectory();
+  const share = join(directory, 'share');
   await mkdir(share);
   const problems: string[] = [];
-  const node = { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: join(folder, 'machine') } };
+  const node = {
+    dataDir: join(directory, 'data'),
+    env: { STATE_DIRECTORY: join(directory, 'machine') },
+  };
   const url = `file://${share}`;
   const open = () =>
     new Catalogue(
@@ -42,16 +45,16 @@ async function acquainted() {
 }
 
 test('a bare mount point is not the store that was used there, and takes nothing', async () => {
-  const { share, node, open, catalogue } = await acquainted();
+  const { share, node, open, catalogue } = await nodeWithKnownStore();
   await rename(share, `${share}.away`);
   await mkdir(share);
   const late = catalogue.store.objects.create('late', bodyOf('x'), bounds());
   await expect(late).rejects.toThrow('its disk was mounted or unmounted');
-  const remembered = await markerPathOf(node);
+  const markerPath = await markerPathOf(node);
   for (const one of [catalogue, open()]) {
     await expect(one.list(bounds())).rejects.toMatchObject({
       code: 'E2D_STORE_STRANGE',
-      message: expect.stringContaining(`remove ${remembered}.`),
+      message: expect.stringContaining(`remove ${markerPath}.`),
     });
     await expect(one.mark(bounds())).rejects.toThrow('Check that its disk or share is mounted');
   }
@@ -62,7 +65,7 @@ test('a bare mount point is not the store that was used there, and takes nothing
 });
 
 test('a different backup store at the same path is refused until the node’s record is removed', async () => {
-  const { share, node, open } = await acquainted();
+  const { share, node, open } = await nodeWithKnownStore();
   await rm(share, { recursive: true });
   await mkdir(share);
   await markStore(openFileStore(share).objects, bounds());
@@ -75,7 +78,7 @@ test('a different backup store at the same path is refused until the node’s re
 });
 
 test('a backup store that lacks the newest known snapshot is reported as a problem', async () => {
-  const { share, node, open } = await acquainted();
+  const { share, node, open } = await nodeWithKnownStore();
   const url = `file://${share}`;
   await rememberNewest(
     { url, node },
@@ -90,7 +93,7 @@ test('a backup store that lacks the newest known snapshot is reported as a probl
 });
 
 test('a backup store is recognized by its newest snapshot if a lifecycle rule deleted its marker', async () => {
-  const { share, node, open, catalogue } = await acquainted();
+  const { share, node, open, catalogue } = await nodeWithKnownStore();
   const { objects } = catalogue.store;
   const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
   for (const key of [dataKey(newest.id), metaKey(newest.id)]) {
@@ -108,29 +111,34 @@ test('a backup store is recognized by its newest snapshot if a lifecycle rule de
 });
 
 test('of several concurrent writers, only one creates the marker', async () => {
-  const folder = await temporary();
-  const { objects } = openFileStore(folder);
+  const directory = await tempDirectory();
+  const { objects } = openFileStore(directory);
   const ids = await Promise.all([1, 2, 3].map(() => markStore(objects, bounds())));
   expect(ids.filter((id) => id !== null)).toHaveLength(1);
 });
 
 test('S1: after a move to another backup store, the newest snapshot of the old one is reported as missing', async () => {
-  const { share, node } = await acquainted();
+  const { share, node } = await nodeWithKnownStore();
   const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
   await rememberNewest({ url: `file://${share}`, node }, newest);
   const other = `${share}.2`;
   await mkdir(other);
   const url = `file://${other}`;
-  const use = { url, node, onProblem: () => undefined };
+  const verifierOptions = { url, node, onProblem: () => undefined };
   const { objects } = openFileStore(other);
   const problem = expect.stringContaining(
     `was in file://${share} and is missing from this backup store`,
   );
-  const list = () => new Catalogue(openFileStore(other), storeIdentityVerifier(use)).list(bounds());
+  const list = () =>
+    new Catalogue(openFileStore(other), storeIdentityVerifier(verifierOptions)).list(bounds());
   expect((await list()).problems).toEqual([problem]);
   await markStore(objects, bounds());
   expect([(await list()).problems, (await list()).problems]).toEqual([[problem], [problem]]);
-  const visitor = storeIdentityVerifier({ ...use, url: 'file:///third', isVisitor: true });
+  const visitor = storeIdentityVerifier({
+    ...verifierOptions,
+    url: 'file:///third',
+    isVisitor: true,
+  });
   expect(await visitor(null, async () => false)).toBeNull();
   await rememberNewest(
     { url, node },

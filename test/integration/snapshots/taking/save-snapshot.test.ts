@@ -32,10 +32,10 @@ const valueCount = 96;
 
 let cluster: EtcdCluster;
 let endpoint: EtcdEndpoint;
-let folder: string;
+let directory: string;
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-taking-'));
+  directory = await mkdtemp(join(tmpdir(), 'e2d-taking-'));
   cluster = await startEtcdCluster(1);
   endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
   await fill(cluster.member(0).clientUrl);
@@ -44,7 +44,7 @@ beforeAll(async () => {
 afterAll(async () => {
   endpoint?.close();
   await cluster?.stop();
-  await rm(folder, { recursive: true, force: true });
+  await rm(directory, { recursive: true, force: true });
 });
 
 async function fill(url: string): Promise<void> {
@@ -58,7 +58,7 @@ async function fill(url: string): Promise<void> {
 }
 
 async function emptyStore(): Promise<OpenStore> {
-  return openFileStore(await mkdtemp(join(folder, 'store-')));
+  return openFileStore(await mkdtemp(join(directory, 'store-')));
 }
 
 function optionsFor(store: OpenStore, more: Partial<SaveSnapshotOptions> = {}) {
@@ -84,20 +84,20 @@ function optionsFor(store: OpenStore, more: Partial<SaveSnapshotOptions> = {}) {
   } satisfies SaveSnapshotOptions;
 }
 
-async function program(name: string, ...argv: string[]): Promise<string> {
+async function runTool(name: string, ...argv: string[]): Promise<string> {
   const path = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', name);
   const { stdout } = await run(path, argv, { env: { PATH: process.env['PATH'] } });
   return stdout;
 }
 
 async function statusOf(file: string): Promise<{ hash: number; revision: number }> {
-  return JSON.parse(await program('etcdutl', 'snapshot', 'status', file, '-w', 'json'));
+  return JSON.parse(await runTool('etcdutl', 'snapshot', 'status', file, '-w', 'json'));
 }
 
 async function savedByEtcdctl(name: string): Promise<string> {
-  const file = join(folder, name);
+  const file = join(directory, name);
   const { clientUrl } = cluster.member(0);
-  await program('etcdctl', '--endpoints', clientUrl, 'snapshot', 'save', file);
+  await runTool('etcdctl', '--endpoints', clientUrl, 'snapshot', 'save', file);
   return file;
 }
 
@@ -116,17 +116,17 @@ describe('a snapshot of a real etcd', () => {
   ] as const)('equals what etcdctl saves: %s', async (how, form) => {
     const store = await emptyStore();
     const record = await saveSnapshot(optionsFor(store, { ...form, withHashKv: true }));
-    const to = join(folder, `${how}.db`);
+    const to = join(directory, `${how}.db`);
     const unpacked = await unpackSnapshot(
       await store.objects.read(`${record.id}/etcd.backup.gz`, { signal }),
       { to, keys: form.key === null ? [] : [form.key], signal },
     );
     expect(unpacked.contentSha256).toBe(record.content.sha256);
-    const theirs = await statusOf(await savedByEtcdctl(`${how}.theirs`));
-    expect(await statusOf(to)).toEqual(theirs);
-    expect(record.revision).toBe(theirs.revision);
+    const etcdctlStatus = await statusOf(await savedByEtcdctl(`${how}.theirs`));
+    expect(await statusOf(to)).toEqual(etcdctlStatus);
+    expect(record.revision).toBe(etcdctlStatus.revision);
     const { clientUrl } = cluster.member(0);
-    const hashes = await program('etcdctl', '--endpoints', clientUrl, 'endpoint', 'hashkv');
+    const hashes = await runTool('etcdctl', '--endpoints', clientUrl, 'endpoint', 'hashkv');
     expect(hashes).toContain(`, ${record.hashKv?.hash}`);
   });
 
@@ -144,7 +144,7 @@ describe('a snapshot of a real etcd', () => {
     const record = await saveSnapshot(optionsFor(store));
     const { entries } = await new Catalogue(store).list({ signal });
     expect(entries).toMatchObject([{ id: record.id, storedBytes: record.stored.sizeBytes }]);
-    const to = join(folder, `${record.id}.db`);
+    const to = join(directory, `${record.id}.db`);
     const stored = await store.objects.read(dataKey(record.id), { signal });
     const unpacked = await unpackSnapshot(stored, { to, keys: [], signal });
     expect(unpacked).toMatchObject({ contentSha256: record.content.sha256, hasTrailer: true });
@@ -185,41 +185,41 @@ describe('a snapshot of a real etcd', () => {
 
   test('does not buffer data for a slow backup store', async () => {
     const store = await emptyStore();
-    let atStart = 0;
-    let atMost = 0;
+    let startMb = 0;
+    let peakMb = 0;
     const slow: OpenStore = {
       ...store,
       objects: Object.assign(Object.create(store.objects), {
         place: store.objects.place,
         async create(key: string, body: AsyncIterable<Uint8Array>) {
           for await (const _ of key.endsWith('.gz') ? body : []) {
-            atStart ||= heldMb();
+            startMb ||= externalMemoryMb();
             await new Promise((resolve) => setTimeout(resolve, 1));
-            atMost = Math.max(atMost, heldMb());
+            peakMb = Math.max(peakMb, externalMemoryMb());
           }
           if (key.endsWith('.gz')) throw new Error('enough');
         },
       }),
     };
     await expect(saveSnapshot(optionsFor(slow))).rejects.toThrow('enough');
-    expect(atStart).toBeGreaterThan(0);
-    expect(atMost - atStart).toBeLessThan(48);
+    expect(startMb).toBeGreaterThan(0);
+    expect(peakMb - startMb).toBeLessThan(48);
   });
 });
 
-function heldMb(): number {
+function externalMemoryMb(): number {
   return process.memoryUsage().external / 2 ** 20;
 }
 
 describe('an unfinished snapshot', () => {
   test('leaves nothing behind when it is cancelled midway', async () => {
     const store = await emptyStore();
-    const stopping = new AbortController();
+    const controller = new AbortController();
     const saving = saveSnapshot(
       optionsFor(store, {
-        signal: stopping.signal,
+        signal: controller.signal,
         onProgress: ({ doneBytes, totalBytes }) => {
-          if (doneBytes > (totalBytes ?? 0) / 2) stopping.abort(new Error('no longer leader'));
+          if (doneBytes > (totalBytes ?? 0) / 2) controller.abort(new Error('no longer leader'));
         },
       }),
     );
@@ -229,14 +229,14 @@ describe('an unfinished snapshot', () => {
 
   test('leaves nothing behind when etcd is killed midway', async () => {
     const store = await emptyStore();
-    const doomed = await startEtcdCluster(1);
-    const member = doomed.member(0);
+    const victimCluster = await startEtcdCluster(1);
+    const member = victimCluster.member(0);
     await fill(member.clientUrl);
-    const dying = createEtcdEndpoint(member.clientUrl);
+    const victimEndpoint = createEtcdEndpoint(member.clientUrl);
     let killed: Promise<void> | undefined;
     const saving = saveSnapshot(
       optionsFor(store, {
-        source: snapshotSourceOf(dying),
+        source: snapshotSourceOf(victimEndpoint),
         onProgress: ({ phase }) => {
           if (phase === 'streaming') killed ??= member.kill();
         },
@@ -244,15 +244,15 @@ describe('an unfinished snapshot', () => {
     );
     await expect(saving).rejects.toMatchObject({ name: 'EtcdFault', code: 'unavailable' });
     await killed;
-    dying.close();
-    await doomed.stop();
+    victimEndpoint.close();
+    await victimCluster.stop();
     expect(await objectsOf(store)).toEqual([]);
   });
 });
 
 describe('a snapshot in a file', () => {
   test('equals what etcdctl saves, and replaces the previous file', async () => {
-    const path = join(folder, 'local.db');
+    const path = join(directory, 'local.db');
     await writeFile(path, 'the one before');
     const saved = await saveToFile({
       source: snapshotSourceOf(endpoint),
@@ -266,9 +266,9 @@ describe('a snapshot in a file', () => {
   });
 
   test('can be compressed', async () => {
-    const path = join(folder, 'local.db.gz');
+    const path = join(directory, 'local.db.gz');
     await saveToFile({ source: snapshotSourceOf(endpoint), path, compression: 'gzip', signal });
-    const unzipped = join(folder, 'unzipped.db');
+    const unzipped = join(directory, 'unzipped.db');
     await writeFile(unzipped, gunzipSync(await readFile(path)));
     expect(await statusOf(unzipped)).toMatchObject({ revision: valueCount + 1 });
   });
@@ -276,19 +276,19 @@ describe('a snapshot in a file', () => {
   test.each(['streaming', 'checking'] as const)(
     'leaves the previous file unchanged if it is aborted while %s',
     async (at) => {
-      const place = await mkdtemp(join(folder, 'file-'));
-      const path = join(place, 'local.db');
+      const outputDir = await mkdtemp(join(directory, 'file-'));
+      const path = join(outputDir, 'local.db');
       await writeFile(path, 'the one before');
-      const stopping = new AbortController();
+      const controller = new AbortController();
       const saving = saveToFile({
         source: snapshotSourceOf(endpoint),
         path,
         compression: 'none',
-        signal: stopping.signal,
-        onProgress: ({ phase }) => phase === at && stopping.abort(new Error('stopped')),
+        signal: controller.signal,
+        onProgress: ({ phase }) => phase === at && controller.abort(new Error('stopped')),
       });
       await expect(saving).rejects.toThrow('stopped');
-      expect(await readdir(place)).toEqual(['local.db']);
+      expect(await readdir(outputDir)).toEqual(['local.db']);
       expect(await readFile(path, 'utf8')).toBe('the one before');
     },
   );

@@ -20,20 +20,20 @@ export const DAY_MS = 24 * HOUR_MS;
 /** Saturday, in the middle of an hour. */
 export const NOW_MS = Date.parse('2026-11-21T10:30:00Z');
 
-export const usualPolicy: RetentionPolicy = {
+export const defaultPolicy: RetentionPolicy = {
   allMs: HOUR_MS,
   hourlyMs: 7 * DAY_MS,
   dailyMs: 365 * DAY_MS,
   count: null,
 };
 
-export interface RecordGiven extends Partial<Omit<SnapshotRecord, 'takenAt' | 'id'>> {
+export interface RecordOverrides extends Partial<Omit<SnapshotRecord, 'takenAt' | 'id'>> {
   readonly takenAtMs?: number;
   readonly suffix?: string;
 }
 
-export function buildRecord(given: RecordGiven = {}): SnapshotRecord {
-  const { takenAtMs = NOW_MS, suffix = 'a1b2c3', ...fields } = given;
+export function buildRecord(overrides: RecordOverrides = {}): SnapshotRecord {
+  const { takenAtMs = NOW_MS, suffix = 'a1b2c3', ...fields } = overrides;
   const revision = fields.revision ?? 100;
   return {
     version: 1,
@@ -54,19 +54,19 @@ export function buildRecord(given: RecordGiven = {}): SnapshotRecord {
     compression: 'gzip',
     encryptionKeyId: null,
     hashKv: null,
-    retention: usualPolicy,
+    retention: defaultPolicy,
     trigger: 'interval',
     ...fields,
   };
 }
 
-export interface EntryGiven extends RecordGiven {
+export interface EntryOverrides extends RecordOverrides {
   readonly proof?: RestoreTestRecord;
   readonly storedBytes?: number;
 }
 
-export function buildEntry({ proof, storedBytes, ...given }: EntryGiven = {}): E2dEntry {
-  const record = buildRecord(given);
+export function buildEntry({ proof, storedBytes, ...overrides }: EntryOverrides = {}): E2dEntry {
+  const record = buildRecord(overrides);
   return {
     kind: 'e2d',
     id: record.id,
@@ -77,7 +77,7 @@ export function buildEntry({ proof, storedBytes, ...given }: EntryGiven = {}): E
   };
 }
 
-export function buildProof(outcome: RestoreTestRecord['outcome']): RestoreTestRecord {
+export function buildRestoreTest(outcome: RestoreTestRecord['outcome']): RestoreTestRecord {
   return {
     version: 1,
     provenAt: '2026-11-21T10:10:00Z',

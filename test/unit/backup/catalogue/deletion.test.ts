@@ -22,14 +22,14 @@ function entry(revision: number, proven: boolean, lineage = 'oak'): SnapshotEntr
 }
 
 const [newest, plain, proven] = [entry(30, false), entry(20, false), entry(10, true)];
-const [oldest, ofFir] = [entry(5, true), entry(40, false, 'fir')];
+const [oldest, firEntry] = [entry(5, true), entry(40, false, 'fir')];
 const single: SnapshotEntry = {
   kind: 'single',
   id: 'etcd.snapshot',
   takenAt: oldest.takenAt,
   storedBytes: 9,
 };
-const entries = [ofFir, newest, plain, proven, oldest, single];
+const entries = [firEntry, newest, plain, proven, oldest, single];
 
 function check(wanted: readonly SnapshotEntry[], force = false): void {
   checkDeletion({ entries, wanted, nowMs: NOW_MS, force, forced: 'e2d snapshot delete X --force' });
@@ -47,9 +47,9 @@ describe('deleting a snapshot by name', () => {
       proven,
       /Newest restore-tested snapshot of its lineage\./,
     ],
-    ['the only one of another lineage', ofFir, /Newest snapshot of its lineage\./],
-  ])('keeps %s unless forced', (_, one, said) => {
-    expect(() => check([plain, one])).toThrow(said);
+    ['the only one of another lineage', firEntry, /Newest snapshot of its lineage\./],
+  ])('keeps %s unless forced', (_, one, message) => {
+    expect(() => check([plain, one])).toThrow(message);
     expect(() => check([plain, one], true)).not.toThrow();
   });
 

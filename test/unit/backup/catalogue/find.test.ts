@@ -35,12 +35,12 @@ describe('a snapshot is found', () => {
 });
 
 describe('"latest" is the snapshot that a lost cluster would be restored from', () => {
-  const ofTheFuture = buildEntry({ takenAtMs: NOW_MS + 400 * 86_400_000, revision: 50 });
+  const futureEntry = buildEntry({ takenAtMs: NOW_MS + 400 * 86_400_000, revision: 50 });
   const rolledBack = buildEntry({ takenAtMs: NOW_MS + 1000, revision: 60, ordinal: 1 });
-  const ofOther = buildEntry({ takenAtMs: NOW_MS + 2000, revision: 999, lineage: 'fir' });
+  const otherLineage = buildEntry({ takenAtMs: NOW_MS + 2000, revision: 999, lineage: 'fir' });
 
   test('regardless of a wrong clock', () => {
-    expect(findEntry(sortSnapshots([ofTheFuture, ...entries]), 'latest')).toBe(newest);
+    expect(findEntry(sortSnapshots([futureEntry, ...entries]), 'latest')).toBe(newest);
   });
 
   test('after the cluster was rolled back and continued at lower revisions', () => {
@@ -53,8 +53,8 @@ describe('"latest" is the snapshot that a lost cluster would be restored from', 
   });
 
   test('with several lineages, from the cluster’s lineage or not at all', () => {
-    expect(findEntry([ofOther, ...entries], 'latest', 'oak')).toBe(newest);
-    expect(errorOf('latest', [ofOther, ...entries]).message).toBe(
+    expect(findEntry([otherLineage, ...entries], 'latest', 'oak')).toBe(newest);
+    expect(errorOf('latest', [otherLineage, ...entries]).message).toBe(
       '"latest" is ambiguous: the backup store has lineages fir, oak.',
     );
   });

@@ -15,32 +15,32 @@ import {
 } from '../../../../src/backup/catalogue/prune.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { buildRecord, DAY_MS, HOUR_MS, NOW_MS, objectsOf, usualPolicy } from './build-entries.ts';
+import { buildRecord, DAY_MS, defaultPolicy, HOUR_MS, NOW_MS, objectsOf } from './build-entries.ts';
 
 const signal = new AbortController().signal;
-const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
+const keepNothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
 
 const newest = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 30 });
 const middle = buildRecord({ takenAtMs: NOW_MS - 2 * HOUR_MS, revision: 20 });
 const oldest = buildRecord({ takenAtMs: NOW_MS - 3 * HOUR_MS, revision: 10 });
-const ofOther = buildRecord({ takenAtMs: NOW_MS - 900 * DAY_MS, lineage: 'fir' });
+const otherLineage = buildRecord({ takenAtMs: NOW_MS - 900 * DAY_MS, lineage: 'fir' });
 const foreign = {
   '2019-05-07T18:28:01Z-000977/etcd.backup.gz': 'gzip',
   '2019-05-07T18:28:01Z-000977/_etcd_backup.meta': '{"etcdVersion":"3.5.7"}',
   'control/etcd-cluster-created': '{"timestamp":1547480961703914946}',
 };
 
-function fill(...records: ReturnType<typeof buildRecord>[]): MemoryStore {
+function storeWith(...records: ReturnType<typeof buildRecord>[]): MemoryStore {
   return new MemoryStore(Object.assign({}, foreign, ...records.map(objectsOf)));
 }
 
-function prune(store: MemoryStore, given: Partial<PruneRequest> = {}) {
+function prune(store: MemoryStore, overrides: Partial<PruneRequest> = {}) {
   return pruneStore(new Catalogue(store.open()), {
     lineage: 'oak',
-    policy: nothing,
+    policy: keepNothing,
     nowMs: NOW_MS,
     signal,
-    ...given,
+    ...overrides,
   });
 }
 
@@ -50,10 +50,10 @@ function keysOf(...records: ReturnType<typeof buildRecord>[]): string[] {
 
 describe('pruning', () => {
   test('removes only the directories that the plan selects', async () => {
-    const store = fill(newest, middle, oldest, ofOther);
+    const store = storeWith(newest, middle, oldest, otherLineage);
     store.put(restoreTestKey(oldest.id, NOW_MS), '{}');
     const { removed, failed, plan } = await prune(store);
-    expect(store.keys).toEqual(keysOf(newest, ofOther));
+    expect(store.keys).toEqual(keysOf(newest, otherLineage));
     expect(removed.map(({ id }) => id).sort()).toEqual([oldest.id, middle.id]);
     expect(removed[0]?.reason).toBe('Older than 0 s.');
     expect(failed).toEqual([]);
@@ -61,32 +61,32 @@ describe('pruning', () => {
   });
 
   test('removes a change log completely or not at all, including orphaned logs', async () => {
-    const store = fill(newest, middle, oldest, ofOther);
+    const store = storeWith(newest, middle, oldest, otherLineage);
     const segment = ({ id, lineage }: typeof newest, name: string) => {
       const key = `e2d.chain/${lineage}/${id}/${name}`;
       store.put(key, 'changes');
       return key;
     };
-    const kept = [segment(newest, '1'), segment(middle, '1'), segment(ofOther, '1')];
+    const kept = [segment(newest, '1'), segment(middle, '1'), segment(otherLineage, '1')];
     const gone = buildRecord({ takenAtMs: NOW_MS - 4 * HOUR_MS, revision: 5 });
-    const going = [segment(oldest, '1'), segment(oldest, '2'), segment(gone, '1')];
+    const prunable = [segment(oldest, '1'), segment(oldest, '2'), segment(gone, '1')];
     // The change log of the newest snapshot started an hour ago, the previous one two hours ago.
-    const policy = { ...nothing, hourlyMs: HOUR_MS / 2 };
+    const policy = { ...keepNothing, hourlyMs: HOUR_MS / 2 };
     const { reachableFrom, removed } = await prune(store, { policy });
     expect(removed.map(({ id }) => id)).toEqual([oldest.id]);
     expect(store.keys.filter((key) => key.startsWith('e2d.chain/'))).toEqual(kept.sort());
     expect(reachableFrom).toBe(middle.takenAt);
     const removals = store.calls.filter((call) => call.startsWith('remove e2d.chain'));
-    expect(removals).toEqual([going[1], going[0], going[2]].map((key) => `remove ${key}`));
+    expect(removals).toEqual([prunable[1], prunable[0], prunable[2]].map((key) => `remove ${key}`));
   });
 
   test('keeps the change log of a snapshot that appears during pruning', async () => {
-    const store = fill(newest);
+    const store = storeWith(newest);
     const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40 });
     const key = `e2d.chain/oak/${latest.id}/1`;
     const list = store.list.bind(store);
-    store.list = async (...asked) => {
-      const listed = await list(...asked);
+    store.list = async (...args) => {
+      const listed = await list(...args);
       for (const [name, body] of Object.entries(objectsOf(latest))) store.put(name, body);
       store.put(key, 'changes');
       return listed;
@@ -96,8 +96,8 @@ describe('pruning', () => {
   });
 
   test('can use the policy of the latest snapshot, and lists the store once', async () => {
-    const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40, retention: usualPolicy });
-    const store = fill(latest, newest, oldest);
+    const latest = buildRecord({ takenAtMs: NOW_MS, revision: 40, retention: defaultPolicy });
+    const store = storeWith(latest, newest, oldest);
     const { removed } = await prune(store, { asLatest: true, dryRun: true });
     expect(removed).toEqual([]);
     expect(store.calls.filter((call) => call === 'list ')).toHaveLength(1);
@@ -105,7 +105,7 @@ describe('pruning', () => {
   });
 
   test('removes the snapshot’s metadata first and the upload marker last', async () => {
-    const store = fill(newest, oldest);
+    const store = storeWith(newest, oldest);
     await prune(store);
     const removals = store.calls.filter((call) => call.startsWith('remove '));
     const inOrder = [metaKey, recordKey, dataKey, uploadMarkerKey].map((key) => key(oldest.id));
@@ -113,19 +113,19 @@ describe('pruning', () => {
   });
 
   test('removes nothing in a dry run, and reports the same snapshots', async () => {
-    const store = fill(newest, middle, oldest);
+    const store = storeWith(newest, middle, oldest);
     const dry = await prune(store, { dryRun: true });
     expect(store.keys).toEqual(keysOf(newest, middle, oldest));
-    const wet = await prune(store);
+    const real = await prune(store);
     const sorted = ({ removed }: typeof dry) => removed.map(({ id }) => id).sort();
-    expect(sorted(dry)).toEqual(sorted(wet));
+    expect(sorted(dry)).toEqual(sorted(real));
   });
 
   test.each([
     ['list', ''],
     ['read', oldest.id],
   ] as const)('removes nothing when a %s fails', async (operation, prefix) => {
-    const store = fill(newest, middle, oldest);
+    const store = storeWith(newest, middle, oldest);
     store.fail(operation, 'E2D_STORE_UNREACHABLE', { prefix });
     await expect(prune(store)).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
     expect(store.keys).toEqual(keysOf(newest, middle, oldest));
@@ -134,7 +134,7 @@ describe('pruning', () => {
   test('removes nothing when the plan is refused, unless forced', async () => {
     const minutes = [1, 2, 3, 4, 5, 6];
     const records = minutes.map((n) => buildRecord({ takenAtMs: NOW_MS - n * 1000, revision: n }));
-    const store = fill(...records);
+    const store = storeWith(...records);
     const { removed, plan } = await prune(store);
     expect(plan.refusal).toContain('(S6)');
     expect(removed).toEqual([]);
@@ -143,7 +143,7 @@ describe('pruning', () => {
   });
 
   test('keeps a snapshot whose record cannot be read', async () => {
-    const store = fill(newest, oldest);
+    const store = storeWith(newest, oldest);
     store.put(recordKey(oldest.id), '{');
     const { removed, problems } = await prune(store);
     expect(removed).toEqual([]);
@@ -152,7 +152,7 @@ describe('pruning', () => {
   });
 
   test('reports what could not be removed, and removes the others', async () => {
-    const store = fill(newest, middle, oldest);
+    const store = storeWith(newest, middle, oldest);
     store.fail('remove', 'E2D_STORE_DENIED', { prefix: dataKey(oldest.id) });
     const { removed, failed } = await prune(store);
     expect(removed.map(({ id }) => id)).toEqual([middle.id]);
@@ -164,9 +164,13 @@ describe('pruning', () => {
 
   test('stops when the backup store is unreachable', async () => {
     const many = Array.from({ length: 40 }, (_, n) =>
-      buildRecord({ takenAtMs: NOW_MS - (n + 1) * HOUR_MS, revision: 100 - n, retention: nothing }),
+      buildRecord({
+        takenAtMs: NOW_MS - (n + 1) * HOUR_MS,
+        revision: 100 - n,
+        retention: keepNothing,
+      }),
     );
-    const store = fill(...many);
+    const store = storeWith(...many);
     store.fail('remove', 'E2D_STORE_UNREACHABLE');
     const { removed, failed } = await prune(store);
     expect(removed).toEqual([]);
@@ -174,34 +178,37 @@ describe('pruning', () => {
   });
 
   test('stops when its signal is aborted', async () => {
-    const aborting = new AbortController();
-    const pruning = prune(fill(newest, oldest), { signal: aborting.signal });
-    aborting.abort(new Error('enough'));
+    const controller = new AbortController();
+    const pruning = prune(storeWith(newest, oldest), { signal: controller.signal });
+    controller.abort(new Error('enough'));
     await expect(pruning).rejects.toThrow('enough');
   });
 });
 
 test('a prune that is aborted between two removals rejects with the abort reason', async () => {
-  const aborting = new AbortController();
-  const store = fill(newest, oldest);
+  const controller = new AbortController();
+  const store = storeWith(newest, oldest);
   const { remove } = store;
   store.remove = async (key, bounds) => {
-    if (key === dataKey(oldest.id)) aborting.abort(new Error('enough'));
+    if (key === dataKey(oldest.id)) controller.abort(new Error('enough'));
     return remove.call(store, key, bounds);
   };
-  await expect(prune(store, { signal: aborting.signal })).rejects.toThrow('enough');
+  await expect(prune(store, { signal: controller.signal })).rejects.toThrow('enough');
   expect(store.text(dataKey(oldest.id))).toBeDefined();
 });
 
 describe('an unfinished upload', () => {
   const old = buildRecord({ takenAtMs: NOW_MS - 3 * DAY_MS, revision: 5 });
   const young = buildRecord({ takenAtMs: NOW_MS - DAY_MS, revision: 28 });
-  const since = [1, 2].map((days) =>
+  const laterRecords = [1, 2].map((days) =>
     buildRecord({ takenAtMs: NOW_MS - days * DAY_MS, revision: 29 - days }),
   );
-  const policy = usualPolicy;
+  const policy = defaultPolicy;
 
-  function cutOff(record: ReturnType<typeof buildRecord>, store: MemoryStore): MemoryStore {
+  function addUnfinishedUpload(
+    record: ReturnType<typeof buildRecord>,
+    store: MemoryStore,
+  ): MemoryStore {
     for (const [key, text] of Object.entries(objectsOf(record))) {
       if (![META_FILE, RECORD_FILE].some((file) => key.endsWith(file))) store.put(key, text);
     }
@@ -209,15 +216,15 @@ describe('an unfinished upload', () => {
   }
 
   test('is removed when later snapshots span several days', async () => {
-    const store = cutOff(old, fill(newest, ...since));
+    const store = addUnfinishedUpload(old, storeWith(newest, ...laterRecords));
     const { removed } = await prune(store, { policy });
     const reason = 'Its upload started over a day ago and never finished.';
     expect(removed).toEqual([{ id: old.id, reason }]);
-    expect(store.keys).toEqual(keysOf(newest, ...since));
+    expect(store.keys).toEqual(keysOf(newest, ...laterRecords));
   });
 
   test('is kept when only the clock says that it is old', async () => {
-    const store = cutOff(young, fill(newest, ...since));
+    const store = addUnfinishedUpload(young, storeWith(newest, ...laterRecords));
     const nowMs = NOW_MS + 400 * DAY_MS;
     expect((await prune(store, { policy, nowMs })).removed).toEqual([]);
   });
@@ -226,27 +233,27 @@ describe('an unfinished upload', () => {
     ['is younger', young, {}],
     ['is in progress', old, { inProgress: new Set([old.id]) }],
     ['belongs to another lineage', old, { lineage: 'fir' }],
-  ])('is kept when it %s', async (_, record, given) => {
-    const store = cutOff(record, fill(newest, ...since));
+  ])('is kept when it %s', async (_, record, overrides) => {
+    const store = addUnfinishedUpload(record, storeWith(newest, ...laterRecords));
     const before = store.keys;
-    expect((await prune(store, { policy, ...given })).removed).toEqual([]);
+    expect((await prune(store, { policy, ...overrides })).removed).toEqual([]);
     expect(store.keys).toEqual(before);
   });
 
   test('is kept when its lineage is unknown', async () => {
-    const store = cutOff(old, fill(newest, ...since));
+    const store = addUnfinishedUpload(old, storeWith(newest, ...laterRecords));
     store.put(uploadMarkerKey(old.id), '{}');
     expect((await prune(store, { policy })).removed).toEqual([]);
   });
 
   test('is kept when its name is not an e2d snapshot id', async () => {
-    const store = fill(newest);
+    const store = storeWith(newest);
     store.put('by-hand/e2d.begun.json', '{"lineage":"oak","begunAt":"2020-01-01T00:00:00Z"}');
     expect((await prune(store)).removed).toEqual([]);
   });
 
   test('is kept when it finished after the listing', async () => {
-    const store = cutOff(old, fill(newest, ...since));
+    const store = addUnfinishedUpload(old, storeWith(newest, ...laterRecords));
     const catalogue = new Catalogue(store.open());
     const listing = await catalogue.list({ signal });
     store.put(metaKey(old.id), '{}');
@@ -257,7 +264,7 @@ describe('an unfinished upload', () => {
 });
 
 test('a snapshot under an object lock is kept and is not a failure', async () => {
-  const store = fill(newest, oldest);
+  const store = storeWith(newest, oldest);
   store.fail('remove', 'E2D_STORE_LOCKED', { prefix: oldest.id });
   const { removed, failed, locked } = await prune(store);
   expect({ removed, failed }).toEqual({ removed: [], failed: [] });
@@ -266,7 +273,7 @@ test('a snapshot under an object lock is kept and is not a failure', async () =>
 });
 
 test('a partly removed snapshot is no longer listed, and the removal can be retried', async () => {
-  const store = fill(newest, oldest);
+  const store = storeWith(newest, oldest);
   store.fail('remove', 'E2D_STORE_FAILED', { prefix: dataKey(oldest.id), times: 1 });
   await expect(removeSnapshot(store, oldest.id, { signal })).rejects.toMatchObject({
     code: 'E2D_STORE_FAILED',

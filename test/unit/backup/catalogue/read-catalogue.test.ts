@@ -10,7 +10,7 @@ import {
 } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { buildProof, buildRecord, HOUR_MS, NOW_MS, objectsOf } from './build-entries.ts';
+import { buildRecord, buildRestoreTest, HOUR_MS, NOW_MS, objectsOf } from './build-entries.ts';
 
 const signal = new AbortController().signal;
 
@@ -102,8 +102,8 @@ describe('a listing', () => {
     const early = buildRecord({ takenAtMs: NOW_MS - HOUR_MS, revision: 800 });
     const late = buildRecord({ takenAtMs: NOW_MS, revision: 900 });
     const store = new MemoryStore({ ...objectsOf(early), ...objectsOf(late) });
-    store.put(restoreTestKey(early.id, NOW_MS), JSON.stringify(buildProof('failed')));
-    store.put(restoreTestKey(early.id, NOW_MS + 1000), JSON.stringify(buildProof('proven')));
+    store.put(restoreTestKey(early.id, NOW_MS), JSON.stringify(buildRestoreTest('failed')));
+    store.put(restoreTestKey(early.id, NOW_MS + 1000), JSON.stringify(buildRestoreTest('proven')));
     const { entries, problems, unfinished } = await listingOf(store);
     expect(entries).toEqual([
       {
@@ -120,7 +120,7 @@ describe('a listing', () => {
         takenAt: early.takenAt,
         storedBytes: 4,
         record: early,
-        proof: buildProof('proven'),
+        proof: buildRestoreTest('proven'),
       },
     ]);
     expect([...problems, ...unfinished]).toEqual([]);
@@ -230,8 +230,8 @@ describe('an unusable snapshot is skipped with a message', () => {
     const { entries, problems, unknown } = await listingOf(store);
     expect(entries.map((entry) => entry.id)).toEqual([other.id]);
     expect(problems).toHaveLength(1);
-    const told = { id, isOwn: true, lineage: 'oak', isBroken: false, problem: problems[0] };
-    expect(unknown).toEqual([told]);
+    const expected = { id, isOwn: true, lineage: 'oak', isBroken: false, problem: problems[0] };
+    expect(unknown).toEqual([expected]);
   });
 
   test('S1: when its directory is unreadable, unlike unrelated directories', async () => {
@@ -295,7 +295,7 @@ describe('an unusable snapshot is skipped with a message', () => {
 
   test('but an unreadable restore test record keeps the snapshot and the previous test', async () => {
     const store = new MemoryStore(objectsOf(record));
-    store.put(restoreTestKey(id, NOW_MS), JSON.stringify(buildProof('proven')));
+    store.put(restoreTestKey(id, NOW_MS), JSON.stringify(buildRestoreTest('proven')));
     store.put(restoreTestKey(id, NOW_MS + 1000), '{');
     const { entries, problems } = await listingOf(store);
     expect(entries).toMatchObject([{ id, proof: { outcome: 'proven' } }]);
@@ -310,22 +310,22 @@ describe('the catalogue', () => {
   const records = Array.from({ length: 30 }, (_, n) =>
     buildRecord({ takenAtMs: NOW_MS + n * 1000, revision: 100 + n }),
   );
-  const full = () => new MemoryStore(Object.assign({}, ...records.map(objectsOf)));
+  const fullStore = () => new MemoryStore(Object.assign({}, ...records.map(objectsOf)));
 
   test('rejects when the listing fails', async () => {
-    const store = full();
+    const store = fullStore();
     store.fail('list', 'E2D_STORE_DENIED');
     await expect(listingOf(store)).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
   });
 
   test('rejects when the single object cannot be checked', async () => {
     const single = () => Promise.reject(new Error('down'));
-    const catalogue = new Catalogue({ objects: full(), single });
+    const catalogue = new Catalogue({ objects: fullStore(), single });
     await expect(catalogue.list({ signal })).rejects.toThrow('down');
   });
 
   test('rejects and stops reading when a record is temporarily unreadable', async () => {
-    const store = full();
+    const store = fullStore();
     store.fail('read', 'E2D_STORE_UNREACHABLE', { prefix: records[3]?.id ?? '' });
     const catalogue = new Catalogue(store.open());
     const listing = catalogue.list({ signal });
@@ -336,7 +336,7 @@ describe('the catalogue', () => {
   });
 
   test('reads eight records at a time, and each only once', async () => {
-    const store = full();
+    const store = fullStore();
     const catalogue = new Catalogue(store.open());
     const first = await catalogue.list({ signal });
     expect(store.mostReads).toBe(8);
@@ -349,9 +349,9 @@ describe('the catalogue', () => {
   });
 
   test('stops when its signal is aborted', async () => {
-    const aborting = new AbortController();
-    const listing = new Catalogue(full().open()).list({ signal: aborting.signal });
-    aborting.abort(new Error('enough'));
+    const controller = new AbortController();
+    const listing = new Catalogue(fullStore().open()).list({ signal: controller.signal });
+    controller.abort(new Error('enough'));
     await expect(listing).rejects.toThrow('enough');
   });
 });

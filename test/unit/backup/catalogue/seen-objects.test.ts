@@ -9,7 +9,7 @@ const idOf = (minute: number) =>
   makeSnapshotId({ takenAtMs: minute * 60_000, revision: minute, suffix: 'abcdef' });
 
 /** A backup store with `count` snapshots that were all listed once. Records later listing sizes. */
-async function seen(count: number) {
+async function listedStore(count: number) {
   const store = new MemoryStore({ 'e2d.store.json': '{}' });
   for (let minute = 0; minute < count; minute += 1) store.put(metaKey(idOf(minute)), '{}');
   const clock = { now: 0, nowMs: () => clock.now };
@@ -23,14 +23,14 @@ async function seen(count: number) {
 }
 
 test.each([100, 1_000])('lists only the latest of %i snapshots', async (count) => {
-  const { store, sizes, keys } = await seen(count);
+  const { store, sizes, keys } = await listedStore(count);
   store.put(metaKey(idOf(count)), '{}');
   expect(await keys()).toEqual(store.keys);
   expect(await sizes()).toEqual([66]);
 });
 
 test('lists everything after an hour and after a removal', async () => {
-  const { store, clock, objects, sizes, keys } = await seen(100);
+  const { store, clock, objects, sizes, keys } = await listedStore(100);
   await store.remove(metaKey(idOf(3)), bounds);
   expect(await keys()).not.toEqual(store.keys);
   clock.now = 3_600_000;
@@ -41,7 +41,7 @@ test('lists everything after an hour and after a removal', async () => {
 });
 
 test('lists everything if the latest snapshots are missing', async () => {
-  const { store, keys } = await seen(100);
+  const { store, keys } = await listedStore(100);
   for (const key of store.keys) await store.remove(key, bounds);
   expect(await keys()).toEqual([]);
 });

@@ -7,13 +7,13 @@ import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { keyOf } from '../formats/samples.ts';
-import { putOf, revisionOf, start, stored } from './samples.ts';
+import { putOf, revisionOf, start, storeRevisions } from './samples.ts';
 
 const { signal } = new AbortController();
 const range = (first: number, last: number) =>
   Array.from({ length: last - first + 1 }, (_, at) => revisionOf(first + at));
 
-async function chainIn(objects: MemoryStore, key: SnapshotKey | null = null) {
+async function changeLogIn(objects: MemoryStore, key: SnapshotKey | null = null) {
   const { snapshotId: id, lineage, revision } = start;
   const record = { id, lineage, revision, encryptionKeyId: key?.id ?? null } as SnapshotRecord;
   return listChangeLog(objects, record, { keys: key === null ? [] : [keyOf(9), key], signal });
@@ -21,9 +21,9 @@ async function chainIn(objects: MemoryStore, key: SnapshotKey | null = null) {
 
 async function readAll(objects: MemoryStore, key: SnapshotKey | null = null, to?: number) {
   const found: StoredRevision[] = [];
-  const chain = await chainIn(objects, key);
+  const changeLog = await changeLogIn(objects, key);
   const reading = { signal, ...(to === undefined ? {} : { to }) };
-  for await (const revision of readChangeLog(objects, chain, reading)) found.push(revision);
+  for await (const revision of readChangeLog(objects, changeLog, reading)) found.push(revision);
   return found;
 }
 
@@ -49,8 +49,8 @@ describe('stored changes', () => {
       },
       revisionOf(12),
     ];
-    const hash = await stored(objects, written, { from: start, key });
-    await stored(objects, range(13, 20), { from: start, key, hash });
+    const hash = await storeRevisions(objects, written, { from: start, key });
+    await storeRevisions(objects, range(13, 20), { from: start, key, hash });
     expect(await readAll(objects, key)).toEqual([...written, ...range(13, 20)]);
     expect((await readAll(objects, key, 14)).at(-1)?.revision).toBe(14);
     expect(objects.keys.some((name) => objects.text(name)?.includes('key 12'))).toBe(false);
@@ -62,7 +62,7 @@ describe('stored changes', () => {
       const leases = [{ id, grantedSeconds: 9 }];
       return { ...revisionOf(11, [putOf(name, 'x', { leaseId: id })]), leases };
     };
-    await stored(objects, [part('a', '1'), part('b', '2'), revisionOf(12)], {
+    await storeRevisions(objects, [part('a', '1'), part('b', '2'), revisionOf(12)], {
       from: start,
       key: null,
     });
@@ -73,9 +73,9 @@ describe('stored changes', () => {
   test('can be stored by several nodes with different segment boundaries', async () => {
     const objects = new MemoryStore();
     const written = { from: start, key: null };
-    await stored(objects, range(11, 15), written);
-    const other = await stored(objects, range(11, 13), written);
-    await stored(objects, range(14, 20), { ...written, hash: other });
+    await storeRevisions(objects, range(11, 15), written);
+    const other = await storeRevisions(objects, range(11, 13), written);
+    await storeRevisions(objects, range(14, 20), { ...written, hash: other });
     expect((await readAll(objects)).map(({ revision }) => revision)).toEqual(
       range(11, 20).map(({ revision }) => revision),
     );
@@ -84,13 +84,13 @@ describe('stored changes', () => {
   test('are refused if two nodes stored conflicting changes', async () => {
     const objects = new MemoryStore();
     const written = { from: start, key: null };
-    const common = await stored(objects, range(11, 12), written);
+    const common = await storeRevisions(objects, range(11, 12), written);
     const at = { revision: common.revision, digest: common.digest };
-    await stored(objects, [revisionOf(13, [putOf('other', 'x')])], {
+    await storeRevisions(objects, [revisionOf(13, [putOf('other', 'x')])], {
       ...written,
       hash: new RunningHash(at),
     });
-    await stored(objects, range(13, 15), { ...written, hash: new RunningHash(at) });
+    await storeRevisions(objects, range(13, 15), { ...written, hash: new RunningHash(at) });
     await expect(readAll(objects)).rejects.toMatchObject({
       code: 'E2D_CHAIN_BROKEN',
       message: expect.stringContaining('revision 13 is stored twice with different content'),
@@ -100,20 +100,20 @@ describe('stored changes', () => {
 
   test('can be read from any segment without reading the earlier ones', async () => {
     const [objects, key] = [new MemoryStore(), keyOf(7)];
-    const hash = await stored(objects, range(11, 12), { from: start, key });
-    await stored(objects, range(13, 14), { from: start, key, hash });
-    const chain = await chainIn(objects, key);
+    const hash = await storeRevisions(objects, range(11, 12), { from: start, key });
+    await storeRevisions(objects, range(13, 14), { from: start, key, hash });
+    const changeLog = await changeLogIn(objects, key);
     objects.put(objects.keys[0] ?? '', Buffer.from('not to be read'));
     const found: StoredRevision[] = [];
-    const reading = { signal, from: chain.segments[1] };
-    for await (const revision of readChangeLog(objects, chain, reading)) found.push(revision);
+    const reading = { signal, from: changeLog.segments[1] };
+    for await (const revision of readChangeLog(objects, changeLog, reading)) found.push(revision);
     expect(found).toEqual(range(13, 14));
   });
 
   test('report the newest restorable revision when a segment is damaged', async () => {
     const objects = new MemoryStore();
-    const hash = await stored(objects, range(11, 12), { from: start, key: null });
-    await stored(objects, range(13, 14), { from: start, key: null, hash });
+    const hash = await storeRevisions(objects, range(11, 12), { from: start, key: null });
+    await storeRevisions(objects, range(13, 14), { from: start, key: null, hash });
     const [, last = ''] = objects.keys;
     const whole = Buffer.from(await bytesOf(objects, last));
     objects.put(last, whole.subarray(0, -20));

@@ -8,11 +8,11 @@ import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
 
 test('the second part of a revision can have more leases than the function argument limit', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-segment-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-segment-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const start = { lineage: 'oak', snapshotId: 'full', revision: 1 };
   const writer = await SegmentWriter.create(
-    join(folder, 'a'),
+    join(directory, 'a'),
     start,
     RunningHash.from(start, null),
   );

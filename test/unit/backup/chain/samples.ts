@@ -5,14 +5,14 @@ import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../../../../src/backup/chain/store-segment.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
-import { temporaryFolder } from '../formats/samples.ts';
+import { temporaryDirectory } from '../formats/samples.ts';
 
 export const start: ChangeLogBase = { lineage: 'one', snapshotId: 'full', revision: 10 };
 
-export function putOf(key: string, value: string, more: object = {}): StoredEvent {
+export function putOf(key: string, value: string, overrides: object = {}): StoredEvent {
   const [createRevision, version] = [11, 1];
   const bytes = { key: Buffer.from(key), value: Buffer.from(value) };
-  return { kind: 'put', ...bytes, createRevision, version, ...more };
+  return { kind: 'put', ...bytes, createRevision, version, ...overrides };
 }
 
 export function revisionOf(revision: number, events: readonly StoredEvent[] = []): StoredRevision {
@@ -21,19 +21,19 @@ export function revisionOf(revision: number, events: readonly StoredEvent[] = []
   return { revision, seen, leases: [], events: written };
 }
 
-export interface Written {
+export interface SegmentOptions {
   readonly from: ChangeLogBase;
   readonly key: SnapshotKey | null;
   readonly hash?: RunningHash;
 }
 
 /** Stores the revisions as one segment, and returns the hash for the next segment. */
-export async function stored(
+export async function storeRevisions(
   objects: ObjectStore,
   revisions: readonly StoredRevision[],
-  { from, key, hash = RunningHash.from(from, key) }: Written,
+  { from, key, hash = RunningHash.from(from, key) }: SegmentOptions,
 ): Promise<RunningHash> {
-  const path = join(await temporaryFolder(), 'segment');
+  const path = join(await temporaryDirectory(), 'segment');
   const writer = await SegmentWriter.create(path, from, hash);
   for (const revision of revisions) await writer.add(revision);
   const closed = await writer.close();

@@ -5,8 +5,8 @@ import { segmentKey } from '../../../../src/backup/chain/stored-chain.ts';
 import { ChangeSpool } from '../../../../src/backup/change-log/change-spool.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { temporaryFolder } from '../formats/samples.ts';
-import { putOf, revisionOf, start, stored } from './samples.ts';
+import { temporaryDirectory } from '../formats/samples.ts';
+import { putOf, revisionOf, start, storeRevisions } from './samples.ts';
 
 const revisions = [revisionOf(11), revisionOf(12)];
 
@@ -18,7 +18,7 @@ describe.each([
 
   async function storeWithSegment() {
     const objects = new MemoryStore();
-    await stored(objects, revisions, written);
+    await storeRevisions(objects, revisions, written);
     const [name = ''] = objects.keys;
     return { objects, name };
   }
@@ -30,7 +30,7 @@ describe.each([
       seen: { fromMs: one.seen.fromMs + 5, toMs: one.seen.toMs + 5 },
     }));
     const before = objects.text(name);
-    await stored(objects, seenLater, written);
+    await storeRevisions(objects, seenLater, written);
     expect(objects.keys).toEqual([name]);
     expect(objects.text(name)).toBe(before);
   });
@@ -41,7 +41,7 @@ describe.each([
       const { objects, name } = await storeWithSegment();
       const other = new MemoryStore();
       const otherEvents = [revisionOf(11), revisionOf(12, [putOf('other', 'value')])];
-      await stored(other, how === 'truncated' ? revisions : otherEvents, written);
+      await storeRevisions(other, how === 'truncated' ? revisions : otherEvents, written);
       const { signal } = new AbortController();
       const bytes = Buffer.concat(
         await (await other.read(other.keys[0] ?? '', { signal })).toArray(),
@@ -50,7 +50,7 @@ describe.each([
         name,
         how === 'empty' ? '' : bytes.subarray(0, how === 'truncated' ? -30 : undefined),
       );
-      await expect(stored(objects, revisions, written)).rejects.toMatchObject({
+      await expect(storeRevisions(objects, revisions, written)).rejects.toMatchObject({
         code: 'E2D_CHAIN_BROKEN',
       });
     },
@@ -59,14 +59,14 @@ describe.each([
   test('does not count as stored while it cannot be read', async () => {
     const { objects } = await storeWithSegment();
     objects.fail('read', 'E2D_STORE_MISSING');
-    await expect(stored(objects, revisions, written)).rejects.toMatchObject({
+    await expect(storeRevisions(objects, revisions, written)).rejects.toMatchObject({
       code: 'E2D_STORE_MISSING',
     });
   });
 });
 
 test('an unusable object under the name of a segment restarts the change log', async () => {
-  const spool = new ChangeSpool(segmentFilesIn(await temporaryFolder()));
+  const spool = new ChangeSpool(segmentFilesIn(await temporaryDirectory()));
   const writer = await spool.files.begin(start, RunningHash.from(start, null));
   await writer.add(revisionOf(11));
   const segment = { ...(await writer.close()), start, key: null };

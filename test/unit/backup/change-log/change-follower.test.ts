@@ -20,14 +20,17 @@ const { signal } = new AbortController();
 const start = { lineage: 'one', snapshotId: 'full', revision: 10 };
 
 const leasedKey = Buffer.from('12');
-const told = (revisions: readonly number[], more: Partial<WatchResponse> = {}): WatchResponse => ({
+const watchResponse = (
+  revisions: readonly number[],
+  overrides: Partial<WatchResponse> = {},
+): WatchResponse => ({
   revision: 12,
   events: revisions.map((revision) => ({
     revision,
     event: { kind: 'delete', key: Buffer.from(String(revision)) },
   })),
   isPartial: false,
-  ...more,
+  ...overrides,
 });
 
 const leasedBy = (leaseId: string): WatchedEvent => ({
@@ -43,7 +46,7 @@ const leasedBy = (leaseId: string): WatchedEvent => ({
 });
 /** The follower is stopped when it looks up the lease of this change. */
 const leased = leasedBy('7');
-const held = { ...told([]), events: [leasedBy('8')] };
+const held = { ...watchResponse([]), events: [leasedBy('8')] };
 
 /** Runs the follower once for each list of responses. Each watch fails after its last response. */
 async function follow(...watches: (readonly WatchResponse[])[]) {
@@ -52,20 +55,20 @@ async function follow(...watches: (readonly WatchResponse[])[]) {
   const spool = new ChangeSpool(segmentFilesIn(folder));
   await spool.files.clear();
   const asked: number[] = [];
-  const left = [...watches];
+  const remaining = [...watches];
   const watch: EtcdEndpoint['watch'] = async ({ from }) => {
     asked.push(from);
-    const answers = left.shift() ?? [];
+    const responses = remaining.shift() ?? [];
     return (async function* () {
-      yield* answers;
+      yield* responses;
       throw new Error('it broke off');
     })();
   };
-  const ending = new AbortController();
+  const controller = new AbortController();
   const leases: string[] = [];
   const grantedTime = async (id: string) => {
     leases.push(id);
-    if (id === '7') ending.abort();
+    if (id === '7') controller.abort();
     return 9;
   };
   const linearizableRead = async () => undefined;
@@ -79,7 +82,8 @@ async function follow(...watches: (readonly WatchResponse[])[]) {
     { start, key: null, anchor: { before, after: hash.point, seenMs: 0 }, coveredMs: 0 },
   );
   const problems: unknown[] = [];
-  for (const _ of watches) await follower.follow(ending.signal).catch((one) => problems.push(one));
+  for (const _ of watches)
+    await follower.follow(controller.signal).catch((one) => problems.push(one));
   const segments = spool.waiting.map(({ name }) => `${name.first}-${name.last}`);
   return { asked, leases, segments, ended: problems.map(changeLogEndReason) };
 }
@@ -88,42 +92,48 @@ test.each<[string, WatchResponse[][], object]>([
   [
     'resumes after the last received revision, and reads that one again',
     [
-      [told([]), told([11, 12])],
-      [told([]), told([11, 12]), told([13])],
+      [watchResponse([]), watchResponse([11, 12])],
+      [watchResponse([]), watchResponse([11, 12]), watchResponse([13])],
     ],
     { asked: [11, 11], segments: ['11-12', '13-13'], ended: [null, null] },
   ],
   [
     'discards an incomplete revision',
     [
-      [told([]), told([11, 12, 12], { isPartial: true })],
-      [told([]), told([11, 12])],
+      [watchResponse([]), watchResponse([11, 12, 12], { isPartial: true })],
+      [watchResponse([]), watchResponse([11, 12])],
     ],
     { asked: [11, 11], segments: ['11-12'], ended: [null, null] },
   ],
   [
     'discards an incomplete revision when it is stopped just before the rest arrives',
-    [[told([]), told([11, 12], { isPartial: true }), { ...told([]), events: [leased] }]],
+    [
+      [
+        watchResponse([]),
+        watchResponse([11, 12], { isPartial: true }),
+        { ...watchResponse([]), events: [leased] },
+      ],
+    ],
     { segments: [] },
   ],
   [
     'looks up a lease again if it was recorded in a discarded segment',
     [
-      [told([]), told([11]), { ...held, isPartial: true }],
-      [told([]), told([11]), held],
+      [watchResponse([]), watchResponse([11]), { ...held, isPartial: true }],
+      [watchResponse([]), watchResponse([11]), held],
     ],
     { leases: ['8', '8'], segments: ['11-12'] },
   ],
   [
     'stops when a revision is skipped',
-    [[told([]), told([11, 13])]],
+    [[watchResponse([]), watchResponse([11, 13])]],
     { segments: ['11-11'], ended: ['revision 13 came after 11: changes were missed'] },
   ],
   [
     'stops when the history in etcd differs',
     [
-      [told([]), told([11, 12])],
-      [told([]), told([11, 11, 12, 13])],
+      [watchResponse([]), watchResponse([11, 12])],
+      [watchResponse([]), watchResponse([11, 11, 12, 13])],
     ],
     {
       segments: ['11-12'],

@@ -86,8 +86,8 @@ describe('gunzip', () => {
     const zipped = gzipSync(text, { level: 0 });
     for (const at of [0, 1, 2, 10, 11, 20, 70_000, -8, -5, -4, -1]) {
       const changed = Buffer.from(zipped);
-      const place = at < 0 ? changed.length + at : at;
-      changed.writeUInt8(changed.readUInt8(place) ^ 0x02, place);
+      const offset = at < 0 ? changed.length + at : at;
+      changed.writeUInt8(changed.readUInt8(offset) ^ 0x02, offset);
       await expect(joined(gunzip(chunksOf(changed))), `at ${at}`).rejects.toMatchObject(corrupt);
     }
   });
@@ -97,9 +97,9 @@ describe('gunzip', () => {
     ['garbage', Buffer.from('garbage')],
     ['another stream', gzipSync('x')],
     ['the start of another', Buffer.from([0x1f, 0x8b])],
-  ])('refuses %s after the end, or ignores it on request', async (_, behind) => {
-    const longer = Buffer.concat([gzipSync(text), behind]);
-    for (const size of [7, longer.length - behind.length, 100_000]) {
+  ])('refuses %s after the end, or ignores it on request', async (_, suffix) => {
+    const longer = Buffer.concat([gzipSync(text), suffix]);
+    for (const size of [7, longer.length - suffix.length, 100_000]) {
       const chunks = () => chunksOf(longer, [size]);
       await expect(joined(gunzip(chunks()))).rejects.toThrow('extra bytes after');
       expect((await joined(gunzip(chunks(), { trailing: 'ignore' }))).equals(text)).toBe(true);

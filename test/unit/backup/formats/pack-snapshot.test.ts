@@ -15,7 +15,7 @@ import {
   metaPages,
   packed,
   sha256,
-  temporaryFolder,
+  temporaryDirectory,
   withTrailer,
 } from './samples.ts';
 
@@ -24,7 +24,7 @@ const signal = new AbortController().signal;
 
 describe('a packed snapshot', () => {
   test('round-trips for any compression, encryption and chunk sizes', async () => {
-    const folder = await temporaryFolder();
+    const directory = await temporaryDirectory();
     const content = fc
       .tuple(fc.integer({ min: 2, max: 12 }), fc.string(), fc.boolean())
       .map(([pages, fill, trailer]) => {
@@ -36,17 +36,17 @@ describe('a packed snapshot', () => {
     await fc.assert(
       fc.asyncProperty(
         fc.record({ content, key, sizes, compression: fc.constantFrom(...compressions) }),
-        async (drawn) => {
-          const { stored, summary } = await packed(drawn.content, drawn, drawn.sizes);
-          const to = join(folder, 'db');
-          const keys = [keyOf(0), ...(drawn.key === null ? [] : [drawn.key])];
+        async (sample) => {
+          const { stored, summary } = await packed(sample.content, sample, sample.sizes);
+          const to = join(directory, 'db');
+          const keys = [keyOf(0), ...(sample.key === null ? [] : [sample.key])];
           const options = { to, keys, expected: summary, signal };
-          const unpacked = await unpackSnapshot(chunksOf(stored, drawn.sizes), options);
-          expect(Buffer.compare(await readFile(to), drawn.content)).toBe(0);
+          const unpacked = await unpackSnapshot(chunksOf(stored, sample.sizes), options);
+          expect(Buffer.compare(await readFile(to), sample.content)).toBe(0);
           expect(unpacked).toEqual(summary);
           expect(summary.storedSha256).toBe(sha256(stored));
-          expect(summary.contentSha256).toBe(sha256(drawn.content));
-          expect(summary.hasTrailer).toBe(drawn.content.length % 4096 === 32);
+          expect(summary.contentSha256).toBe(sha256(sample.content));
+          expect(summary.hasTrailer).toBe(sample.content.length % 4096 === 32);
         },
       ),
       { numRuns: randomRuns(60) },
@@ -62,10 +62,12 @@ describe('a packed snapshot', () => {
     const compressed = await layers('gzip');
     expect(compressed.inner.equals(content)).toBe(true);
     expect(compressed.stored.length).toBeLessThan(content.length / 2);
-    const asItIs = await layers('none');
-    expect(asItIs.inner.equals(content)).toBe(true);
-    expect(asItIs.stored.subarray(0, 10).toString('hex')).toBe('1f8b08000000000000ff');
-    expect(execFileSync('gzip', ['-dc'], { input: asItIs.stored }).equals(content)).toBe(true);
+    const uncompressed = await layers('none');
+    expect(uncompressed.inner.equals(content)).toBe(true);
+    expect(uncompressed.stored.subarray(0, 10).toString('hex')).toBe('1f8b08000000000000ff');
+    expect(execFileSync('gzip', ['-dc'], { input: uncompressed.stored }).equals(content)).toBe(
+      true,
+    );
     for (const compression of compressions) {
       const { inner, stored } = await layers(compression, true);
       expect(inner.subarray(0, 10).toString()).toBe('ENCRYPTED:');
@@ -123,7 +125,7 @@ describe('memory', () => {
     }
     const before = process.memoryUsage().arrayBuffers;
     const pack = packSnapshot(content(), { compression, key, contentBytes: pages * 4096 });
-    const to = join(await temporaryFolder(), 'db');
+    const to = join(await temporaryDirectory(), 'db');
     const keys = key === null ? [] : [key];
     const { contentBytes } = await unpackSnapshot(pack.stored, { to, keys, signal });
     expect(contentBytes).toBe(pages * 4096);

@@ -27,18 +27,18 @@ export async function goPairs(name: string): Promise<string[][]> {
 }
 
 /** A temporary directory that is removed after the test. */
-export async function temporaryFolder(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-formats-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+export async function temporaryDirectory(): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-formats-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 export async function* chunksOf(
   bytes: Uint8Array,
   sizes: readonly number[] = [65_536],
 ): AsyncGenerator<Uint8Array> {
-  for (let at = 0, turn = 0; at < bytes.length; turn += 1) {
-    const size = sizes[turn % sizes.length] ?? 1;
+  for (let at = 0, index = 0; at < bytes.length; index += 1) {
+    const size = sizes[index % sizes.length] ?? 1;
     yield bytes.subarray(at, at + size);
     at += size;
   }

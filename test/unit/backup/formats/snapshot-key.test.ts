@@ -9,12 +9,12 @@ import {
   keyFromFile,
   SnapshotKey,
 } from '../../../../src/backup/formats/snapshot-key.ts';
-import { goFile, temporaryFolder } from './samples.ts';
+import { goFile, temporaryDirectory } from './samples.ts';
 
 const bytes = createHash('sha256').update('a key').digest();
 
 async function fileOf(content: string | Uint8Array): Promise<string> {
-  const path = join(await temporaryFolder(), 'key');
+  const path = join(await temporaryDirectory(), 'key');
   await writeFile(path, content);
   return path;
 }
@@ -38,15 +38,15 @@ describe('the key derived from a CA key', () => {
   test.each(['prime256v1', 'secp384r1', 'secp521r1'])(
     'is SHA-512/256 of the SEC1 DER of an ECDSA key on %s, in every form openssl writes',
     async (curve) => {
-      const folder = await temporaryFolder();
-      const openssl = (...words: readonly string[]) =>
-        execFileSync('openssl', words, { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] });
+      const directory = await temporaryDirectory();
+      const openssl = (...args: readonly string[]) =>
+        execFileSync('openssl', args, { cwd: directory, stdio: ['ignore', 'pipe', 'ignore'] });
       openssl('ecparam', '-name', curve, '-genkey', '-out', 'ca.key');
       const from = ['-in', 'ca.key', '-outform'] as const;
       const sec1 = openssl('ec', ...from, 'DER');
       const forms = [
         sec1,
-        await readFile(join(folder, 'ca.key')),
+        await readFile(join(directory, 'ca.key')),
         openssl('ec', ...from, 'PEM'),
         openssl('ec', '-no_public', ...from, 'PEM'),
         openssl('ec', '-no_public', ...from, 'DER'),
@@ -95,12 +95,12 @@ describe('the key in a file', () => {
     const failure = await keyFromFile(path).catch((error: unknown) => error);
     expect(failure).toMatchObject({ code: 'E2D_SNAPSHOT_KEY', remedy: expect.any(String) });
     expect(failure).toMatchObject({ message: expect.stringContaining(path) });
-    const told = inspect(failure);
-    if (content.length > 0) expect(told).not.toContain(Buffer.from(content).toString('latin1'));
+    const printed = inspect(failure);
+    if (content.length > 0) expect(printed).not.toContain(Buffer.from(content).toString('latin1'));
   });
 
   test('is reported if the file is missing', async () => {
-    const path = join(await temporaryFolder(), 'missing');
+    const path = join(await temporaryDirectory(), 'missing');
     await expect(keyFromFile(path)).rejects.toMatchObject({
       code: 'E2D_SNAPSHOT_KEY',
       message: expect.stringContaining('no such file'),

@@ -16,32 +16,32 @@ import {
   keyOf,
   packed,
   sha256,
-  temporaryFolder,
+  temporaryDirectory,
   withTrailer,
 } from './samples.ts';
 
 type Options = Partial<UnpackOptions>;
 
-const never = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 const database = databaseOf(3);
 const content = withTrailer(database);
 
 /** Unpacks into a new directory, and checks that a failure leaves it empty. */
 async function unpack(stored: Uint8Array, options: Options = {}, sizes = [4096]) {
-  const folder = await temporaryFolder();
-  const to = join(folder, 'db');
-  const defaults = { to, keys: [], signal: never };
+  const directory = await temporaryDirectory();
+  const to = join(directory, 'db');
+  const defaults = { to, keys: [], signal: neverAborted };
   try {
     const result = await unpackSnapshot(chunksOf(stored, sizes), { ...defaults, ...options });
-    expect(await readdir(folder)).toEqual(['db']);
+    expect(await readdir(directory)).toEqual(['db']);
     return { result, bytes: await readFile(to), mode: (await stat(to)).mode & 0o777 };
   } catch (error) {
-    expect(await readdir(folder)).toEqual([]);
+    expect(await readdir(directory)).toEqual([]);
     throw error;
   }
 }
 
-async function refused(stored: Uint8Array, code: string, options: Options = {}, what = '') {
+async function expectRefused(stored: Uint8Array, code: string, options: Options = {}, what = '') {
   const unpacking = unpack(stored, options);
   await expect(unpacking, what).rejects.toMatchObject({ code, remedy: expect.any(String) });
 }
@@ -86,7 +86,7 @@ describe('a snapshot from the Go e2d', () => {
     const keys = [await goKey()];
     for (const name of ['gzip', 'encrypted']) {
       const longer = Buffer.concat([await goFile(name), Buffer.from('the end of another')]);
-      await refused(longer, 'E2D_SNAPSHOT_CORRUPT', { keys });
+      await expectRefused(longer, 'E2D_SNAPSHOT_CORRUPT', { keys });
       const { result } = await unpack(longer, { keys, trailing: 'ignore' });
       expect(result.storedBytes).toBe(longer.length);
     }
@@ -96,12 +96,12 @@ describe('a snapshot from the Go e2d', () => {
     const stored = await goFile(name);
     const keys = [await goKey()];
     const step = Math.ceil(stored.length / 60);
-    const ends = Array.from({ length: 60 }, (_, turn) => 1 + turn * step);
+    const ends = Array.from({ length: 60 }, (_, index) => 1 + index * step);
     for (const end of [...ends, stored.length - 32, stored.length - 1]) {
       const cut = stored.subarray(0, Math.min(end, stored.length - 1));
-      await refused(cut, 'E2D_SNAPSHOT_CORRUPT', { keys }, `cut at ${end}`);
+      await expectRefused(cut, 'E2D_SNAPSHOT_CORRUPT', { keys }, `cut at ${end}`);
     }
-    await refused(Buffer.alloc(0), 'E2D_SNAPSHOT_EMPTY', { keys });
+    await expectRefused(Buffer.alloc(0), 'E2D_SNAPSHOT_EMPTY', { keys });
   });
 
   test('that is encrypted is refused if modified anywhere', async () => {
@@ -110,22 +110,22 @@ describe('a snapshot from the Go e2d', () => {
     const readable = { keys, expectedKeyId: keys[0]?.id ?? null };
     const [header, length, iv, tag] = [3, 11, 20, stored.length - 5];
     for (const at of [header, length, iv, 29, 60, 20_000, stored.length - 33, tag]) {
-      await refused(flipped(stored, at), 'E2D_SNAPSHOT_CORRUPT', readable, `at ${at}`);
+      await expectRefused(flipped(stored, at), 'E2D_SNAPSHOT_CORRUPT', readable, `at ${at}`);
     }
-    await refused(flipped(stored, iv), 'E2D_SNAPSHOT_KEY', { keys });
+    await expectRefused(flipped(stored, iv), 'E2D_SNAPSHOT_KEY', { keys });
   });
 
   test('that is gzip is refused if its header, data, checksum or length is modified', async () => {
     const stored = await goFile('gzip');
     for (const at of [0, 2, 10, 30, 500, stored.length - 8, stored.length - 1]) {
-      await refused(flipped(stored, at), 'E2D_SNAPSHOT_CORRUPT', {}, `at ${at}`);
+      await expectRefused(flipped(stored, at), 'E2D_SNAPSHOT_CORRUPT', {}, `at ${at}`);
     }
   });
 
   test('that is encrypted is refused with no key or the wrong key', async () => {
     const stored = await goFile('encrypted');
-    await refused(stored, 'E2D_SNAPSHOT_KEY');
-    await refused(stored, 'E2D_SNAPSHOT_KEY', { keys: [keyOf(1), keyOf(2)] });
+    await expectRefused(stored, 'E2D_SNAPSHOT_KEY');
+    await expectRefused(stored, 'E2D_SNAPSHOT_KEY', { keys: [keyOf(1), keyOf(2)] });
     await expect(unpack(stored, { keys: [keyOf(1)] })).rejects.toThrow(keyOf(1).id);
   });
 });
@@ -145,7 +145,12 @@ describe('unpacking', () => {
       { contentSha256: sha256(bytes) },
     ]) {
       const other = { ...expected, ...wrong };
-      await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { expected: other }, JSON.stringify(wrong));
+      await expectRefused(
+        bytes,
+        'E2D_SNAPSHOT_CORRUPT',
+        { expected: other },
+        JSON.stringify(wrong),
+      );
     }
   });
 
@@ -164,12 +169,12 @@ describe('unpacking', () => {
       { contentSha256: sha256(database) },
     ]) {
       const options = { ...scratch, expected: { ...expected, ...wrong } };
-      await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', options, JSON.stringify(wrong));
+      await expectRefused(bytes, 'E2D_SNAPSHOT_CORRUPT', options, JSON.stringify(wrong));
     }
-    const steps = Array.from({ length: 40 }, (_, turn) => Math.floor((turn * bytes.length) / 40));
+    const steps = Array.from({ length: 40 }, (_, index) => Math.floor((index * bytes.length) / 40));
     for (const at of [...steps.slice(1), bytes.length - 1]) {
       const options = { ...scratch, expected };
-      await refused(flipped(bytes, at), 'E2D_SNAPSHOT_CORRUPT', options, `at ${at}`);
+      await expectRefused(flipped(bytes, at), 'E2D_SNAPSHOT_CORRUPT', options, `at ${at}`);
     }
   });
 
@@ -177,8 +182,8 @@ describe('unpacking', () => {
     const { stored, summary: expected } = await packed(content, { compression: 'none', key: null });
     const bytes = flipped(stored, stored.length - 8);
     expect((await unpack(bytes, { isScratch: true, expected })).bytes).toEqual(content);
-    await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { isScratch: true }, 'where none is known');
-    await refused(bytes, 'E2D_SNAPSHOT_CORRUPT', { expected }, 'where it is not for scratch');
+    await expectRefused(bytes, 'E2D_SNAPSHOT_CORRUPT', { isScratch: true }, 'where none is known');
+    await expectRefused(bytes, 'E2D_SNAPSHOT_CORRUPT', { expected }, 'where it is not for scratch');
   });
 
   test('refuses a database that does not match etcd’s hash trailer', async () => {
@@ -190,13 +195,13 @@ describe('unpacking', () => {
 
   test('refuses content that is not a database, is incomplete, or is empty', async () => {
     const key = keyOf(1);
-    await refused(gzipSync(Buffer.alloc(8192, 'text')), 'E2D_SNAPSHOT_CORRUPT');
-    await refused(gzipSync(withTrailer(Buffer.alloc(8192))), 'E2D_SNAPSHOT_CORRUPT');
-    await refused(gzipSync(database.subarray(0, 8192)), 'E2D_SNAPSHOT_CORRUPT');
-    await refused(gzipSync(database.subarray(0, 20)), 'E2D_SNAPSHOT_CORRUPT');
-    await refused(gzipSync(Buffer.alloc(0)), 'E2D_SNAPSHOT_EMPTY');
+    await expectRefused(gzipSync(Buffer.alloc(8192, 'text')), 'E2D_SNAPSHOT_CORRUPT');
+    await expectRefused(gzipSync(withTrailer(Buffer.alloc(8192))), 'E2D_SNAPSHOT_CORRUPT');
+    await expectRefused(gzipSync(database.subarray(0, 8192)), 'E2D_SNAPSHOT_CORRUPT');
+    await expectRefused(gzipSync(database.subarray(0, 20)), 'E2D_SNAPSHOT_CORRUPT');
+    await expectRefused(gzipSync(Buffer.alloc(0)), 'E2D_SNAPSHOT_EMPTY');
     const emptyEncrypted = Buffer.concat([Buffer.from('ENCRYPTED:\0'), Buffer.alloc(48)]);
-    await refused(emptyEncrypted, 'E2D_SNAPSHOT_EMPTY', { keys: [key] });
+    await expectRefused(emptyEncrypted, 'E2D_SNAPSHOT_EMPTY', { keys: [key] });
   });
 
   test('uses the other meta page when the last one written is torn', async () => {
@@ -219,21 +224,21 @@ describe('unpacking', () => {
   });
 
   test('replaces a file, but leaves it unchanged after a failure', async () => {
-    const folder = await temporaryFolder();
-    const to = join(folder, 'db');
+    const directory = await temporaryDirectory();
+    const to = join(directory, 'db');
     await writeFile(to, 'before');
     const unpackTo = (bytes: Uint8Array) =>
-      unpackSnapshot(chunksOf(bytes), { to, keys: [], signal: never });
+      unpackSnapshot(chunksOf(bytes), { to, keys: [], signal: neverAborted });
     const bytes = await stored();
     await expect(unpackTo(bytes.subarray(0, -1))).rejects.toThrow('damaged');
     expect(await readFile(to, 'utf8')).toBe('before');
     await unpackTo(bytes);
     expect(await readFile(to)).toEqual(content);
-    expect(await readdir(folder)).toEqual(['db']);
+    expect(await readdir(directory)).toEqual(['db']);
   });
 
   test('reports a missing output directory', async () => {
-    const to = join(await temporaryFolder(), 'missing', 'db');
+    const to = join(await temporaryDirectory(), 'missing', 'db');
     await expect(unpack(await stored(), { to })).rejects.toMatchObject({ code: 'E2D_OUTPUT_FILE' });
   });
 
@@ -251,10 +256,10 @@ describe('unpacking', () => {
       yield bytes.subarray(0, 6000);
       throw new Error('the store went away');
     }
-    const folder = await temporaryFolder();
-    const options = { to: join(folder, 'db'), keys: [keyOf(1)], signal: never };
+    const directory = await temporaryDirectory();
+    const options = { to: join(directory, 'db'), keys: [keyOf(1)], signal: neverAborted };
     await expect(unpackSnapshot(failing(), options)).rejects.toThrow('the store went away');
-    expect(await readdir(folder)).toEqual([]);
+    expect(await readdir(directory)).toEqual([]);
   });
 
   test.each(['none', 'gzip'] as const)(
@@ -262,16 +267,16 @@ describe('unpacking', () => {
     async (compression) => {
       const key = compression === 'none' ? keyOf(1) : null;
       const { stored: bytes } = await packed(databaseOf(200), { compression, key });
-      const folder = await temporaryFolder();
+      const directory = await temporaryDirectory();
       const abort = new AbortController();
       async function* hanging() {
         yield bytes.subarray(0, bytes.length / 2);
         queueMicrotask(() => abort.abort(new Error('stopped')));
         await new Promise(() => undefined);
       }
-      const options = { to: join(folder, 'db'), keys: [keyOf(1)], signal: abort.signal };
+      const options = { to: join(directory, 'db'), keys: [keyOf(1)], signal: abort.signal };
       await expect(unpackSnapshot(hanging(), options)).rejects.toThrow('stopped');
-      expect(await readdir(folder)).toEqual([]);
+      expect(await readdir(directory)).toEqual([]);
     },
   );
 });

@@ -47,17 +47,24 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
     report,
     shown,
     readOften,
-    follows: (more: object) => {
-      const changes = { snapshotId: 's1', revision: 900, waits: false, ...more };
+    follows: (overrides: object) => {
+      const changes = { snapshotId: 's1', revision: 900, waits: false, ...overrides };
       run.send({ type: 'changes.followed', atMs: nowMs, changes });
       step();
     },
     reads: (
       revision: number,
-      { coveredMs = nowMs, ...more } = {} as { coveredMs?: number } & Partial<RestorePoints>,
+      { coveredMs = nowMs, ...overrides } = {} as { coveredMs?: number } & Partial<RestorePoints>,
     ) => {
       const points = [{ snapshotId: 's1', revision, coveredMs }];
-      read = { lineage: 'l1', atMs: nowMs, isOverdue: false, points, damaged: new Map(), ...more };
+      read = {
+        lineage: 'l1',
+        atMs: nowMs,
+        isOverdue: false,
+        points,
+        damaged: new Map(),
+        ...overrides,
+      };
     },
   };
 }
@@ -84,14 +91,14 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect(describeBackup({ snapshots: shown() })).toBe(
     'UNHEALTHY, 2m behind (restorable up to revision 900, unhealthy after 40s)',
   );
-  const sentenceOf = (restorableRevision: number | null, checkedAgoMs: number) => {
+  const messageOf = (restorableRevision: number | null, checkedAgoMs: number) => {
     const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];
     return describeBackup({
       snapshots: report && { ...report, health: { ...health, restorableRevision, checkedAgoMs } },
     });
   };
-  expect(sentenceOf(12, 56_000)).toMatch(/^was up to date 56s ago \(revision 12\)/);
-  expect(sentenceOf(null, 0)).toBe('waiting for the first snapshot');
+  expect(messageOf(12, 56_000)).toMatch(/^was up to date 56s ago \(revision 12\)/);
+  expect(messageOf(null, 0)).toBe('waiting for the first snapshot');
   run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
   expect(at(131, 905)).toBe(0);
   expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 905)');

@@ -37,9 +37,9 @@ const proof: SnapshotRestoreTest = {
 const pruned = { atMs: 2_000, kept: 7, removed: 2, refusal: null };
 
 /** A leader that is about to take its first snapshot. */
-const taking = () => settledVoter(withStore).elapse('snapshotPause');
-const withProof = (changes: Partial<SnapshotRestoreTest> = {}) =>
-  taking()
+const leaderTakingSnapshot = () => settledVoter(withStore).elapse('snapshotPause');
+const withRestoreTest = (changes: Partial<SnapshotRestoreTest> = {}) =>
+  leaderTakingSnapshot()
     .elapse('proofPause')
     .done('readProofs', { latest: { ...proof, ...changes }, ageMs: 1, newestId: 's-900' });
 const warningsOf = (run: ChartRun, wall?: string) =>
@@ -57,7 +57,7 @@ describe('the snapshot status of a node', () => {
   });
 
   test('has the chart’s state, and ages from the node’s clocks', () => {
-    const run = taking();
+    const run = leaderTakingSnapshot();
     expect(snapshotReport(run.snapshot, clock(0))?.state).toBe('taking');
     run.done('takeSnapshot', taken).done('thinStore', pruned);
     run.elapse('proofPause').done('readProofs', { latest: proof, ageMs: 1, newestId: 's-900' });
@@ -87,7 +87,7 @@ describe('the snapshot status of a node', () => {
 
 describe('an operator is warned', () => {
   test('while snapshots fail, with the number of failures', () => {
-    const run = taking().fails('takeSnapshot');
+    const run = leaderTakingSnapshot().fails('takeSnapshot');
     expect(warningsOf(run)).toEqual([
       'the last snapshot failed (the cluster is not affected, rule S19): takeSnapshot failed',
     ]);
@@ -99,13 +99,13 @@ describe('an operator is warned', () => {
   });
 
   test('of a failed restore test', () => {
-    expect(warningsOf(withProof({ outcome: 'failed', sentence: 'a hash differs.' }))).toEqual([
-      'snapshot s-800 failed its restore test: a hash differs.',
-    ]);
+    expect(warningsOf(withRestoreTest({ outcome: 'failed', sentence: 'a hash differs.' }))).toEqual(
+      ['snapshot s-800 failed its restore test: a hash differs.'],
+    );
   });
 
   test('only once of a failed restore test that the node also sees in the store', () => {
-    const run = withProof({ outcome: 'failed', sentence: 'a hash differs.' });
+    const run = withRestoreTest({ outcome: 'failed', sentence: 'a hash differs.' });
     const { warnings } = statusReport(run.snapshot, {
       processId: 1,
       stateSinceMs: 0,
@@ -121,7 +121,7 @@ describe('an operator is warned', () => {
   });
 
   test('when the last restore test is older than twice the interval', () => {
-    const run = withProof();
+    const run = withRestoreTest();
     const at = (wall: string) => snapshotReport(run.snapshot, clock(0, wall))?.proofOverdue;
     expect(at('2026-11-23T04:00:00Z')).toBe(false);
     expect(at('2026-11-23T04:00:01Z')).toBe(true);
@@ -131,20 +131,20 @@ describe('an operator is warned', () => {
   });
 
   test('when a restore test cannot be run', () => {
-    const run = taking().elapse('proofPause').fails('readProofs');
+    const run = leaderTakingSnapshot().elapse('proofPause').fails('readProofs');
     expect(warningsOf(run)).toEqual(['cannot run a restore test: readProofs failed']);
   });
 
   test('when retention refuses to prune', () => {
     const refusal = 'most of them would go';
-    const run = taking()
+    const run = leaderTakingSnapshot()
       .done('takeSnapshot', taken)
       .done('thinStore', { ...pruned, refusal });
     expect(warningsOf(run)).toEqual([`no snapshots were pruned: ${refusal}`]);
   });
 
   test('of nothing by a node that is no longer the leader', () => {
-    const run = taking().fails('takeSnapshot');
+    const run = leaderTakingSnapshot().fails('takeSnapshot');
     run.send(probed({ status: { code: 'deadline', message: 'no answer' } }));
     expect(snapshotReport(run.snapshot, clock(0))).toMatchObject({ state: 'idle', failures: 1 });
     expect(warningsOf(run)).toEqual([]);
@@ -161,11 +161,11 @@ test('reports the lag of the change log, and warns while changes are not uploade
   };
   const run = settledVoter(settings('a', { snapshots })).elapse('snapshotPause');
   run.done('takeSnapshot', taken).done('thinStore', { ...pruned, reachableFrom: provenAt });
-  const followed = (more: object) =>
+  const followed = (overrides: object) =>
     run.send({
       type: 'changes.followed',
       atMs: 0,
-      changes: { snapshotId: 's-900', revision: 905, waits: true, ...more },
+      changes: { snapshotId: 's-900', revision: 905, waits: true, ...overrides },
     });
   const storing = { monthly: { requests: 12_000, bytes: 5_000 } };
   const backupHealth = {

@@ -7,12 +7,12 @@ const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfter
 const own = settings('a', { snapshots: { ...snapshots, url: 'file:///mnt/bakcup' } });
 const storeUrl = 'file:///mnt/backup';
 
-function warningBeside(...peers: readonly ReturnType<typeof peer>[]): string | null {
+function warningWithPeers(...peers: readonly ReturnType<typeof peer>[]): string | null {
   return storeWarning({ ...initialContext(own), identity: identity('a'), peers });
 }
 
 test('warns when nodes use different backup stores, and names both', () => {
-  expect(warningBeside(peer('b', { storeUrl }), peer('c'))).toBe(
+  expect(warningWithPeers(peer('b', { storeUrl }), peer('c'))).toBe(
     'the nodes use different backup stores: a uses file:///mnt/bakcup, b uses ' +
       'file:///mnt/backup. Set the same --snapshot-backup-url on all nodes',
   );
@@ -21,5 +21,5 @@ test('warns when nodes use different backup stores, and names both', () => {
 test('does not warn about a peer that has failed, reports no store, or uses the same one', () => {
   const same = peer('d', { storeUrl: 'file:///mnt/bakcup' });
   const gone = peer('b', { storeUrl, liveness: 'failed' });
-  expect(warningBeside(gone, peer('c'), same)).toBeNull();
+  expect(warningWithPeers(gone, peer('c'), same)).toBeNull();
 });

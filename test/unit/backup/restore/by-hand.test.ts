@@ -29,15 +29,15 @@ async function emptyNode() {
 }
 
 test('S4: a declined restore keeps the staged data of an earlier one', async () => {
-  const parts = await emptyNode();
-  const { dataDir, stateDir } = parts.config;
+  const deps = await emptyNode();
+  const { dataDir, stateDir } = deps.config;
   const snapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9, isByHand: true } as const;
   const members = [{ nodeId: 'id-a', name: 'a', peerUrl: 'http://a:2380' }];
   const plan = { id: 'p1', coordinator: 'id-a', members, snapshot };
   await writeIdentity(stateDir, identity('a', { plan: { stage: 'launched', plan } }));
   const staging = join(dataDir, 'restoring');
   await mkdir(join(staging, plan.id, 'member'), { recursive: true });
-  const declined = withManualRestore(parts, async () => {
+  const declined = withManualRestore(deps, async () => {
     await writeFile(join(staging, 'fetched'), 'a snapshot');
     throw new Error('no');
   });

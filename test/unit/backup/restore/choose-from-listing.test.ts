@@ -6,9 +6,9 @@ import {
 } from '../../../../src/backup/restore/choose-from-listing.ts';
 import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import { BuiltBackup } from '../../../support/built-backup.ts';
+import { BackupFixture } from '../../../support/built-backup.ts';
 
-const built = new BuiltBackup();
+const built = new BackupFixture();
 const older = built.snapshot(100, { raftIndex: 200 });
 const newer = built.snapshot(150, { raftIndex: 250 });
 const backup = await built.reader();
@@ -61,8 +61,8 @@ test('S2: no snapshot is opened while one of its members is still reachable', as
 });
 
 test('S5: locally seen revisions count, even if the backup store lacks them', async () => {
-  const jumpsOf = async (parts: Partial<Parameters<typeof chooseFromListing>[1]>) =>
-    (await chooseFromListing(null, { ...store([]), ...parts })).choice.jumps;
+  const jumpsOf = async (deps: Partial<Parameters<typeof chooseFromListing>[1]>) =>
+    (await chooseFromListing(null, { ...store([]), ...deps })).choice.jumps;
   expect(await jumpsOf({})).toBeUndefined();
   expect(await jumpsOf({ ownRevision: 1_000_000_151 })).toBe(2);
   const lastSeen = { id: newer.id, lineage: 'elm', revision: 2_000_000_150 };
@@ -71,28 +71,28 @@ test('S5: locally seen revisions count, even if the backup store lacks them', as
 });
 
 test('R2: a restore that keeps failing says so, and names a point that it has tried', async () => {
-  const withLog = new BuiltBackup();
+  const withLog = new BackupFixture();
   const only = withLog.snapshot(10);
   await withLog.log(only, 30);
-  const sound = store([]);
+  const intact = store([]);
   const admit = async (plan) => {
-    if (plan.revision <= 17) return sound.admit(plan);
+    if (plan.revision <= 17) return intact.admit(plan);
     // The first guess at the last good revision is too high.
     throw new BrokenChangeLogError('The replay failed.', {
       lastGoodRevision: plan.revision === 30 ? 22 : 17,
       remedy: '',
     });
   };
-  const parts = { ...sound, backup: await withLog.reader(), admit };
-  await expect(chooseFromListing(null, parts)).rejects.toThrow(/^The replay failed\.$/);
-  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+  const deps = { ...intact, backup: await withLog.reader(), admit };
+  await expect(chooseFromListing(null, deps)).rejects.toThrow(/^The replay failed\.$/);
+  await expect(chooseFromListing(null, deps)).rejects.toMatchObject({
     message: expect.stringContaining('failed 2 times in the same way'),
     remedy: expect.stringContaining(`"e2d restore ${only.id}@17"`),
   });
 });
 
 test('S28: a requested restore that meets a damaged segment names a command that works', async () => {
-  const withLog = new BuiltBackup();
+  const withLog = new BackupFixture();
   const only = withLog.snapshot(10);
   await withLog.log(only, 30);
   withLog.objects.put(withLog.segmentKey(only, 21), 'damaged');
@@ -116,13 +116,13 @@ test('S28: a requested restore that meets a damaged segment names a command that
 });
 
 test('the command to skip a damaged snapshot includes the changes that can be replayed', async () => {
-  const withLog = new BuiltBackup();
+  const withLog = new BackupFixture();
   const first = withLog.snapshot(10, { usersMark: '1' });
   const second = withLog.snapshot(15, { usersMark: '2' });
   await withLog.log(first, 15);
   await withLog.log(second, 25);
-  const parts = { ...store([second.id], []), backup: await withLog.reader() };
-  await expect(chooseFromListing(null, parts)).rejects.toMatchObject({
+  const deps = { ...store([second.id], []), backup: await withLog.reader() };
+  await expect(chooseFromListing(null, deps)).rejects.toMatchObject({
     remedy: expect.stringContaining(`"e2d restore ${first.id}@25"`),
   });
 });

@@ -35,12 +35,12 @@ async function confirm({
     ...(leader === undefined ? {} : { status: async () => ({ leaderId: leader }) as never }),
   });
   const clock = { ...resources.clock, setTimeout: (run: () => void) => void queueMicrotask(run) };
-  const asked = {
+  const deps = {
     own,
     host: { ...resources.host, vitalSigns: async () => signs },
     clock: { ...clock, clearTimeout: () => undefined } as never,
   };
-  const outcome = await confirmLoss(asked, { pid, hasServed }, new AbortController().signal).then(
+  const outcome = await confirmLoss(deps, { pid, hasServed }, new AbortController().signal).then(
     () => 'lost',
     ({ code, message }) => `${code}: ${message}`,
   );
@@ -77,7 +77,7 @@ test('refuses a rebuild if quorum is back, even if only at the second check', as
 });
 
 describe('a member of a lost cluster', () => {
-  const look = async (status: () => Promise<unknown>) => {
+  const checkAbsence = async (status: () => Promise<unknown>) => {
     const { resources } = await nodeOn({});
     const endpoints = scriptedPool(
       scriptedEndpoint('http://10.0.0.9:2379', { status: status as never }),
@@ -93,13 +93,13 @@ describe('a member of a lost cluster', () => {
     ['does not trust this node', refusing('unavailable', 'unable to verify the certificate')],
     ['requires authentication', refusing('unauthenticated', 'no user')],
   ])('S2: counts as present if it %s', async (_, status) => {
-    await expect(look(status)).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
+    await expect(checkAbsence(status)).rejects.toMatchObject({ code: 'E2D_DATA_AT_STAKE' });
   });
 
   test.each([
     ['nobody answers', refusing('unavailable', 'no connection')],
     ['another member has its address', async () => ({ memberId: 'm1' })],
   ])('counts as absent if %s', async (_, status) => {
-    await expect(look(status)).resolves.toBeNull();
+    await expect(checkAbsence(status)).resolves.toBeNull();
   });
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import type { Identity, LogEnd } from '../../../../machines/facts.ts';
 import { createEffects } from '../../../../src/node/effects.ts';
-import { hostSurvey, identity } from '../../../support/builders.ts';
+import { hostCheck, identity } from '../../../support/builders.ts';
 import { nodeOn } from '../../node/scripted-host.ts';
 
 const reason = { rule: 'S15', sentence: 'an operator has the cluster built anew' } as const;
@@ -19,7 +19,7 @@ async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnDa
   const choice = { id: 'data-of-a1', sha256: 'ff', revision: 9, replaces: 'l1' };
   const host = {
     ...resources.host,
-    surveyData: async () => hostSurvey({ data }),
+    surveyData: async () => hostCheck({ data }),
     chooseSnapshot: async () => {
       // Writes that arrive while the copy is made may or may not be included in it.
       data = to;
@@ -69,10 +69,10 @@ test('data that is still in place is reused without being moved', async () => {
     isRebuild: true,
   } as const;
   const plan = { id: 'p1', coordinator: 'id-a', members: [], snapshot };
-  const left: Identity = identity('a', { plan: { stage: 'launched', plan } });
-  const { resources, written } = await nodeOn({ identity: left, isStaged: true });
+  const interrupted: Identity = identity('a', { plan: { stage: 'launched', plan } });
+  const { resources, written } = await nodeOn({ identity: interrupted, isStaged: true });
   const host = { ...resources.host, readOwner: async () => owner };
-  const back = await createEffects({ ...resources, host }).takeDataBack({ reason }, signal);
-  expect(back).toMatchObject({ ...owner, lineage: 'l1', plan: null });
-  expect(written).toEqual([back]);
+  const recovered = await createEffects({ ...resources, host }).takeDataBack({ reason }, signal);
+  expect(recovered).toMatchObject({ ...owner, lineage: 'l1', plan: null });
+  expect(written).toEqual([recovered]);
 });

@@ -26,11 +26,11 @@ test('finds the peers of a member by its address, even if etcd stored no client 
 });
 
 test('a restore excludes the other members, unless they are restored with it (S2)', async () => {
-  const here = await at('10.0.0.1');
+  const local = await at('10.0.0.1');
   const own = { peerUrl: 'http://10.0.0.1:2380' };
-  expect(peersLeftOut(members, [own], here)).toEqual(['n2 at http://10.0.0.2:2380']);
-  expect(peersLeftOut(members, [own, { peerUrl: 'http://10.0.0.2:2380' }], here)).toEqual([]);
-  expect(peersLeftOut(members.slice(0, 1), [own], here)).toEqual([]);
+  expect(peersLeftOut(members, [own], local)).toEqual(['n2 at http://10.0.0.2:2380']);
+  expect(peersLeftOut(members, [own, { peerUrl: 'http://10.0.0.2:2380' }], local)).toEqual([]);
+  expect(peersLeftOut(members.slice(0, 1), [own], local)).toEqual([]);
 });
 
 test('a separate machine has no peers, so a restore drill can continue', async () => {

@@ -8,11 +8,11 @@ import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { previewPlan } from '../../../../src/cli/restore/chosen-moment.ts';
 import { textWithRemedy } from '../../../../src/errors/e2d-error.ts';
 import { parseRestorePoints } from '../../../../src/simulation/operator/choose-backup.ts';
-import { BuiltBackup, second } from '../../../support/built-backup.ts';
+import { BackupFixture, second } from '../../../support/built-backup.ts';
 
 /** One node stored 16-20 in one segment, and another stored 16 to 19 one by one. */
 async function storedTwice(damaged: readonly (readonly [number, number])[]) {
-  const built = new BuiltBackup();
+  const built = new BackupFixture();
   const record = built.snapshot(10);
   await built.log(record, 25);
   built.snapshot(10, record);

@@ -37,16 +37,20 @@ test('the replaced lineage does not affect the plan id, because other nodes may 
 });
 
 test('S5: revisions are raised above those of the store, and of a node restored alone', () => {
-  const raised = (of: typeof members, ownRevision: number | null, ...lineages: string[]) => {
+  const jumpsFor = (
+    planMembers: typeof members,
+    ownRevision: number | null,
+    ...lineages: string[]
+  ) => {
     const entries = lineages.map((lineage) => buildEntry({ lineage, revision: 1_000_000_084 }));
     return withManualRevisionBump(
-      { token: 'token', members: of, snapshot },
+      { token: 'token', members: planMembers, snapshot },
       { ownRevision, entries },
     ).jumps;
   };
-  expect(raised(members.slice(1), 1_000_000_084)).toBe(2);
-  expect(raised(members, null, 'elm')).toBe(2);
+  expect(jumpsFor(members.slice(1), 1_000_000_084)).toBe(2);
+  expect(jumpsFor(members, null, 'elm')).toBe(2);
   // If one of several nodes used what only it can see, it would start at a different revision.
-  expect(raised(members, 1_000_000_084)).toBeUndefined();
-  expect(raised(members, null, plan.id)).toBeUndefined();
+  expect(jumpsFor(members, 1_000_000_084)).toBeUndefined();
+  expect(jumpsFor(members, null, plan.id)).toBeUndefined();
 });

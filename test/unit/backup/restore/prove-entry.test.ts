@@ -21,7 +21,7 @@ const binaries: EtcdBinaries = {
   origin: 'bin-dir',
 };
 
-async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
+async function startRestoreTest(contentBytes: number, etcdVersion = binaries.version) {
   const workDir = await mkdtemp(join(tmpdir(), 'e2d-proof-room-'));
   onTestFinished(() => rm(workDir, { recursive: true, force: true }));
   const snapshots: OpenSnapshots = {
@@ -46,7 +46,7 @@ async function proofOf(contentBytes: number, etcdVersion = binaries.version) {
 test('a restore test does not start if etcd would lack disk space to rewrite its database (S19)', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
   // The restore test alone would fit: it writes the database twice.
-  const { proof, workDir } = await proofOf(0.4 * bavail * bsize);
+  const { proof, workDir } = await startRestoreTest(0.4 * bavail * bsize);
   await expect(proof).rejects.toMatchObject({ code: 'E2D_DISK_FULL' });
   expect(await readdir(workDir)).toEqual([]);
 });
@@ -54,12 +54,12 @@ test('a restore test does not start if etcd would lack disk space to rewrite its
 test('a restore test with enough disk space starts and fetches the snapshot', async () => {
   const { bavail, bsize } = await statfs(tmpdir());
   // The test needs space for two copies of the database, and etcd needs one more.
-  const { proof } = await proofOf(0.26 * bavail * bsize);
+  const { proof } = await startRestoreTest(0.26 * bavail * bsize);
   await expect(proof).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
 });
 
 test('an etcd older than the snapshot’s version does not run the restore test (S23)', async () => {
-  const { proof, workDir } = await proofOf(1_000, '3.7.1');
+  const { proof, workDir } = await startRestoreTest(1_000, '3.7.1');
   await expect(proof).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_NEWER' });
   expect(await readdir(workDir)).toEqual([]);
 });

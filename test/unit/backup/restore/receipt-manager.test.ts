@@ -13,7 +13,7 @@ beforeEach(async () => {
   stateDir = await mkdtemp(join(tmpdir(), 'e2d-receipt-'));
   problems = [];
   const clock = { wallTime: () => new Date('2026-11-21T10:00:01.900Z') };
-  manager = new ReceiptManager({ stateDir, clock, onProblem: (told) => problems.push(told) });
+  manager = new ReceiptManager({ stateDir, clock, onProblem: (message) => problems.push(message) });
 });
 afterEach(() => rm(stateDir, { recursive: true }));
 
@@ -70,9 +70,9 @@ test('only the coordinator records the fresh snapshot, and only for a rollback',
 
 test('the extra fields of a manual restore’s receipt are preserved', async () => {
   await manager.begin(installed());
-  const begun = (await manager.read('l1'))?.receipt;
-  if (begun === undefined) throw new Error('there is a receipt');
-  await writeReceipt(stateDir, { ...begun, kind: 'byHand', from: '/a/file' } as typeof begun);
+  const pending = (await manager.read('l1'))?.receipt;
+  if (pending === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...pending, kind: 'byHand', from: '/a/file' } as typeof pending);
   await manager.conclude(record, { clusterId: 'c1', revision: 9 });
   expect((await manager.read('l1'))?.receipt).toMatchObject({
     from: '/a/file',
@@ -82,9 +82,9 @@ test('the extra fields of a manual restore’s receipt are preserved', async () 
 
 test('a manual restore that e2d finishes keeps its receipt and lists what was moved aside', async () => {
   await manager.begin({ ...installed(), movedTo: null });
-  const begun = (await manager.read('l1'))?.receipt;
-  if (begun === undefined) throw new Error('there is a receipt');
-  await writeReceipt(stateDir, { ...begun, kind: 'byHand', from: '/a/file' } as typeof begun);
+  const pending = (await manager.read('l1'))?.receipt;
+  if (pending === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...pending, kind: 'byHand', from: '/a/file' } as typeof pending);
   await manager.begin(installed({ ...snapshot, isByHand: true }));
   expect((await manager.read('l1'))?.receipt).toMatchObject({
     kind: 'byHand',

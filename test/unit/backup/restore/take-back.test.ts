@@ -9,15 +9,15 @@ const now = new Date('2026-12-01T10:00:00Z');
 const restored = 'member.20261201T095900Z.restored';
 
 function dataDirWith(...names: readonly string[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'take-back-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const ofMember = walFrame([0x08, 1, 0x10, 7, 0x1a, 4, 0x08, 3, 0x10, 5]);
+  const directory = mkdtempSync(join(tmpdir(), 'take-back-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const memberFrame = walFrame([0x08, 1, 0x10, 7, 0x1a, 4, 0x08, 3, 0x10, 5]);
   for (const name of names) {
-    mkdirSync(join(folder, name, 'wal'), { recursive: true });
-    const log = Buffer.concat([walFrame([0x08, 4, 0x10, 0]), ofMember, Buffer.alloc(64)]);
-    writeFileSync(join(folder, name, 'wal', '0000000000000000-0000000000000000.wal'), log);
+    mkdirSync(join(directory, name, 'wal'), { recursive: true });
+    const log = Buffer.concat([walFrame([0x08, 4, 0x10, 0]), memberFrame, Buffer.alloc(64)]);
+    writeFileSync(join(directory, name, 'wal', '0000000000000000-0000000000000000.wal'), log);
   }
-  return folder;
+  return directory;
 }
 
 test('moves the data from before a restore back into place', async () => {

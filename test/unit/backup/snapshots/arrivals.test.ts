@@ -7,19 +7,21 @@ import {
 const minute = 60_000;
 
 /** The result of each check, on a node that takes a snapshot every minute. */
-function told(looks: readonly (readonly [atMinute: number, revision: number, newest: number])[]) {
+function overdueResults(
+  checks: readonly (readonly [atMinute: number, revision: number, newest: number])[],
+) {
   const arrivals = new SnapshotArrivalWatch(minute);
-  return looks.map(([atMinute, revision, newest]) => {
-    const look: StoreObservation = {
+  return checks.map(([atMinute, revision, newest]) => {
+    const observation: StoreObservation = {
       newest: newest === 0 ? null : { id: `s${newest}`, revision: newest },
       revision,
       nowMs: atMinute * minute,
     };
-    return arrivals.overdueMs(look);
+    return arrivals.overdueMs(observation);
   });
 }
 
-test.each<[string, Parameters<typeof told>[0], boolean]>([
+test.each<[string, Parameters<typeof overdueResults>[0], boolean]>([
   [
     'every snapshot arrived on time',
     [
@@ -64,6 +66,6 @@ test.each<[string, Parameters<typeof told>[0], boolean]>([
     ],
     false,
   ],
-])('detects whether a new snapshot is overdue: %s', (_, looks, isOverdue) => {
-  expect(told(looks).at(-1) !== null).toBe(isOverdue);
+])('detects whether a new snapshot is overdue: %s', (_, checks, isOverdue) => {
+  expect(overdueResults(checks).at(-1) !== null).toBe(isOverdue);
 });

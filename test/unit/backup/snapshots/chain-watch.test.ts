@@ -17,7 +17,7 @@ const segment = (first: number, last: number) =>
 const idle = (revision: number, atMs: number) =>
   coverageRecordKey(start, { kind: 'idle', revision, mark, atMs });
 
-function watched() {
+function createPoller() {
   const watch = new ChangeLogTracker();
   const keys: string[] = [];
   let listed = 0;
@@ -35,20 +35,20 @@ function watched() {
 }
 
 test('each idle record is listed once', async () => {
-  const look = watched();
-  await look(segment(101, 110), idle(110, 2_000));
-  expect(await look(idle(110, 3_000))).toEqual({ revision: 110, coveredMs: 3_000, listed: 1 });
-  expect(await look()).toMatchObject({ listed: 0 });
+  const poll = createPoller();
+  await poll(segment(101, 110), idle(110, 2_000));
+  expect(await poll(idle(110, 3_000))).toEqual({ revision: 110, coveredMs: 3_000, listed: 1 });
+  expect(await poll()).toMatchObject({ listed: 0 });
 });
 
 test('a change log reaches up to its first gap', async () => {
-  const look = watched();
-  expect(await look(segment(101, 110), segment(121, 130))).toMatchObject({ revision: 110 });
-  expect(await look(segment(131, 140))).toMatchObject({ revision: 110, listed: 1 });
+  const poll = createPoller();
+  expect(await poll(segment(101, 110), segment(121, 130))).toMatchObject({ revision: 110 });
+  expect(await poll(segment(131, 140))).toMatchObject({ revision: 110, listed: 1 });
 });
 
 test('a segment that sorts before the listed names is not taken for a gap', async () => {
-  const look = watched();
-  await look(segment(101, 105), segment(106, 110), idle(110, 2_000));
-  expect(await look(segment(106, 125), segment(126, 130))).toMatchObject({ revision: 130 });
+  const poll = createPoller();
+  await poll(segment(101, 105), segment(106, 110), idle(110, 2_000));
+  expect(await poll(segment(106, 125), segment(126, 130))).toMatchObject({ revision: 130 });
 });

@@ -19,18 +19,18 @@ test('lists all snapshots again only if another node took the latest one', async
   };
   const catalogue = new Catalogue(store.open());
   const list = vi.spyOn(catalogue, 'list');
-  const toTake = new PreSnapshotLister();
-  const looks = async () => {
+  const lister = new PreSnapshotLister();
+  const listCalls = async () => {
     list.mockClear();
-    await toTake.list(catalogue, 'oak', bounds);
+    await lister.list(catalogue, 'oak', bounds);
     return list.mock.calls.map(([{ isLatestEnough = false }]) => isLatestEnough);
   };
   put(1);
-  expect(await looks()).toEqual([false]);
-  expect(await looks()).toEqual([true]);
-  toTake.recordTaken(put(2));
-  expect(await looks()).toEqual([true]);
+  expect(await listCalls()).toEqual([false]);
+  expect(await listCalls()).toEqual([true]);
+  lister.recordTaken(put(2));
+  expect(await listCalls()).toEqual([true]);
   put(3);
-  expect(await looks()).toEqual([true, false]);
-  expect(await looks()).toEqual([true]);
+  expect(await listCalls()).toEqual([true, false]);
+  expect(await listCalls()).toEqual([true]);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { RestorePlan, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { BuiltBackup, second, type Write } from '../../../support/built-backup.ts';
+import { BackupFixture, second, type Write } from '../../../support/built-backup.ts';
 import { randomRuns } from '../../../support/samples.ts';
 
 /** A revision that the cluster reached, and every write that it held then. */
@@ -14,7 +14,7 @@ interface State {
 
 /** A cluster and its backup, which random events act on. It shares no logic with the planner. */
 class World {
-  readonly store = new BuiltBackup();
+  readonly store = new BackupFixture();
   readonly states: State[] = [{ lineage: 'l0', revision: 1, sinceMs: second(0), writes: '' }];
   readonly snapshots: SnapshotRecord[] = [];
   readonly segments: { key: string; first: number; last: number }[] = [];
@@ -194,17 +194,17 @@ test.each(seeds)(
       // A new reader has listed nothing yet, and a reused one has listed more than it needs.
       if (world.below(4) === 0) backup = await world.store.reader();
       const outcome = await backup.plan(request, seeker);
-      const asked = JSON.stringify(request);
+      const label = JSON.stringify(request);
       if (outcome.kind === 'plan') {
-        expect([outcome.revision, await writesOf(outcome)], asked).toEqual([
+        expect([outcome.revision, await writesOf(outcome)], label).toEqual([
           state?.revision,
           state?.writes,
         ]);
         return;
       }
-      expect(isCovered, `${asked}: ${outcome.message}`).toBe(false);
-      expect(outcome.nearest.length, asked).toBeGreaterThan(0);
-      for (const { revision } of outcome.nearest) expect(world.covers(revision), asked).toBe(true);
+      expect(isCovered, `${label}: ${outcome.message}`).toBe(false);
+      expect(outcome.nearest.length, label).toBeGreaterThan(0);
+      for (const { revision } of outcome.nearest) expect(world.covers(revision), label).toBe(true);
     };
     const { newestStored } = world;
     await check({ kind: 'latest' }, world.stateOf(newestStored), world.covers(newestStored));

@@ -1,11 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { restoreTestStatus } from '../../../../src/backup/snapshots/proof-status.ts';
-import { buildEntry, buildProof, DAY_MS, HOUR_MS, NOW_MS } from '../catalogue/build-entries.ts';
+import {
+  buildEntry,
+  buildRestoreTest,
+  DAY_MS,
+  HOUR_MS,
+  NOW_MS,
+} from '../catalogue/build-entries.ts';
 
 const now = new Date(NOW_MS);
 
 function provenAt(atMs: number) {
-  return { ...buildProof('proven'), provenAt: new Date(atMs).toISOString() };
+  return { ...buildRestoreTest('proven'), provenAt: new Date(atMs).toISOString() };
 }
 
 describe('the restore test status of a lineage', () => {
@@ -19,13 +25,13 @@ describe('the restore test status of a lineage', () => {
   });
 
   test('uses the newest tested snapshot, even if a wrong clock dated an older test later', () => {
-    const [newest, proven, older] = [
+    const [newest, verified, older] = [
       buildEntry({ revision: 300 }),
       buildEntry({ revision: 200, proof: provenAt(NOW_MS - HOUR_MS) }),
       buildEntry({ revision: 100, proof: provenAt(NOW_MS + 300 * DAY_MS) }),
     ];
-    expect(restoreTestStatus([newest, proven, older], now)).toMatchObject({
-      latest: { snapshotId: proven.id },
+    expect(restoreTestStatus([newest, verified, older], now)).toMatchObject({
+      latest: { snapshotId: verified.id },
       ageMs: HOUR_MS,
       newestId: newest.id,
     });

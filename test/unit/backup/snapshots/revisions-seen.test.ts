@@ -10,8 +10,8 @@ import { load } from '../../config/machine.ts';
 const { signal } = new AbortController();
 
 async function managerOf(problems: string[], flags = {}) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-seen-'));
-  const store = join(folder, 'store');
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-seen-'));
+  const store = join(directory, 'store');
   await mkdir(store);
   const { snapshots: config } = await load({
     flags: { 'snapshot-backup-url': `file://${store}`, ...flags },
@@ -20,16 +20,16 @@ async function managerOf(problems: string[], flags = {}) {
   const manager = new StoreManager({
     config,
     clock: systemClock,
-    stateDir: folder,
+    stateDir: directory,
     binaries: () => Promise.reject(new Error('no etcd is needed')),
-    onProblem: (sentence) => problems.push(sentence),
-    node: { dataDir: join(folder, 'data'), env: { STATE_DIRECTORY: folder } },
+    onProblem: (message) => problems.push(message),
+    node: { dataDir: join(directory, 'data'), env: { STATE_DIRECTORY: directory } },
     lineage: async () => 'oak',
     revision: async () => null,
   });
   onTestFinished(async () => {
     await manager.close();
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
   return { manager, store };
 }

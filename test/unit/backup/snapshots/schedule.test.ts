@@ -5,21 +5,21 @@ test('each scheduled time fires once, after the offset, even if the wall clock c
   const minuteMs = 60_000;
   let [nowMs, wallMs] = [1_000, Date.UTC(2026, 10, 21, 2, 59)];
   const clock = { nowMs: () => nowMs, wallTime: () => new Date(wallMs) };
-  const pass = (ms: number) => {
+  const advance = (ms: number) => {
     nowMs += ms;
     wallMs += ms;
   };
   const schedule = new SnapshotSchedule('0 3 * * *', { clock, lateMs: 30_000 });
   expect(schedule.latestMs()).toBeNull();
-  pass(minuteMs);
+  advance(minuteMs);
   expect(schedule.latestMs()).toBeNull();
-  pass(minuteMs / 2);
+  advance(minuteMs / 2);
   const firstMs = nowMs;
   expect(schedule.latestMs()).toBe(firstMs);
   // The clock is set back. The same scheduled time must not fire again.
   wallMs -= 10 * minuteMs;
-  pass(11 * minuteMs);
+  advance(11 * minuteMs);
   expect(schedule.latestMs()).toBe(firstMs);
-  pass(24 * 60 * minuteMs);
+  advance(24 * 60 * minuteMs);
   expect(schedule.latestMs()).toBe(nowMs);
 });

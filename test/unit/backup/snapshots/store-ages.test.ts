@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { agesOf } from '../../../../src/backup/snapshots/store-watch.ts';
-import { buildEntry, buildProof, HOUR_MS, NOW_MS } from '../catalogue/build-entries.ts';
+import { buildEntry, buildRestoreTest, HOUR_MS, NOW_MS } from '../catalogue/build-entries.ts';
 
 const clock = { nowMs: () => 50_000, wallTime: () => new Date(NOW_MS) };
 
@@ -8,8 +8,8 @@ test('a snapshot that failed its restore test is not the newest verified one', (
   const takenBefore = (hours: number) => ({ takenAtMs: NOW_MS - hours * HOUR_MS });
   const own = [
     buildEntry(takenBefore(1)),
-    buildEntry({ ...takenBefore(2), proof: buildProof('failed') }),
-    buildEntry({ ...takenBefore(3), proof: buildProof('proven') }),
+    buildEntry({ ...takenBefore(2), proof: buildRestoreTest('failed') }),
+    buildEntry({ ...takenBefore(3), proof: buildRestoreTest('proven') }),
   ];
   expect(agesOf({ own, changes: null, atMs: 20_000 }, clock)).toEqual({
     newestAgeMs: HOUR_MS,

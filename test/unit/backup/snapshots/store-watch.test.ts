@@ -2,22 +2,22 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { OpenSnapshots } from '../../../../src/backup/snapshots/open-snapshots.ts';
 import { StoreWatch } from '../../../../src/backup/snapshots/store-watch.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
-import { buildEntry, buildProof } from '../catalogue/build-entries.ts';
+import { buildEntry, buildRestoreTest } from '../catalogue/build-entries.ts';
 
 /** Makes the watch poll the backup store without a pause until it is stopped. */
-const hasty: Clock = {
+const immediateClock: Clock = {
   ...systemClock,
   setTimeout: (run) => setImmediate(run),
   clearTimeout: (timer) => clearImmediate(timer as NodeJS.Immediate),
 };
 
 test('every node warns that the latest restore test failed, not only the leader', async () => {
-  const failed = buildEntry({ revision: 200, proof: buildProof('failed') });
+  const failed = buildEntry({ revision: 200, proof: buildRestoreTest('failed') });
   const listing = { entries: [buildEntry({ revision: 300 }), failed], unknown: [] };
   const watch = new StoreWatch(
     {
       config: { backupDelayMs: null, intervalMs: 60_000 },
-      clock: hasty,
+      clock: immediateClock,
       lineage: async () => failed.record.lineage,
       revision: async () => 300,
       onProblem: () => undefined,
@@ -32,8 +32,8 @@ test('every node warns that the latest restore test failed, not only the leader'
   expect(watch.warnings()).toEqual([]);
   watch.begin();
   await expect.poll(() => watch.warnings()).toHaveLength(1);
-  const said = `snapshot ${failed.id} failed its restore test: ${failed.proof?.sentence}`;
-  expect(watch.warnings()).toEqual([said]);
+  const warning = `snapshot ${failed.id} failed its restore test: ${failed.proof?.sentence}`;
+  expect(watch.warnings()).toEqual([warning]);
 });
 
 test('S1: a read that began before a new snapshot does not record the older one', async () => {
@@ -50,7 +50,7 @@ test('S1: a read that began before a new snapshot does not record the older one'
   const watch = new StoreWatch(
     {
       config: { backupDelayMs: null, intervalMs: 60_000 },
-      clock: hasty,
+      clock: immediateClock,
       lineage: async () => older.record.lineage,
       revision: takeSnapshotOnce,
       onProblem: () => undefined,

@@ -9,7 +9,7 @@ import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';
-import { revisionOf, stored } from '../chain/samples.ts';
+import { revisionOf, storeRevisions } from '../chain/samples.ts';
 
 const database = Buffer.alloc(8_192, 'keys');
 database.writeUInt32LE(0xed0cdaed, 16);
@@ -33,11 +33,11 @@ test('detects a rollback when the cluster is behind its stored changes', async (
   const objects = new MemoryStore();
   const from = { snapshotId: before.id, lineage: 'oak', revision: 100 };
   const changes = [101, 102, 103, 104, 105].map((revision) => revisionOf(revision));
-  await stored(objects, changes, { from, key: null });
+  await storeRevisions(objects, changes, { from, key: null });
   const catalogue = new Catalogue({ objects, single: async () => null });
   const config = { backupDelayMs: 5_000, compression: false, retention: before.record.retention };
   const snapshots = { catalogue, config, keys: [], encryptionKey: null } as unknown;
-  const told: string[] = [];
+  const messages: string[] = [];
   const take = async (revision: number, abandonedId: string | null = null) => {
     const { ordinal } = await takeAndUploadSnapshot(snapshots as OpenSnapshots, {
       lineage: 'oak',
@@ -49,13 +49,13 @@ test('detects a rollback when the cluster is behind its stored changes', async (
       abandonedId,
       seen: { entries: [before], unknown: [] },
       signal: new AbortController().signal,
-      onProblem: (sentence) => told.push(sentence),
+      onProblem: (message) => messages.push(message),
     });
     return ordinal;
   };
   expect(await take(105)).toBe(0);
-  expect(told).toEqual([]);
+  expect(messages).toEqual([]);
   expect(await take(104)).toBe(1);
-  expect(told).toEqual([expect.stringContaining('changes up to revision 105')]);
+  expect(messages).toEqual([expect.stringContaining('changes up to revision 105')]);
   expect(await take(110, before.id)).toBe(1);
 });

@@ -24,25 +24,29 @@ function hanging() {
 test('a third call waits until one of the first two finishes', async () => {
   const limits = new FileCallLimiter();
   const [one, two, three] = [hanging(), hanging(), hanging()];
-  const made = [one, two, three].map(({ call }) => limits.make(call));
+  const results = [one, two, three].map(({ call }) => limits.make(call));
   expect(three.call).not.toHaveBeenCalled();
   two.answer();
-  await made[1];
+  await results[1];
   expect(three.call).toHaveBeenCalled();
 });
 
 test('refuses new calls while one is overdue, and accepts them after it returns', async () => {
   const limits = new FileCallLimiter();
-  const [stuck, behind, later] = [hanging(), hanging(), hanging()];
+  const [stuck, queued, later] = [hanging(), hanging(), hanging()];
   const late = vi.fn();
-  const made = [limits.make(stuck.call, late), limits.make(stuck.call), limits.make(behind.call)];
-  const refused = Promise.all(made.map((one) => expect(one).rejects.toThrow(NoAnswer)));
+  const results = [
+    limits.make(stuck.call, late),
+    limits.make(stuck.call),
+    limits.make(queued.call),
+  ];
+  const refused = Promise.all(results.map((one) => expect(one).rejects.toThrow(NoAnswer)));
   vi.advanceTimersByTime(fileCallTimeoutMs);
   await refused;
   await expect(limits.make(later.call)).rejects.toThrow(NoAnswer);
   stuck.answer();
   await vi.waitFor(() => expect(late).toHaveBeenCalledOnce());
-  expect(behind.call).not.toHaveBeenCalled();
+  expect(queued.call).not.toHaveBeenCalled();
   expect(later.call).not.toHaveBeenCalled();
   expect(await limits.make(async () => 'there again')).toBe('there again');
 });

@@ -13,7 +13,7 @@ async function* megabytes(count: number): AsyncGenerator<Uint8Array> {
 }
 
 /** A file in its own directory. Its data syncs are counted and can be made to fail. */
-async function temporary(sync: () => Promise<void> = async () => undefined) {
+async function temporaryFile(sync: () => Promise<void> = async () => undefined) {
   const root = await mkdtemp(join(tmpdir(), 'e2d-file-writing-'));
   const { path, file } = await openTemporary(root, []);
   const datasync = file.datasync.bind(file);
@@ -28,7 +28,7 @@ async function temporary(sync: () => Promise<void> = async () => undefined) {
 }
 
 test('syncs a large body while writing it, not only at the end', async () => {
-  const { path, file, seen, end } = await temporary();
+  const { path, file, seen, end } = await temporaryFile();
   await writeBody(file, megabytes(40), { signal, guard });
   expect(seen.syncs).toBe(2);
   expect(seen.bytesAtFirst).toBeLessThanOrEqual(17 * megabyte);
@@ -39,20 +39,20 @@ test('syncs a large body while writing it, not only at the end', async () => {
 });
 
 test('stops writing when a sync fails', async () => {
-  const { file, seen, end } = await temporary(() => Promise.reject(new Error('EIO')));
+  const { file, seen, end } = await temporaryFile(() => Promise.reject(new Error('EIO')));
   await expect(writeBody(file, megabytes(200), { signal, guard })).rejects.toThrow('EIO');
   expect(seen.syncs).toBe(1);
   await end();
 });
 
 test('reports a failure of the last intermediate sync', async () => {
-  const { file, end } = await temporary(() => Promise.reject(new Error('EIO')));
+  const { file, end } = await temporaryFile(() => Promise.reject(new Error('EIO')));
   await expect(writeBody(file, megabytes(20), { signal, guard })).rejects.toThrow('EIO');
   await end();
 });
 
 test('refuses a file that reads back differently', async () => {
-  const { path, file, end } = await temporary();
+  const { path, file, end } = await temporaryFile();
   async function* damaged() {
     yield* megabytes(10);
     const other = await open(path, 'r+');
@@ -68,7 +68,7 @@ test('refuses a file that reads back differently', async () => {
 });
 
 test('refuses a file that is longer than what was written', async () => {
-  const { path, file, end } = await temporary();
+  const { path, file, end } = await temporaryFile();
   async function* lengthened() {
     yield* megabytes(2);
     const other = await open(path, 'r+');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { fileCallTimeoutMs } from '../../../../src/backup/store/call-limits.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
-import { anyTime, textOf } from '../../../support/store-contract.ts';
+import { defaultBounds, textOf } from '../../../support/store-contract.ts';
 
 /**
  * A backup store whose link calls block, as on a network share whose server is down. Each call
@@ -32,22 +32,22 @@ test('a hung share does not block local disk access, and is used again after it 
     await rm(folder, { recursive: true });
   });
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
-  const written = keys.map((key) => objects.create(key, textOf(key), anyTime()));
-  const silent = {
+  const written = keys.map((key) => objects.create(key, textOf(key), defaultBounds()));
+  const unreachable = {
     code: 'E2D_STORE_UNREACHABLE',
     message: expect.stringContaining('has not responded for 60 s'),
   };
-  const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(silent)));
+  const refused = Promise.all(written.map((one) => expect(one).rejects.toMatchObject(unreachable)));
   await expect.poll(() => link.mock.calls.length).toBe(2);
   expect(await readFile('/proc/self/stat', 'utf8')).not.toBe('');
   vi.advanceTimersByTime(fileCallTimeoutMs);
   await refused;
   expect(link).toHaveBeenCalledTimes(2);
-  await expect(objects.list('', anyTime())).rejects.toMatchObject(silent);
+  await expect(objects.list('', defaultBounds())).rejects.toMatchObject(unreachable);
   // Repeat the answer, because a thread that opens the pipe late has missed the earlier ones.
-  const listAfterAnswer = () => {
+  const unblockAndList = () => {
     answer();
-    return objects.list('', anyTime());
+    return objects.list('', defaultBounds());
   };
-  await expect.poll(listAfterAnswer).toEqual([]);
+  await expect.poll(unblockAndList).toEqual([]);
 });

@@ -7,7 +7,7 @@ const minuteMs = 60_000;
  * Provides key 1, then key 2 and so on, or always the key in `only`. The provider fails while
  * `isAway` is set, and does not respond while `hangs` is set.
  */
-function given(expiresInMs: number | null) {
+function setUp(expiresInMs: number | null) {
   const state = { nowMs: 0, opened: 0, isAway: false, hangs: false, only: '' };
   const late = new Set<() => void>();
   const timers = new Set<() => void>();
@@ -16,7 +16,8 @@ function given(expiresInMs: number | null) {
       if (state.isAway) throw new Error('away');
       state.opened += 1;
       const key = { accessKeyId: state.only || String(state.opened), secretAccessKey: 'x' };
-      if (state.hangs) return new Promise((give) => void late.add(() => give(async () => key)));
+      if (state.hangs)
+        return new Promise((deliver) => void late.add(() => deliver(async () => key)));
       if (expiresInMs === null) return async () => key;
       return async () => ({ ...key, expiration: new Date(state.nowMs + expiresInMs) });
     },
@@ -46,7 +47,7 @@ function given(expiresInMs: number | null) {
     await new Promise(setImmediate);
   };
   const answerLate = async () => {
-    for (const give of late) give();
+    for (const deliver of late) deliver();
     await new Promise(setImmediate);
   };
   return { state, credentials, source, keysAt, keyAt, endPatience, answerLate };
@@ -62,14 +63,14 @@ test.each([
     ['1', '1', '2'],
   ],
 ])('credentials %s', async (_, expiresInMs, minutes, expected) => {
-  const { keyAt } = given(expiresInMs);
+  const { keyAt } = setUp(expiresInMs);
   const keys: (string | undefined)[] = [];
   for (const minute of minutes) keys.push(await keyAt(minute));
   expect(keys).toEqual(expected);
 });
 
 test('keeps the credentials while the provider is unavailable', async () => {
-  const { state, keyAt } = given(null);
+  const { state, keyAt } = setUp(null);
   await keyAt(0);
   state.isAway = true;
   expect(await keyAt(6)).toBe('1');
@@ -78,16 +79,16 @@ test('keeps the credentials while the provider is unavailable', async () => {
 });
 
 test('waits for a renewal if the credentials have expired, but not if they have no expiry', async () => {
-  const session = given(60 * minuteMs);
+  const session = setUp(60 * minuteMs);
   await session.keyAt(0);
   expect(await session.keysAt(61)).toEqual(['2', '2']);
-  const lasting = given(null);
-  await lasting.keyAt(0);
-  expect(await lasting.keysAt(61)).toEqual(['1', '2']);
+  const permanent = setUp(null);
+  await permanent.keyAt(0);
+  expect(await permanent.keysAt(61)).toEqual(['1', '2']);
 });
 
 test('falls back to accepted credentials when the store rejects the new ones', async () => {
-  const { state, credentials, keyAt } = given(null);
+  const { state, credentials, keyAt } = setUp(null);
   await keyAt(0);
   credentials.accept('1');
   expect(await keyAt(6)).toBe('2');
@@ -99,7 +100,7 @@ test('falls back to accepted credentials when the store rejects the new ones', a
 });
 
 test('a rejection triggers a renewal, at most once a minute', async () => {
-  const { state, credentials, source, keyAt } = given(60 * minuteMs);
+  const { state, credentials, source, keyAt } = setUp(60 * minuteMs);
   await keyAt(0);
   expect(credentials.refuse('1')).toBe(false);
   expect(await keyAt(0.5)).toBe('1');
@@ -111,7 +112,7 @@ test('a rejection triggers a renewal, at most once a minute', async () => {
 });
 
 test('a hanging renewal times out and is retried', async () => {
-  const { state, source, keyAt, endPatience } = given(null);
+  const { state, source, keyAt, endPatience } = setUp(null);
   state.hangs = true;
   const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
   await endPatience();
@@ -123,7 +124,7 @@ test('a hanging renewal times out and is retried', async () => {
 });
 
 test('a late response is used for the next request', async () => {
-  const { state, source, endPatience, answerLate } = given(null);
+  const { state, source, endPatience, answerLate } = setUp(null);
   state.hangs = true;
   const denied = expect(source()).rejects.toMatchObject({ code: 'E2D_STORE_DENIED' });
   await endPatience();
@@ -133,7 +134,7 @@ test('a late response is used for the next request', async () => {
 });
 
 test('keeps using the credentials while a renewal hangs', async () => {
-  const { state, keyAt, endPatience } = given(null);
+  const { state, keyAt, endPatience } = setUp(null);
   await keyAt(0);
   state.hangs = true;
   expect(await keyAt(6)).toBe('1');

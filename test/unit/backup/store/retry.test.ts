@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { untilAborted, withRetries } from '../../../../src/backup/store/retry.ts';
 
-const never = new AbortController().signal;
-const quick = { signal: never, mayPass: () => true, minMs: 1, maxMs: 3 };
+const neverAborted = new AbortController().signal;
+const quick = { signal: neverAborted, mayPass: () => true, minMs: 1, maxMs: 3 };
 
 /** Fails `times` times, then returns the number of calls. */
 function failing(times: number) {
@@ -31,41 +31,41 @@ describe('retrying', () => {
   });
 
   test('rejects with the abort reason in the middle of a long delay', async () => {
-    const control = new AbortController();
+    const controller = new AbortController();
     const reason = new Error('shut down');
     const hour = 3_600_000;
     const mayPass = () => {
-      setImmediate(() => control.abort(reason));
+      setImmediate(() => controller.abort(reason));
       return true;
     };
-    const bounds = { signal: control.signal, mayPass, minMs: hour, maxMs: hour };
+    const bounds = { signal: controller.signal, mayPass, minMs: hour, maxMs: hour };
     await expect(withRetries(failing(9), bounds)).rejects.toBe(reason);
     await expect(withRetries(failing(0), bounds)).rejects.toBe(reason);
   });
 
   test('reports the abort rather than the failure that it caused', async () => {
-    const control = new AbortController();
+    const controller = new AbortController();
     const reason = new Error('shut down');
     const work = async () => {
-      control.abort(reason);
+      controller.abort(reason);
       throw new Error('socket closed');
     };
-    await expect(withRetries(work, { ...quick, signal: control.signal })).rejects.toBe(reason);
+    await expect(withRetries(work, { ...quick, signal: controller.signal })).rejects.toBe(reason);
   });
 });
 
 describe('waiting until an abort', () => {
   test('passes on the result or error of the work', async () => {
-    expect(await untilAborted(Promise.resolve(7), never)).toBe(7);
-    await expect(untilAborted(Promise.reject(new Error('no')), never)).rejects.toThrow('no');
+    expect(await untilAborted(Promise.resolve(7), neverAborted)).toBe(7);
+    await expect(untilAborted(Promise.reject(new Error('no')), neverAborted)).rejects.toThrow('no');
   });
 
   test('does not wait for work that hangs', async () => {
-    const control = new AbortController();
+    const controller = new AbortController();
     const reason = new Error('shut down');
-    const waiting = untilAborted(new Promise(() => undefined), control.signal);
-    control.abort(reason);
+    const waiting = untilAborted(new Promise(() => undefined), controller.signal);
+    controller.abort(reason);
     await expect(waiting).rejects.toBe(reason);
-    await expect(untilAborted(Promise.resolve(7), control.signal)).rejects.toBe(reason);
+    await expect(untilAborted(Promise.resolve(7), controller.signal)).rejects.toBe(reason);
   });
 });

@@ -2,28 +2,28 @@ import { describe, expect, test } from 'vitest';
 import { fileStoreError } from '../../../../src/backup/store/file-fault.ts';
 import { storeError } from '../../../../src/backup/store/store-error.ts';
 
-const fault = { place: 's3://b/p', doing: 'list "a/"' };
+const operation = { place: 's3://b/p', doing: 'list "a/"' };
 
 describe('a backup store error', () => {
   test('names the location, the operation and the cause', () => {
     const cause = new Error('connect ECONNREFUSED 127.0.0.1:9000.');
-    const error = storeError('unreachable', { ...fault, cause });
+    const error = storeError('unreachable', { ...operation, cause });
     expect(error.message).toBe(
       'Backup store s3://b/p: cannot list "a/": no response (connect ECONNREFUSED ' +
         '127.0.0.1:9000).',
     );
     expect(error).toMatchObject({ code: 'E2D_STORE_UNREACHABLE', exit: 1, cause });
-    expect(storeError('full', fault).message).toBe(
+    expect(storeError('full', operation).message).toBe(
       'Backup store s3://b/p: cannot list "a/": no space left.',
     );
   });
 
   test('has a default remedy and cause text, which the caller can override', () => {
-    expect(storeError('denied', fault).remedy).toContain('credentials');
-    expect(storeError('denied', { ...fault, remedy: 'Ask.' }).remedy).toBe('Ask.');
-    expect(storeError('denied', { ...fault, cause: new Error('x'), detail: 'y' }).message).toMatch(
-      /\(y\)\.$/,
-    );
+    expect(storeError('denied', operation).remedy).toContain('credentials');
+    expect(storeError('denied', { ...operation, remedy: 'Ask.' }).remedy).toBe('Ask.');
+    expect(
+      storeError('denied', { ...operation, cause: new Error('x'), detail: 'y' }).message,
+    ).toMatch(/\(y\)\.$/);
   });
 
   test.each([
@@ -37,18 +37,22 @@ describe('a backup store error', () => {
     ['EIO', 'FAILED'],
     ['ESTALE', 'FAILED'],
     ['', 'FAILED'],
-  ])('maps the system error %s to E2D_STORE_%s', (code, word) => {
+  ])('maps the system error %s to E2D_STORE_%s', (code, suffix) => {
     const cause = Object.assign(new Error('failed'), { code });
-    expect(fileStoreError(cause, fault.place, fault.doing).code).toBe(`E2D_STORE_${word}`);
+    expect(fileStoreError(cause, operation.place, operation.doing).code).toBe(
+      `E2D_STORE_${suffix}`,
+    );
   });
 
   test('suggests a systemd unit setting for a read-only file system', () => {
     const cause = Object.assign(new Error('failed'), { code: 'EROFS' });
-    expect(fileStoreError(cause, fault.place, fault.doing).remedy).toContain('ReadWritePaths=');
+    expect(fileStoreError(cause, operation.place, operation.doing).remedy).toContain(
+      'ReadWritePaths=',
+    );
   });
 
   test('is not wrapped a second time', () => {
-    const error = storeError('full', fault);
+    const error = storeError('full', operation);
     expect(fileStoreError(error, 'elsewhere', 'do it')).toBe(error);
   });
 });

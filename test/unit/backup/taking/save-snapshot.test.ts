@@ -17,13 +17,13 @@ import { MemoryStore } from '../../../support/memory-store.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';
 
 const id = '2026-11-21T10:00:00Z-000000012345-a1b2c3';
-const [begun, data, record, meta] = [
+const [uploadMarker, data, record, meta] = [
   'e2d.begun.json',
   'etcd.backup.gz',
   'e2d.json',
   '_etcd_backup.meta',
 ].map((name) => `${id}/${name}`) as [string, string, string, string];
-const files = [begun, data, record, meta];
+const files = [uploadMarker, data, record, meta];
 
 const database = Buffer.alloc(8_192, 'keys');
 database.writeUInt32LE(0xed0cdaed, 16);
@@ -60,7 +60,7 @@ function scriptedSource(pieces: readonly Buffer[] = [content]) {
   return { source, calls, streamSignals };
 }
 
-function optionsFor(objects: ObjectStore, more: Partial<SaveSnapshotOptions> = {}) {
+function optionsFor(objects: ObjectStore, overrides: Partial<SaveSnapshotOptions> = {}) {
   return {
     source: scriptedSource().source,
     store: { objects, single: async () => null },
@@ -79,16 +79,17 @@ function optionsFor(objects: ObjectStore, more: Partial<SaveSnapshotOptions> = {
     signal: new AbortController().signal,
     wallTime: () => new Date('2026-11-21T10:00:00.900Z'),
     randomSuffix: () => 'a1b2c3',
-    ...more,
+    ...overrides,
   } satisfies SaveSnapshotOptions;
 }
 
-type Act = 'create' | 'read' | 'remove';
+type Operation = 'create' | 'read' | 'remove';
 type Override = (key: string, real: () => Promise<unknown>) => Promise<unknown>;
 
 /** The in-memory backup store with one operation overridden. */
-function storeWith(memory: MemoryStore, act: Act, override: Override): ObjectStore {
-  const bent = (key: string, real: () => Promise<unknown>) => override(key, real) as Promise<never>;
+function storeWith(memory: MemoryStore, operation: Operation, override: Override): ObjectStore {
+  const intercept = (key: string, real: () => Promise<unknown>) =>
+    override(key, real) as Promise<never>;
   return {
     place: memory.place,
     list: (prefix, bounds) => memory.list(prefix, bounds),
@@ -97,15 +98,15 @@ function storeWith(memory: MemoryStore, act: Act, override: Override): ObjectSto
     read: (key, bounds) => memory.read(key, bounds),
     remove: (key, bounds) => memory.remove(key, bounds),
     close: () => memory.close(),
-    ...(act === 'create' && {
+    ...(operation === 'create' && {
       create: (key: string, body: AsyncIterable<Uint8Array>, bounds: Bounds) =>
-        bent(key, () => memory.create(key, body, bounds)),
+        intercept(key, () => memory.create(key, body, bounds)),
     }),
-    ...(act === 'read' && {
-      read: (key: string, bounds: Bounds) => bent(key, () => memory.read(key, bounds)),
+    ...(operation === 'read' && {
+      read: (key: string, bounds: Bounds) => intercept(key, () => memory.read(key, bounds)),
     }),
-    ...(act === 'remove' && {
-      remove: (key: string, bounds: Bounds) => bent(key, () => memory.remove(key, bounds)),
+    ...(operation === 'remove' && {
+      remove: (key: string, bounds: Bounds) => intercept(key, () => memory.remove(key, bounds)),
     }),
   };
 }
@@ -115,7 +116,7 @@ describe('saving a snapshot', () => {
     const memory = new MemoryStore();
     await saveSnapshot(optionsFor(memory));
     expect(memory.calls).toEqual([
-      `create ${begun}`,
+      `create ${uploadMarker}`,
       `create ${data}`,
       `read ${data}`,
       `create ${record}`,
@@ -142,14 +143,14 @@ describe('saving a snapshot', () => {
   });
 
   test('writes nothing if it is aborted while etcd computes the hash', async () => {
-    const stopping = new AbortController();
+    const controller = new AbortController();
     const hashKv = async () => {
-      stopping.abort(new Error('the leader changed'));
+      controller.abort(new Error('the leader changed'));
       throw new Error('aborted');
     };
     const source = { ...scriptedSource().source, hashKv };
     const memory = new MemoryStore();
-    const { signal } = stopping;
+    const { signal } = controller;
     const saving = saveSnapshot(optionsFor(memory, { source, withHashKv: true, signal }));
     await expect(saving).rejects.toThrow('the leader changed');
     expect(memory.calls).toEqual([]);
@@ -159,7 +160,7 @@ describe('saving a snapshot', () => {
     const known = { ...member, peerUrls: ['p'], clientUrls: ['c'], machine: 'i-1' };
     const past = { newest: buildEntry({ members: [known] }), isInDoubt: false };
     const options = optionsFor(new MemoryStore(), { past });
-    const named = async (machines?: Readonly<Record<string, string>>) => {
+    const machineIds = async (machines?: Readonly<Record<string, string>>) => {
       const describe = { ...options.describe, ...(machines && { machines }) };
       const saved = await saveSnapshot({
         ...options,
@@ -168,9 +169,12 @@ describe('saving a snapshot', () => {
       });
       return saved.members.map(({ machine }) => machine);
     };
-    expect(await named({ q: 'i-2' })).toEqual(['i-1', undefined]);
-    expect(await named({ p: '' }), 'it lives, and does not say').toEqual([undefined, undefined]);
-    expect(await named(), 'nobody says').toEqual([undefined, undefined]);
+    expect(await machineIds({ q: 'i-2' })).toEqual(['i-1', undefined]);
+    expect(await machineIds({ p: '' }), 'it lives, and does not say').toEqual([
+      undefined,
+      undefined,
+    ]);
+    expect(await machineIds(), 'nobody says').toEqual([undefined, undefined]);
   });
 
   test('writes metadata for both e2d and etcd-manager', async () => {
@@ -198,18 +202,18 @@ describe('saving a snapshot', () => {
       takenAtSeconds: Date.parse('2026-11-21T10:00:00Z') / 1_000,
       clusterSpec: { memberCount: 1, etcdVersion: '3.6.14' },
     });
-    expect(JSON.parse(memory.text(begun) ?? '')).toEqual({
+    expect(JSON.parse(memory.text(uploadMarker) ?? '')).toEqual({
       lineage: 'line',
       begunAt: '2026-11-21T10:00:00Z',
     });
   });
 
   test('reports progress', async () => {
-    const told: SaveProgress[] = [];
-    const onProgress = (progress: SaveProgress) => told.push(progress);
+    const updates: SaveProgress[] = [];
+    const onProgress = (progress: SaveProgress) => updates.push(progress);
     await saveSnapshot(optionsFor(new MemoryStore(), { onProgress, withHashKv: true }));
-    expect(told.map(({ phase }) => phase)).toEqual(['hashing', 'streaming', 'checking']);
-    const [, streamed, checked] = told;
+    expect(updates.map(({ phase }) => phase)).toEqual(['hashing', 'streaming', 'checking']);
+    const [, streamed, checked] = updates;
     expect(streamed).toMatchObject({ doneBytes: content.length, totalBytes: content.length });
     expect(checked?.doneBytes).toBe(checked?.totalBytes);
   });
@@ -236,9 +240,9 @@ describe('a rollback is detected by comparing with the newest snapshot of the li
 
 describe('a snapshot that fails', () => {
   const codes = ['E2D_STORE_UNREACHABLE', 'E2D_STORE_FULL'];
-  const places = files.flatMap((key) => codes.map((code) => [key, code] as const));
+  const cases = files.flatMap((key) => codes.map((code) => [key, code] as const));
 
-  test.each(places)('while %s is written (%s) is removed', async (key, code) => {
+  test.each(cases)('while %s is written (%s) is removed', async (key, code) => {
     const memory = new MemoryStore();
     memory.fail('create', code, { prefix: key });
     const { source, streamSignals } = scriptedSource();
@@ -334,15 +338,15 @@ describe('a snapshot that fails', () => {
 
   test.each(['create', 'read'] as const)(
     'because it is aborted during a %s is removed',
-    async (act) => {
-      for (const key of act === 'create' ? files : [data]) {
+    async (operation) => {
+      for (const key of operation === 'create' ? files : [data]) {
         const memory = new MemoryStore();
-        const stopping = new AbortController();
-        const store = storeWith(memory, act, (at, real) => {
-          if (at === key) stopping.abort(new Error('the leader changed'));
+        const controller = new AbortController();
+        const store = storeWith(memory, operation, (at, real) => {
+          if (at === key) controller.abort(new Error('the leader changed'));
           return real();
         });
-        const saving = saveSnapshot(optionsFor(store, { signal: stopping.signal }));
+        const saving = saveSnapshot(optionsFor(store, { signal: controller.signal }));
         await expect(saving).rejects.toThrow('the leader changed');
         expect(memory.keys).toEqual([]);
       }

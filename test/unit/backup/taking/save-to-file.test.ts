@@ -7,11 +7,11 @@ import { saveToFile } from '../../../../src/backup/taking/save-to-file.ts';
 import type { SnapshotSource } from '../../../../src/backup/taking/snapshot-source.ts';
 
 test('S19: aborts the save and etcd’s stream when the output file blocks etcd', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-save-'));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-save-'));
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(async () => {
     vi.useRealTimers();
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
   const streaming = vi.fn();
   async function* endless(signal: AbortSignal) {
@@ -27,7 +27,7 @@ test('S19: aborts the save and etcd’s stream when the output file blocks etcd'
     stream: async ({ signal }) => ({ totalBytes: 2, chunks: endless(signal) }),
     isSilent: async () => true,
   };
-  const path = join(folder, 'etcd.db');
+  const path = join(directory, 'etcd.db');
   const { signal } = new AbortController();
   const saving = expect(
     saveToFile({ source, path, compression: 'none', signal }),
@@ -38,5 +38,5 @@ test('S19: aborts the save and etcd’s stream when the output file blocks etcd'
   await expect.poll(() => streaming.mock.calls.length).toBeGreaterThan(0);
   await vi.advanceTimersByTimeAsync(15_000);
   await saving;
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(directory)).toEqual([]);
 });

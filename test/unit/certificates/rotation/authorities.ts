@@ -14,12 +14,12 @@ export const dayMs = 86_400_000;
 /** The current time in these tests. Certificates are valid before and after it. */
 export const now = new Date();
 
-export interface TestAuthority extends KeyPair {
+export interface TestCa extends KeyPair {
   readonly authority: Authority;
   readonly fingerprint: string;
 }
 
-export async function testAuthority(commonName: string): Promise<TestAuthority> {
+export async function testCa(commonName: string): Promise<TestCa> {
   const lifetimeMs = 400 * dayMs;
   const pair = await createCa({ algorithm: 'ecdsa-p256', commonName, lifetimeMs, now });
   return { ...pair, authority: openAuthority(pair), fingerprint: fingerprintOf(pair.certificate) };
@@ -32,7 +32,7 @@ export function fingerprintOf(certificate: string): string {
 }
 
 export async function issue(
-  { authority }: TestAuthority,
+  { authority }: TestCa,
   profile: 'server' | 'peer' | 'client',
   hosts: readonly string[] = ['127.0.0.1'],
 ): Promise<KeyPair> {
@@ -42,15 +42,15 @@ export async function issue(
 }
 
 export function rotationOf(
-  old: TestAuthority,
-  fresh: TestAuthority,
+  oldCa: TestCa,
+  newCa: TestCa,
   phase: RotationPhase = 'trust-both',
 ): Rotation {
   const at = now.toISOString();
-  const side = ({ certificate, fingerprint }: TestAuthority) => ({ certificate, fingerprint });
+  const side = ({ certificate, fingerprint }: TestCa) => ({ certificate, fingerprint });
   const id = randomUUID();
-  const change = { id, old: side(old), new: side(fresh) };
-  const warrant = signRotation(change, old.key);
+  const change = { id, old: side(oldCa), new: side(newCa) };
+  const warrant = signRotation(change, oldCa.key);
   return { ...change, phase, warrant, beganAt: at, phaseBeganAt: at };
 }
 

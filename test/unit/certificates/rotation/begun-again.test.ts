@@ -7,17 +7,17 @@ import {
   readRotationState,
 } from '../../../../src/certificates/rotation/carry-out-rotation.ts';
 import { writeRotationReport } from '../../../../src/etcd/pki/rotation-register.ts';
-import { issue, now, reportOf, rotationOf, testAuthority } from './authorities.ts';
-import { Keys } from './stage.ts';
+import { issue, now, reportOf, rotationOf, testCa } from './authorities.ts';
+import { FakeKeyspace } from './stage.ts';
 
-const [old, fresh] = [await testAuthority('old'), await testAuthority('new')];
-const { certificate } = await issue(fresh, 'peer');
+const [oldCa, newCa] = [await testCa('old'), await testCa('new')];
+const { certificate } = await issue(newCa, 'peer');
 const bounds = { timeoutMs: 1_000 };
 
 /** The CAs that each member still trusts after a restore erased the rotation state. */
 const trusted = {
-  a: [fresh.fingerprint],
-  c: [old.fingerprint, fresh.fingerprint],
+  a: [newCa.fingerprint],
+  c: [oldCa.fingerprint, newCa.fingerprint],
 };
 const members: readonly Member[] = Object.keys(trusted).map((name) => ({
   id: name,
@@ -28,53 +28,62 @@ const members: readonly Member[] = Object.keys(trusted).map((name) => ({
 }));
 
 test('a rotation restarted during drop-old advances to drop-old and cannot be aborted', async () => {
-  const endpoint = new Keys().endpoint(members, async () => undefined);
-  const parts = { endpoint, authority: fresh.authority, mayDropOld: true, now: () => now, bounds };
-  const told = async () => {
+  const endpoint = new FakeKeyspace().endpoint(members, async () => undefined);
+  const deps = { endpoint, authority: newCa.authority, mayDropOld: true, now: () => now, bounds };
+  const writeReports = async () => {
     const { rotation } = await readRotationState(endpoint, bounds);
     for (const [id, authorities] of Object.entries(trusted)) {
       const facts = { trusted: authorities, certificate };
-      const report = reportOf(rotation ?? rotationOf(old, fresh), facts);
+      const report = reportOf(rotation ?? rotationOf(oldCa, newCa), facts);
       await writeRotationReport(endpoint, id, { report, bounds });
     }
     const state = await readRotationState(endpoint, bounds);
-    return { ...state, rotation: state.rotation ?? rotationOf(old, fresh) };
+    return { ...state, rotation: state.rotation ?? rotationOf(oldCa, newCa) };
   };
 
-  await told();
-  expect(await beginRotation(await readRotationState(endpoint, bounds), old, parts)).toBe(true);
-  await expect(abortRotation(await told(), parts)).rejects.toThrow(
+  await writeReports();
+  expect(await beginRotation(await readRotationState(endpoint, bounds), oldCa, deps)).toBe(true);
+  await expect(abortRotation(await writeReports(), deps)).rejects.toThrow(
     /Cannot abort the CA rotation, .* already have certificates from the new CA .* \(a, c\)/,
   );
-  expect(await advanceRotation(await told(), parts)).toEqual({ kind: 'advance', to: 'reissue' });
-  expect(await advanceRotation(await told(), parts)).toEqual({ kind: 'advance', to: 'drop-old' });
-  expect(await advanceRotation(await told(), parts), 'until c trusts the new one alone').toEqual({
+  expect(await advanceRotation(await writeReports(), deps)).toEqual({
+    kind: 'advance',
+    to: 'reissue',
+  });
+  expect(await advanceRotation(await writeReports(), deps)).toEqual({
+    kind: 'advance',
+    to: 'drop-old',
+  });
+  expect(
+    await advanceRotation(await writeReports(), deps),
+    'until c trusts the new one alone',
+  ).toEqual({
     kind: 'wait',
   });
 });
 
 test('of two operators who read the same state, only one reissues the certificates', async () => {
-  const endpoint = new Keys().endpoint(members, async () => undefined);
-  const parts = { endpoint, authority: fresh.authority, mayDropOld: false, now: () => now, bounds };
+  const endpoint = new FakeKeyspace().endpoint(members, async () => undefined);
+  const deps = { endpoint, authority: newCa.authority, mayDropOld: false, now: () => now, bounds };
   const facts = {
-    trusted: [old.fingerprint, fresh.fingerprint],
-    certificate: (await issue(old, 'peer')).certificate,
+    trusted: [oldCa.fingerprint, newCa.fingerprint],
+    certificate: (await issue(oldCa, 'peer')).certificate,
   };
-  const reported = async () => {
+  const reportAll = async () => {
     const { rotation } = await readRotationState(endpoint, bounds);
-    const report = reportOf(rotation ?? rotationOf(old, fresh), facts);
+    const report = reportOf(rotation ?? rotationOf(oldCa, newCa), facts);
     for (const { id } of members) await writeRotationReport(endpoint, id, { report, bounds });
     const state = await readRotationState(endpoint, bounds);
-    return { ...state, rotation: state.rotation ?? rotationOf(old, fresh) };
+    return { ...state, rotation: state.rotation ?? rotationOf(oldCa, newCa) };
   };
 
-  await reported();
-  await beginRotation(await readRotationState(endpoint, bounds), old, parts);
-  expect(await advanceRotation(await reported(), parts)).toEqual({
+  await reportAll();
+  await beginRotation(await readRotationState(endpoint, bounds), oldCa, deps);
+  expect(await advanceRotation(await reportAll(), deps)).toEqual({
     kind: 'advance',
     to: 'reissue',
   });
-  const state = await reported();
-  expect(await advanceRotation(state, parts)).toMatchObject({ kind: 'reissue' });
-  expect(await advanceRotation(state, parts)).toEqual({ kind: 'overtaken' });
+  const state = await reportAll();
+  expect(await advanceRotation(state, deps)).toMatchObject({ kind: 'reissue' });
+  expect(await advanceRotation(state, deps)).toEqual({ kind: 'overtaken' });
 });

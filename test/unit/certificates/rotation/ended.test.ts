@@ -2,22 +2,22 @@ import { firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
 import { rotationKey } from '../../../../src/etcd/membership/keys.ts';
-import { issue, now, rotationOf, testAuthority } from './authorities.ts';
-import { Keys } from './stage.ts';
+import { issue, now, rotationOf, testCa } from './authorities.ts';
+import { FakeKeyspace } from './stage.ts';
 
-const [old, fresh] = [await testAuthority('old'), await testAuthority('new')];
-const both = `${old.certificate}${fresh.certificate}`;
+const [oldCa, newCa] = [await testCa('old'), await testCa('new')];
+const both = `${oldCa.certificate}${newCa.certificate}`;
 
 test.each([
-  ['done', fresh, old],
-  ['aborted', old, fresh],
+  ['done', newCa, oldCa],
+  ['aborted', oldCa, newCa],
 ] as const)(
   'after a rotation is %s, a CA that an operator adds back is kept, with a warning',
-  async (phase, kept, gone) => {
+  async (phase, kept, retired) => {
     const disk = new Map([['ca', both]]);
     disk.set('peer', (await issue(kept, 'peer')).certificate);
-    const own = new Keys().endpoint([], async () => undefined);
-    await own.put(rotationKey, JSON.stringify(rotationOf(old, fresh, phase)));
+    const own = new FakeKeyspace().endpoint([], async () => undefined);
+    await own.put(rotationKey, JSON.stringify(rotationOf(oldCa, newCa, phase)));
     const warnings: string[] = [];
     /** Runs one check of the follower, and returns the work that it finds. */
     const workOf = async (follower: RotationFollower) => {
@@ -32,7 +32,10 @@ test.each([
         trustOfEtcd: () => null,
         takeUp: async () => undefined,
         clock: { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined },
-        log: { info: () => undefined, warn: (said: unknown) => void warnings.push(String(said)) },
+        log: {
+          info: () => undefined,
+          warn: (warning: unknown) => void warnings.push(String(warning)),
+        },
         access: {
           read: async (path) => disk.get(path) ?? '',
           replace: async (files) => {
@@ -53,7 +56,7 @@ test.each([
       await follower.follow(phase === 'done' ? 'drop-old' : 'drop-new');
     }
     expect(disk.get('ca')).toBe(both);
-    const said = expect.stringContaining(`The retired CA ${gone.fingerprint} is back in`);
-    expect(warnings, 'once by each e2d').toEqual([said, said]);
+    const warning = expect.stringContaining(`The retired CA ${retired.fingerprint} is back in`);
+    expect(warnings, 'once by each e2d').toEqual([warning, warning]);
   },
 );

@@ -15,19 +15,19 @@ import { chainsTo } from '../../../../src/pki/examine.ts';
 import { readCertificates } from '../../../../src/pki/read-certificates.ts';
 import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
 import { randomRuns } from '../../../support/samples.ts';
-import { fingerprintOf, issue, now, type TestAuthority, testAuthority } from './authorities.ts';
-import { Keys, Stage } from './stage.ts';
+import { fingerprintOf, issue, now, type TestCa, testCa } from './authorities.ts';
+import { FakeKeyspace, Interleaver } from './stage.ts';
 
-const old = await testAuthority('old');
-const fresh = await testAuthority('new');
-const ofPeers = await testAuthority('peers');
+const oldCa = await testCa('old');
+const newCa = await testCa('new');
+const peerCa = await testCa('peers');
 const roles = ['server', 'peer', 'client'] as const;
 const bounds = { timeoutMs: 1_000 };
-const quiet = { info: () => undefined, warn: () => undefined };
+const silentLog = { info: () => undefined, warn: () => undefined };
 const clock = { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined };
 
-const sizes = [0, 1, 2];
-const members: readonly Member[] = sizes.map((index) => ({
+const indexes = [0, 1, 2];
+const members: readonly Member[] = indexes.map((index) => ({
   id: `a${index}`,
   name: `n${index}`,
   peerUrls: [`https://127.0.0.${index + 1}:2380`],
@@ -51,10 +51,10 @@ class TestMachine {
 
   static async make(index: number, { separatePeers }: { separatePeers: boolean }) {
     const machine = new TestMachine(separatePeers);
-    machine.disk.set('ca', old.certificate);
-    machine.disk.set('peer-ca', ofPeers.certificate);
+    machine.disk.set('ca', oldCa.certificate);
+    machine.disk.set('peer-ca', peerCa.certificate);
     for (const role of roles) {
-      const authority = separatePeers && role === 'peer' ? ofPeers : old;
+      const authority = separatePeers && role === 'peer' ? peerCa : oldCa;
       const pair = await issue(authority, role, [`127.0.0.${index + 1}`]);
       machine.disk.set(role, pair.certificate).set(`${role}.key`, pair.key);
     }
@@ -88,11 +88,11 @@ class TestMachine {
   }
 }
 
-const judged = new Map<string, boolean>();
+const trustCache = new Map<string, boolean>();
 function trusts(trusted: string, certificate: string): boolean {
   const key = `${certificate}${trusted}`;
-  const known = judged.get(key) ?? chainsTo(certificate, trusted);
-  judged.set(key, known);
+  const known = trustCache.get(key) ?? chainsTo(certificate, trusted);
+  trustCache.set(key, known);
   return known;
 }
 
@@ -112,9 +112,9 @@ function refusals(machines: readonly TestMachine[]): readonly string[] {
 }
 
 function addNode(
-  stage: Stage,
+  stage: Interleaver,
   machine: TestMachine,
-  { keys, index }: { keys: Keys; index: number },
+  { keys, index }: { keys: FakeKeyspace; index: number },
 ) {
   let follower: RotationFollower | null = null;
   let gate: () => Promise<void> = async () => undefined;
@@ -127,7 +127,7 @@ function addNode(
       trustOfEtcd: () => ({ clients: ids(machine.etcd.clients), peers: ids(machine.etcd.peers) }),
       takeUp: async () => machine.takeUp(),
       clock,
-      log: quiet,
+      log: silentLog,
       access: machine.access(() => gate()),
     });
   stage.add(
@@ -149,18 +149,18 @@ function addNode(
 async function operate(endpoint: EtcdEndpoint, mayAbort: () => boolean): Promise<void> {
   const state = await readRotationState(endpoint, bounds);
   const { rotation } = state;
-  const parts = { endpoint, now: () => now, bounds, authority: fresh.authority, mayDropOld: true };
-  if (rotation === null) await beginRotation(state, old, parts);
-  else if (rotation.phase === 'trust-both' && mayAbort()) await abortRotation(state, parts);
-  else await advanceRotation({ ...state, rotation }, parts);
+  const deps = { endpoint, now: () => now, bounds, authority: newCa.authority, mayDropOld: true };
+  if (rotation === null) await beginRotation(state, oldCa, deps);
+  else if (rotation.phase === 'trust-both' && mayAbort()) await abortRotation(state, deps);
+  else await advanceRotation({ ...state, rotation }, deps);
 }
 
 async function world(seed: number, { separatePeers = false, aborts = false } = {}) {
   const random = new SeededRandom(seed);
   const draw = (below: number) => random.integer(0, Math.max(0, below - 1));
-  const keys = new Keys();
-  const stage = new Stage();
-  const machines = await Promise.all(sizes.map((i) => TestMachine.make(i, { separatePeers })));
+  const keys = new FakeKeyspace();
+  const stage = new Interleaver();
+  const machines = await Promise.all(indexes.map((i) => TestMachine.make(i, { separatePeers })));
   for (const [index, machine] of machines.entries()) {
     addNode(stage, machine, { keys, index });
     stage.add(async () => machine.startEtcd());
@@ -168,21 +168,21 @@ async function world(seed: number, { separatePeers = false, aborts = false } = {
   for (let count = 0; count < 2; count += 1) {
     stage.add((turn) => operate(keys.endpoint(members, turn), () => aborts && draw(8) === 0));
   }
-  const look = () =>
+  const readState = () =>
     readRotationState(
       keys.endpoint(members, async () => undefined),
       bounds,
     );
   const steps = async (count: number, crashes: boolean, phases: Set<string>) => {
-    const everybody = Array.from({ length: stage.size }, (_, index) => index);
-    let awake: readonly number[] = everybody;
+    const allActors = Array.from({ length: stage.size }, (_, index) => index);
+    let awake: readonly number[] = allActors;
     for (let step = 0; step < count; step += 1) {
       // Pausing some actors for a long time lets the others run far ahead.
-      if (crashes && step % 40 === 0) awake = everybody.filter(() => draw(2) === 0);
+      if (crashes && step % 40 === 0) awake = allActors.filter(() => draw(2) === 0);
       const index = awake[draw(awake.length)] ?? draw(stage.size);
       if (crashes && draw(20) === 0) stage.crash(index);
       else await stage.step(index);
-      const { rotation } = await look();
+      const { rotation } = await readState();
       if (rotation !== null) phases.add(rotation.phase);
       expect(refusals(machines), `seed ${seed}, step ${step}, ${rotation?.phase}`).toEqual([]);
       if (rotation?.phase === 'done' || rotation?.phase === 'aborted') return rotation.phase;
@@ -192,7 +192,7 @@ async function world(seed: number, { separatePeers = false, aborts = false } = {
   return { machines, keys, steps };
 }
 
-async function live(seed: number, options: { separatePeers?: boolean; aborts?: boolean } = {}) {
+async function simulate(seed: number, options: { separatePeers?: boolean; aborts?: boolean } = {}) {
   const { machines, keys, steps } = await world(seed, options);
   const phases = new Set<string>();
   const early = await steps(400, true, phases);
@@ -204,46 +204,46 @@ function trustedIn(machine: TestMachine, path: string): readonly string[] {
   return readCertificates(machine.text(path)).map(({ fingerprint }) => fingerprint);
 }
 
-function shown(machines: readonly TestMachine[], by: TestAuthority): number {
+function countSignedBy(machines: readonly TestMachine[], ca: TestCa): number {
   const all = machines.flatMap((machine) => roles.map((role) => machine.text(role)));
-  return all.filter((certificate) => trusts(by.certificate, certificate)).length;
+  return all.filter((certificate) => trusts(ca.certificate, certificate)).length;
 }
 
 const seeds = Array.from({ length: randomRuns(3) }, (_, index) => index + 1);
 
 describe('every presented certificate stays trusted, wherever a crash happens', () => {
   test.each(seeds)('and only the new CA remains (%i)', async (seed) => {
-    const { machines, keys, end, phases } = await live(seed);
+    const { machines, keys, end, phases } = await simulate(seed);
     expect(end).toBe('done');
     expect(phases).toEqual(['trust-both', 'reissue', 'drop-old', 'done']);
     for (const machine of machines) {
-      expect(trustedIn(machine, 'ca')).toEqual([fingerprintOf(fresh.certificate)]);
+      expect(trustedIn(machine, 'ca')).toEqual([fingerprintOf(newCa.certificate)]);
     }
-    expect(shown(machines, fresh)).toBe(9);
+    expect(countSignedBy(machines, newCa)).toBe(9);
     expect(keys.texts.filter((text) => text.includes('PRIVATE KEY'))).toEqual([]);
   });
 
   test.each(seeds.slice(0, 2))('and a separate peer CA is kept (%i)', async (seed) => {
-    const { machines, end } = await live(seed, { separatePeers: true });
+    const { machines, end } = await simulate(seed, { separatePeers: true });
     expect(end).toBe('done');
     for (const machine of machines) {
-      expect(trustedIn(machine, 'ca')).toEqual([fingerprintOf(fresh.certificate)]);
-      expect(trustedIn(machine, 'peer-ca')).toEqual([fingerprintOf(ofPeers.certificate)]);
+      expect(trustedIn(machine, 'ca')).toEqual([fingerprintOf(newCa.certificate)]);
+      expect(trustedIn(machine, 'peer-ca')).toEqual([fingerprintOf(peerCa.certificate)]);
     }
-    expect([shown(machines, fresh), shown(machines, ofPeers)]).toEqual([6, 3]);
+    expect([countSignedBy(machines, newCa), countSignedBy(machines, peerCa)]).toEqual([6, 3]);
   });
 
   test.each(seeds.slice(0, 2))(
     'and only the old CA remains if the rotation is aborted (%i)',
     async (seed) => {
-      const { machines, end } = await live(seed, { aborts: true });
-      const only = end === 'done' ? fresh : old;
+      const { machines, end } = await simulate(seed, { aborts: true });
+      const only = end === 'done' ? newCa : oldCa;
       expect(['done', 'aborted']).toContain(end);
       for (const machine of machines) {
         expect(trustedIn(machine, 'ca')).toEqual([fingerprintOf(only.certificate)]);
         expect(readCertificates(machine.etcd.peers)).toHaveLength(1);
       }
-      expect(shown(machines, only)).toBe(9);
+      expect(countSignedBy(machines, only)).toBe(9);
     },
   );
 });

@@ -17,7 +17,7 @@ interface Actor {
 }
 
 /** Interleaves actors, one step at a time. A crashed actor never finishes its current run. */
-export class Stage {
+export class Interleaver {
   readonly #actors: Actor[] = [];
   #settled: () => void = () => undefined;
 
@@ -71,7 +71,7 @@ export class Stage {
 }
 
 /** A fake etcd key space that supports the transactions used in these tests. */
-export class Keys {
+export class FakeKeyspace {
   readonly #pairs = new Map<string, KeyValue>();
   #revision = 0;
 
@@ -82,14 +82,14 @@ export class Keys {
       put: async (key, value) => {
         await turn();
         this.#revision += 1;
-        this.#do({ kind: 'put', key, value });
+        this.#apply({ kind: 'put', key, value });
         return String(this.#revision);
       },
       transact: async ({ conditions, success, failure = [] }) => {
         await turn();
         this.#revision += 1;
         const succeeded = conditions.every((one) => this.#holds(one));
-        const found = (succeeded ? success : failure).map((one) => this.#do(one));
+        const found = (succeeded ? success : failure).map((one) => this.#apply(one));
         return { succeeded, found, revision: String(this.#revision) };
       },
     });
@@ -107,7 +107,7 @@ export class Keys {
       : (pair?.createRevision ?? '0') === condition.createRevision;
   }
 
-  #do(operation: Operation): readonly KeyValue[] {
+  #apply(operation: Operation): readonly KeyValue[] {
     const { key } = operation;
     const revision = String(this.#revision);
     if (operation.kind === 'put') {
@@ -120,13 +120,13 @@ export class Keys {
       });
       return [];
     }
-    const isMeant = (one: string) =>
+    const matches = (one: string) =>
       operation.kind === 'get' && operation.prefix === true
         ? one.startsWith(key)
         : operation.kind === 'delete' && operation.end !== undefined
           ? one >= key && one < operation.end
           : one === key;
-    const found = [...this.#pairs.values()].filter((pair) => isMeant(pair.key));
+    const found = [...this.#pairs.values()].filter((pair) => matches(pair.key));
     if (operation.kind === 'delete') for (const pair of found) this.#pairs.delete(pair.key);
     return operation.kind === 'get' ? found : [];
   }

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
 import { pkiNodesPrefix } from '../../../../src/etcd/membership/keys.ts';
 import { now } from './authorities.ts';
-import { Keys } from './stage.ts';
+import { FakeKeyspace } from './stage.ts';
 
 test('a node reports its trusted CAs once, and again if the report is deleted', async () => {
-  const keys = new Keys();
+  const keys = new FakeKeyspace();
   let takenUp = 0;
   const own = keys.endpoint([], async () => undefined);
   const follower = new RotationFollower({

@@ -6,42 +6,42 @@ import {
   progressOf,
   readMemberReports,
 } from '../../../../src/certificates/rotation/reported-parts.ts';
-import { fingerprintOf, issue, now, reportOf, rotationOf, testAuthority } from './authorities.ts';
+import { fingerprintOf, issue, now, reportOf, rotationOf, testCa } from './authorities.ts';
 
-const old = await testAuthority('old');
-const fresh = await testAuthority('new');
-const third = await testAuthority('third');
-const leaf = await issue(old, 'peer');
-const anew = fresh.authority.reissue(leaf.certificate, { trusted: old.certificate, now });
+const oldCa = await testCa('old');
+const newCa = await testCa('new');
+const thirdCa = await testCa('third');
+const leaf = await issue(oldCa, 'peer');
+const reissuedLeaf = newCa.authority.reissue(leaf.certificate, { trusted: oldCa.certificate, now });
 
 describe('a CA bundle', () => {
-  const rotation = rotationOf(old, fresh);
-  const remark = '# ours since 2024\n';
-  const both = `${remark}${old.certificate}${fresh.certificate}`;
+  const rotation = rotationOf(oldCa, newCa);
+  const comment = '# ours since 2024\n';
+  const both = `${comment}${oldCa.certificate}${newCa.certificate}`;
 
   test.each([
-    ['trust-both', `${remark}${old.certificate}`, both],
-    ['trust-both', `${remark}${old.certificate.trimEnd()}`, both],
+    ['trust-both', `${comment}${oldCa.certificate}`, both],
+    ['trust-both', `${comment}${oldCa.certificate.trimEnd()}`, both],
     // An old request that is written again must not bring back a removed CA.
-    ['trust-both', fresh.certificate, fresh.certificate],
-    ['drop-new', fresh.certificate, fresh.certificate],
+    ['trust-both', newCa.certificate, newCa.certificate],
+    ['drop-new', newCa.certificate, newCa.certificate],
     ['trust-both', both, both],
-    ['trust-both', third.certificate, third.certificate],
-    ['drop-old', both, `${remark}${fresh.certificate}`],
-    ['drop-old', old.certificate, fresh.certificate],
+    ['trust-both', thirdCa.certificate, thirdCa.certificate],
+    ['drop-old', both, `${comment}${newCa.certificate}`],
+    ['drop-old', oldCa.certificate, newCa.certificate],
     [
       'drop-old',
-      `${both}${third.certificate}`,
-      `${remark}${fresh.certificate}${third.certificate}`,
+      `${both}${thirdCa.certificate}`,
+      `${comment}${newCa.certificate}${thirdCa.certificate}`,
     ],
-    ['drop-new', both, `${remark}${old.certificate}`],
+    ['drop-new', both, `${comment}${oldCa.certificate}`],
   ] as const)('after %s', (work, before, after) => {
     expect(bundleAfter(work, before, rotation)).toBe(after);
   });
 });
 
 describe('the next rotation step', () => {
-  const [o, n] = [old.fingerprint, fresh.fingerprint];
+  const [o, n] = [oldCa.fingerprint, newCa.fingerprint];
   const member = {
     id: 'a1',
     name: 'n1',
@@ -49,14 +49,14 @@ describe('the next rotation step', () => {
     clientUrls: ['https://127.0.0.1:2379'],
     learner: false,
   };
-  const moveFor = (
+  const actionFor = (
     phase: Parameters<typeof rotationOf>[2],
     facts: Parameters<typeof reportOf>[1] | null,
-    over: { readonly reportedIn?: Parameters<typeof rotationOf>[2] } = {},
+    overrides: { readonly reportedIn?: Parameters<typeof rotationOf>[2] } = {},
   ) => {
-    const rotation = rotationOf(old, fresh, phase);
-    const told = { ...rotation, phase: over.reportedIn ?? rotation.phase };
-    const reports = new Map(facts === null ? [] : [['a1', reportOf(told, facts)]]);
+    const rotation = rotationOf(oldCa, newCa, phase);
+    const reported = { ...rotation, phase: overrides.reportedIn ?? rotation.phase };
+    const reports = new Map(facts === null ? [] : [['a1', reportOf(reported, facts)]]);
     const view = { rotation, reports, reissued: new Map(), members: [member] };
     return {
       move: nextRotationAction(rotation, readMemberReports(view, now)),
@@ -87,50 +87,55 @@ describe('the next rotation step', () => {
       { trusted: [o, n], certificate: '' },
       'certificates',
     ],
-    ['an unreadable report', 'reissue', { trusted: [o, n], certificate: bad() }, 'unheard'],
+    [
+      'an unreadable report',
+      'reissue',
+      { trusted: [o, n], certificate: invalidCertificate() },
+      'unheard',
+    ],
     [
       'files that still trust the old CA',
       'drop-old',
-      { trusted: [o, n], certificate: anew.certificate },
+      { trusted: [o, n], certificate: reissuedLeaf.certificate },
       'files',
     ],
     [
       'an etcd that still trusts the old CA',
       'drop-old',
-      { trusted: [n], etcd: [o, n], certificate: anew.certificate },
+      { trusted: [n], etcd: [o, n], certificate: reissuedLeaf.certificate },
       'etcd',
     ],
   ] as const)('waits for %s', (_, phase, facts, step) => {
-    expect(moveFor(phase, facts)).toEqual({ move: { kind: 'wait' }, steps: [step] });
+    expect(actionFor(phase, facts)).toEqual({ move: { kind: 'wait' }, steps: [step] });
   });
 
   test.each([
     ['trust-both', { trusted: [o, n], certificate }, 'reissue'],
-    ['reissue', { trusted: [o, n], certificate: anew.certificate }, 'drop-old'],
-    ['drop-old', { trusted: [n], certificate: anew.certificate }, 'done'],
+    ['reissue', { trusted: [o, n], certificate: reissuedLeaf.certificate }, 'drop-old'],
+    ['drop-old', { trusted: [n], certificate: reissuedLeaf.certificate }, 'done'],
     ['abort', { trusted: [o], certificate }, 'aborted'],
   ] as const)('from %s', (phase, facts, to) => {
-    expect(moveFor(phase, facts).move).toEqual({ kind: 'advance', to });
-    const before = moveFor(phase, facts, { reportedIn: 'aborted' });
+    expect(actionFor(phase, facts).move).toEqual({ kind: 'advance', to });
+    const before = actionFor(phase, facts, { reportedIn: 'aborted' });
     expect(before).toEqual({ move: { kind: 'wait' }, steps: ['unheard'] });
   });
 
   test('allows dropping the old CA only when every member presents certificates of the new one', () => {
-    const mayGo = (phase: 'trust-both' | 'reissue' | 'drop-old', shown: string) => {
-      const rotation = rotationOf(old, fresh, phase);
-      const report = reportOf(rotation, { trusted: [o, n], certificate: shown });
+    const mayDropOld = (phase: 'trust-both' | 'reissue' | 'drop-old', presented: string) => {
+      const rotation = rotationOf(oldCa, newCa, phase);
+      const report = reportOf(rotation, { trusted: [o, n], certificate: presented });
       const reports = new Map([['a1', report]]);
       const view = { rotation, reports, reissued: new Map(), members: [member] };
       return mayDropOldCa(rotation, readMemberReports(view, now));
     };
-    expect(mayGo('trust-both', certificate)).toBe(false);
-    expect(mayGo('reissue', certificate)).toBe(false);
-    expect(mayGo('reissue', anew.certificate)).toBe(true);
-    expect(mayGo('drop-old', anew.certificate)).toBe(true);
+    expect(mayDropOld('trust-both', certificate)).toBe(false);
+    expect(mayDropOld('reissue', certificate)).toBe(false);
+    expect(mayDropOld('reissue', reissuedLeaf.certificate)).toBe(true);
+    expect(mayDropOld('drop-old', reissuedLeaf.certificate)).toBe(true);
   });
 
   test('reissues a certificate that belongs to the member and verifies under the old CA', () => {
-    const { move } = moveFor('reissue', { trusted: [o, n], certificate });
+    const { move } = actionFor('reissue', { trusted: [o, n], certificate });
     expect(move).toMatchObject({
       kind: 'reissue',
       certificates: [{ member: 'n1', role: 'peer', fingerprint: fingerprintOf(certificate) }],
@@ -138,21 +143,21 @@ describe('the next rotation step', () => {
   });
 
   test('does not reissue a certificate for another host, from another CA, or after expiry', async () => {
-    const foreign = await issue(old, 'peer', ['10.9.9.9']);
-    const client = await issue(old, 'client');
+    const foreign = await issue(oldCa, 'peer', ['10.9.9.9']);
+    const client = await issue(oldCa, 'client');
     for (const one of [foreign, client]) {
       const facts = { trusted: [o, n], certificate: one.certificate };
-      expect(moveFor('reissue', facts)).toEqual({
+      expect(actionFor('reissue', facts)).toEqual({
         move: { kind: 'wait' },
         steps: ['certificates'],
       });
     }
-    const other = await issue(third, 'peer');
-    expect(moveFor('reissue', { trusted: [o, n], certificate: other.certificate }).move).toEqual({
+    const other = await issue(thirdCa, 'peer');
+    expect(actionFor('reissue', { trusted: [o, n], certificate: other.certificate }).move).toEqual({
       kind: 'advance',
       to: 'drop-old',
     });
-    const rotation = rotationOf(old, fresh, 'reissue');
+    const rotation = rotationOf(oldCa, newCa, 'reissue');
     const reports = new Map([['a1', reportOf(rotation, { trusted: [o, n], certificate })]]);
     const late = new Date(now.getTime() + 40 * 86_400_000);
     const view = { rotation, reports, reissued: new Map(), members: [member] };
@@ -162,11 +167,14 @@ describe('the next rotation step', () => {
 });
 
 test('a renewed CA with the same key accepts the existing certificates as new', async () => {
-  const rotation = rotationOf(old, old);
-  const report = reportOf(rotation, { trusted: [old.fingerprint], certificate: leaf.certificate });
+  const rotation = rotationOf(oldCa, oldCa);
+  const report = reportOf(rotation, {
+    trusted: [oldCa.fingerprint],
+    certificate: leaf.certificate,
+  });
   expect(readProgress(report, rotation).certificates).toEqual(['new']);
 });
 
-function bad(): string {
+function invalidCertificate(): string {
   return '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 }

@@ -16,7 +16,7 @@ function optionsOf(flags: Record<string, string>, members = three) {
 }
 
 /** The flags as kubeadm writes them. */
-const ofKubeadm = {
+const kubeadmFlags = {
   'advertise-client-urls': 'https://10.0.0.4:2379',
   'cert-file': '/etc/kubernetes/pki/etcd/server.crt',
   'client-cert-auth': 'true',
@@ -44,7 +44,7 @@ test('refuses to adopt a TLS member with plain HTTP', () => {
 
 describe('the options for adopting a member', () => {
   test('match the flags that kubeadm used', () => {
-    expect(optionsOf(ofKubeadm)).toEqual({
+    expect(optionsOf(kubeadmFlags)).toEqual({
       name: 'a',
       'data-dir': '/var/lib/etcd',
       host: '10.0.0.4',
@@ -66,7 +66,7 @@ describe('the options for adopting a member', () => {
 
   test('match the flags of etcd-manager, which has separate client and peer CAs', () => {
     const options = optionsOf({
-      ...ofKubeadm,
+      ...kubeadmFlags,
       'advertise-client-urls': 'https://10.0.0.4:4001',
       'listen-client-urls': 'https://0.0.0.0:4001',
       'trusted-ca-file': '/pki/clients/ca.crt',
@@ -88,10 +88,10 @@ describe('the options for adopting a member', () => {
   });
 
   test('advertise the peer host to clients instead of localhost', () => {
-    const hidden = { 'advertise-client-urls': 'http://localhost:2379' };
-    expect(optionsOf(hidden)['client-addr']).toBe(':2379');
-    const apart = { 'advertise-client-urls': 'https://10.1.0.4:4001' };
-    expect(optionsOf(apart)['client-addr']).toBe('10.1.0.4:4001');
+    const localhost = { 'advertise-client-urls': 'http://localhost:2379' };
+    expect(optionsOf(localhost)['client-addr']).toBe(':2379');
+    const separate = { 'advertise-client-urls': 'https://10.1.0.4:4001' };
+    expect(optionsOf(separate)['client-addr']).toBe('10.1.0.4:4001');
   });
 
   test('quote values that contain spaces', () => {
@@ -120,7 +120,7 @@ describe('the options for adopting a member', () => {
       [...three.slice(0, 2), listed('a', '10.0.0.6')],
       /members at https:\/\/10\.0\.0\.4:2380 and https:\/\/10\.0\.0\.6:2380 have the same name, "a"/,
     ],
-  ])('are refused for %s', (_, flags, members, told) => {
-    expect(() => optionsOf(flags, members)).toThrow(told);
+  ])('are refused for %s', (_, flags, members, message) => {
+    expect(() => optionsOf(flags, members)).toThrow(message);
   });
 });

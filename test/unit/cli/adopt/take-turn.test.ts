@@ -10,7 +10,10 @@ const value = JSON.stringify({ by: 'ann', why: 'moving racks' });
 const pause = { key: pauseKey, value, createRevision: '1', modRevision: '1' };
 
 /** The only member of a cluster. Records which leases were revoked. */
-function lonelyEtcd(found: Awaited<ReturnType<EtcdEndpoint['transact']>>['found'], isFull = false) {
+function singleMemberEtcd(
+  found: Awaited<ReturnType<EtcdEndpoint['transact']>>['found'],
+  isFull = false,
+) {
   const ended: string[] = [];
   const own = scriptedEndpoint('http://a:1', {
     grantLease: async () => {
@@ -25,7 +28,7 @@ function lonelyEtcd(found: Awaited<ReturnType<EtcdEndpoint['transact']>>['found'
 }
 
 test('S14: refuses to adopt by restart while the cluster is paused', async () => {
-  const { ended, leaving } = lonelyEtcd([[], [], [pause], []]);
+  const { ended, leaving } = singleMemberEtcd([[], [], [pause], []]);
   await expect(takeTurn(leaving, signal)).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
     message: expect.stringContaining('paused by ann (moving racks)'),
@@ -35,7 +38,7 @@ test('S14: refuses to adopt by restart while the cluster is paused', async () =>
 });
 
 test('S14: refuses to adopt by restart if the restart lock cannot be taken', async () => {
-  await expect(takeTurn(lonelyEtcd([], true).leaving, signal)).rejects.toMatchObject({
+  await expect(takeTurn(singleMemberEtcd([], true).leaving, signal)).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
     message: expect.stringContaining('the database is full'),
   });

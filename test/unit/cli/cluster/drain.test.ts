@@ -14,25 +14,25 @@ afterAll(() => rmSync(vcap, { recursive: true, force: true }));
 test.each([
   [['e2d-0'], ''],
   [['e2d-0', 'e2d-1', 'e2d-2'], 'node leave e2d-0 --yes --wait\n'],
-])('deleting a machine of %j removes its member, unless it is the last', (names, left) => {
+])('deleting a machine of %j removes its member, unless it is the last', (names, expectedCalls) => {
   const requiredSize = names.length;
-  const [shown = ''] = describeSize(
+  const [sizeLine = ''] = describeSize(
     { record: { lineage: 'oak', requiredSize }, orders: [] },
     names.map((name) => member(name)),
   );
-  for (const folder of ['jobs/e2d/config', 'packages/e2d/bin']) {
-    mkdirSync(join(vcap, folder), { recursive: true });
+  for (const directory of ['jobs/e2d/config', 'packages/e2d/bin']) {
+    mkdirSync(join(vcap, directory), { recursive: true });
   }
   const calls = join(vcap, 'calls');
   writeFileSync(calls, '');
   writeFileSync(join(vcap, 'jobs/e2d/config/e2d.yaml'), 'name: e2d-0\n');
   const e2d = `#!/bin/sh
-if [ "$1" = cluster ]; then echo '${shown}'; else echo "$1 $2 $3 $4 $5" | tee -a ${calls}; fi
+if [ "$1" = cluster ]; then echo '${sizeLine}'; else echo "$1 $2 $3 $4 $5" | tee -a ${calls}; fi
 `;
   writeFileSync(join(vcap, 'packages/e2d/bin/e2d'), e2d, { mode: 0o755 });
   const script = readProjectFile('docs/deploy/bosh/drain').replaceAll('/var/vcap', vcap);
   const env = { ...process.env, BOSH_JOB_NEXT_STATE: '{"persistent_disk":0}' };
-  const said = execFileSync('bash', ['-c', script], { env, stdio: ['ignore', 'pipe', 'ignore'] });
-  expect(said.toString()).toBe('0\n');
-  expect(readFileSync(calls, 'utf8')).toBe(left);
+  const output = execFileSync('bash', ['-c', script], { env, stdio: ['ignore', 'pipe', 'ignore'] });
+  expect(output.toString()).toBe('0\n');
+  expect(readFileSync(calls, 'utf8')).toBe(expectedCalls);
 });

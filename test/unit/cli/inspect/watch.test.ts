@@ -11,8 +11,8 @@ const leave = '\u001b[?1049l';
 const report = suspectingRun().report();
 
 /** Runs a live view on the responses that the test supplies, and records the terminal output. */
-function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) {
-  const ended = new AbortController();
+function startWatch(respond: () => InspectReport, size = { columns: 60, rows: 8 }) {
+  const controller = new AbortController();
   let written = '';
   const output = {
     ...size,
@@ -23,7 +23,7 @@ function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) 
   let nowMs = 0;
   const finished = watchNode({
     first: report,
-    ask: async () => answer(),
+    ask: async () => respond(),
     render: ({ atMs }) => [`at ${atMs}`],
     output,
     colour: false,
@@ -31,10 +31,10 @@ function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) 
       nowMs += 1_000;
       return nowMs;
     },
-    signal: ended.signal,
+    signal: controller.signal,
   });
   return {
-    end: () => ended.abort(),
+    end: () => controller.abort(),
     output,
     finished,
     raw: () => written,
@@ -50,7 +50,7 @@ function watching(answer: () => InspectReport, size = { columns: 60, rows: 8 }) 
 describe('a live view', () => {
   test('draws each response, and restores the terminal on exit', async () => {
     let atMs = 1;
-    const view = watching(() => {
+    const view = startWatch(() => {
       atMs += 1;
       return { ...report, atMs };
     });
@@ -64,13 +64,13 @@ describe('a live view', () => {
   });
 
   test('continues while the daemon is unreachable, and shows for how long', async () => {
-    let isAway = true;
-    const view = watching(() => {
-      if (isAway) throw new E2dError('Gone.', { code: 'E2D_NOT_RUNNING' });
+    let isUnreachable = true;
+    const view = startWatch(() => {
+      if (isUnreachable) throw new E2dError('Gone.', { code: 'E2D_NOT_RUNNING' });
       return { ...report, atMs: 7 };
     });
     await view.shows(/No response for \d+s \(Gone\.\)/);
-    isAway = false;
+    isUnreachable = false;
     await view.shows(/at 7/);
     view.end();
     await view.finished;
@@ -78,7 +78,7 @@ describe('a live view', () => {
 
   test('exits on a permanent error, and restores the terminal', async () => {
     const denied = new E2dError('Not you.', { code: 'E2D_CONTROL_DENIED' });
-    const view = watching(() => {
+    const view = startWatch(() => {
       throw denied;
     });
     await expect(view.finished).rejects.toBe(denied);
@@ -86,7 +86,7 @@ describe('a live view', () => {
   });
 
   test('uses 80 columns and 24 rows if the terminal reports no size', async () => {
-    const view = watching(() => report, { columns: 0, rows: 0 });
+    const view = startWatch(() => report, { columns: 0, rows: 0 });
     await view.shows(/at \d+/);
     expect(view.text()).toContain('Live. Press q or Ctrl-C to quit.');
     view.end();
@@ -94,7 +94,7 @@ describe('a live view', () => {
   });
 
   test('truncates output that does not fit, and says so', async () => {
-    const view = watching(() => report, { columns: 40, rows: 2 });
+    const view = startWatch(() => report, { columns: 40, rows: 2 });
     await view.shows(/Live/);
     expect(view.text()).toContain('… 2 more lines: terminal too short');
     expect(view.text()).not.toContain('at ');

@@ -9,12 +9,12 @@ const rows = [
 ];
 
 test('a narrow terminal gets fewer columns, and never broken lines', () => {
-  const told = (width: number) => table(header, rows, ['SIZE', 'ADDRESS'], width);
-  expect(told(80)[1]).toBe('n1    20 kB  http://10.0.0.1:2379');
-  expect(told(33)).toEqual(told(80));
-  expect(told(32)[1]).toBe('n1    http://10.0.0.1:2379');
-  expect(told(20)).toEqual(['NAME', 'n1', 'n2']);
-  expect(told(3)).toEqual(['NAME', 'n1', 'n2']);
+  const render = (width: number) => table(header, rows, ['SIZE', 'ADDRESS'], width);
+  expect(render(80)[1]).toBe('n1    20 kB  http://10.0.0.1:2379');
+  expect(render(33)).toEqual(render(80));
+  expect(render(32)[1]).toBe('n1    http://10.0.0.1:2379');
+  expect(render(20)).toEqual(['NAME', 'n1', 'n2']);
+  expect(render(3)).toEqual(['NAME', 'n1', 'n2']);
 });
 
 test('a terminal of unknown width gets every column', () => {

@@ -32,9 +32,9 @@ test('S20: the command starts etcd with the same flags and contains no secrets',
   );
   const secret = '--auth-token=jwt,priv-key=/k';
   const odd = { args: ['--name=n1', '--cors=a b', secret], variables: ['ETCD_LOG=hidden=1'] };
-  const told = commandOf({ ...etcd, ...odd }, [secret]);
-  expect(told).toContain('with the current values of ETCD_LOG in its environment');
-  expect(told).toContain('replacing *** with the values from etcd-extra-args');
-  expect(told).toContain("/usr/bin/etcd --name=n1 '--cors=a b' ");
-  expect(told).not.toMatch(/hidden|priv-key/);
+  const command = commandOf({ ...etcd, ...odd }, [secret]);
+  expect(command).toContain('with the current values of ETCD_LOG in its environment');
+  expect(command).toContain('replacing *** with the values from etcd-extra-args');
+  expect(command).toContain("/usr/bin/etcd --name=n1 '--cors=a b' ");
+  expect(command).not.toMatch(/hidden|priv-key/);
 });

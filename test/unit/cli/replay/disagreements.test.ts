@@ -13,7 +13,7 @@ const firstMs = Date.parse('2026-01-31T03:12:00Z');
 const up = 'active.running.(etcd.up.healthy)';
 const waits = { kind: 'wait', rule: 'S2', reason: 'b has data', facts: {} } as Decision;
 
-interface Told {
+interface EntrySpec {
   /** Seconds since the first entry. */
   readonly at: number;
   readonly node?: string;
@@ -25,18 +25,18 @@ interface Told {
 }
 
 /** The text output for these entries, without the date heading and the summary line. */
-function told(...entries: readonly Told[]): readonly string[] {
+function findingLines(...entries: readonly EntrySpec[]): readonly string[] {
   return lines(...entries)
     .slice(1, -2)
     .map((line) => line.trim());
 }
 
-function lines(...entries: readonly Told[]): readonly string[] {
+function lines(...entries: readonly EntrySpec[]): readonly string[] {
   const { found, alike } = foundIn(entries);
   return disagreementLines(found, { alike, firstMs, lastMs: firstMs + 600_000 });
 }
 
-function foundIn(entries: readonly Told[]) {
+function foundIn(entries: readonly EntrySpec[]) {
   const disagreements = new Disagreements();
   for (const { at, node = 'a', run = node, ...one } of entries) {
     const { state = up, event = { type: 'loop.delayed' }, effects = [], decision = null } = one;
@@ -48,16 +48,21 @@ function foundIn(entries: readonly Told[]) {
   return { found: disagreements.end(), alike: disagreements.alike };
 }
 
-function starts(src: string, input: object, sentence: string, id = src): Pick<Told, 'effects'> {
+function starts(
+  src: string,
+  input: object,
+  sentence: string,
+  id = src,
+): Pick<EntrySpec, 'effects'> {
   const reason = { rule: 'S11', sentence };
   return { effects: [{ kind: 'start', id, src, input: { ...input, reason } }] };
 }
 
-function ends(id: string, output: unknown): Pick<Told, 'event'> {
+function ends(id: string, output: unknown): Pick<EntrySpec, 'event'> {
   return { event: { type: `xstate.done.actor.${id}`, output, actorId: id } };
 }
 
-function sees(members: readonly Member[], answering = statuses('a')): Pick<Told, 'event'> {
+function sees(members: readonly Member[], answering = statuses('a')): Pick<EntrySpec, 'event'> {
   const observation = { members, statuses: answering, progress: null };
   return { event: { type: 'members.observed', atMs: 0, observation } };
 }
@@ -76,7 +81,7 @@ const overtaken = { kind: 'failed', fault: { code: 'overtaken', message: 'the me
 describe('an action that e2d would have taken', () => {
   test('is reported with what made it obsolete', () => {
     expect(
-      told(
+      findingLines(
         { at: 0, ...sees([a, b, c]) },
         { at: 5, ...removal },
         { at: 1685, ...ends('remove', overtaken) },
@@ -87,13 +92,15 @@ describe('an action that e2d would have taken', () => {
   });
 
   test('is reported with the delay if the other manager took it later', () => {
-    expect(told({ at: 0, ...launch }, { at: 90, ...ends('launchEtcd', { pid: 0 }) })).toEqual([
+    expect(
+      findingLines({ at: 0, ...launch }, { at: 90, ...ends('launchEtcd', { pid: 0 }) }),
+    ).toEqual([
       'At 03:12:00 e2d would have started etcd on a: etcd ended, and its data is here. The other manager did the same at 03:13:30, 1m30s later.',
     ]);
   });
 
   test('is reported as pending at the end of the log, also past midnight', () => {
-    expect(told({ at: 0, ...launch }, { at: 75_600 })).toEqual([
+    expect(findingLines({ at: 0, ...launch }, { at: 75_600 })).toEqual([
       expect.stringMatching(/had not done so by the end of the log at 00:12:00 on 2026-02-01\.$/),
     ]);
   });
@@ -111,11 +118,11 @@ describe('an action that e2d would have taken', () => {
   });
 
   test('is reported once across nodes and across restarts of a node', () => {
-    const stopped: Omit<Told, 'at'> = {
+    const stopped: Omit<EntrySpec, 'at'> = {
       state: 'stopping',
       effects: [{ kind: 'stop', id: 'launchEtcd' }],
     };
-    const found = told(
+    const found = findingLines(
       { at: 0, ...launch },
       { at: 20, ...stopped },
       { at: 60, run: 'a#2', state: 'active', ...ends('prepare', { adoptedPid: 0 }) },
@@ -136,7 +143,7 @@ describe('an action of the other manager', () => {
   test('is reported if e2d had no reason for it', () => {
     const before = { at: 0, ...sees([a, b, c], statuses('a', 'b')) };
     expect(
-      told(before, { at: 60, ...sees([a, c]) }, { at: 61, node: 'c', ...sees([a, c]) }),
+      findingLines(before, { at: 60, ...sees([a, c]) }, { at: 61, node: 'c', ...sees([a, c]) }),
     ).toEqual([
       'At 03:13:00 the other manager removed member b, which was reachable; e2d had no reason to remove it yet.',
     ]);
@@ -155,7 +162,7 @@ describe('an action of the other manager', () => {
 
   test('is not reported separately if e2d wanted the same and saw it later', () => {
     const done = { kind: 'done', clusterId: 'c1', members: [a, c], memberId: 'mb' };
-    const found = told(
+    const found = findingLines(
       { at: 0, ...sees([a, b, c]) },
       { at: 5, ...removal },
       { at: 95, ...ends('remove', done) },
@@ -168,7 +175,7 @@ describe('an action of the other manager', () => {
     const d = member('d');
     const learner = member('e', { learner: true });
     const first = { at: 0, ...sees([a, b, c]) };
-    expect(told(first, { at: 2, ...sees([a, b, c, d, learner]) })).toEqual([
+    expect(findingLines(first, { at: 2, ...sees([a, b, c, d, learner]) })).toEqual([
       expect.stringMatching(/^At 03:12:02 the other manager added member d directly as a voter; /),
     ]);
   });
@@ -177,12 +184,16 @@ describe('an action of the other manager', () => {
     const first = { at: 0, ...sees([a, b, c]) };
     expect(lines(first, { at: 60, ...sees([a, b, c, member('d')]) })).toHaveLength(1);
     const unstarted = { at: 60, ...sees([a, b, c, member('d', { name: '' })]) };
-    expect(told(first, unstarted)).toEqual([expect.stringContaining('directly as a voter')]);
+    expect(findingLines(first, unstarted)).toEqual([
+      expect.stringContaining('directly as a voter'),
+    ]);
   });
 
   test('is reported if e2d would have waited', () => {
     const deciding = { state: 'active.deciding.surveying', decision: waits };
-    expect(told({ at: 0, ...deciding }, { at: 60, ...deciding }, { at: 61, state: up })).toEqual([
+    expect(
+      findingLines({ at: 0, ...deciding }, { at: 60, ...deciding }, { at: 61, state: up }),
+    ).toEqual([
       'At 03:13:01 the other manager started etcd on a; e2d would have kept waiting: b has data.',
     ]);
   });
@@ -192,7 +203,7 @@ describe('an action of the other manager', () => {
     const survey = { data: { kind: 'readable', member: null }, abandonedStart: false, stamp: null };
     const later = { ...waits, reason: 'this data is of another member' };
     const seen = { event: { type: 'host.surveyed', atMs: 0, survey }, decision: later };
-    const found = told(
+    const found = findingLines(
       { at: 0, ...deciding },
       { at: 60, ...deciding, ...seen },
       { at: 65, ...deciding, decision: later },

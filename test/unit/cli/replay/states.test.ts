@@ -8,7 +8,7 @@ const { header, entries } = removalRun();
 const nodes = ['a', 'a-node-with-a-long-name'].map((label) => ({ label, node: label }));
 const beginsAtMs = Date.parse(header.begunAt);
 
-function instants(label: string): TimelineEntry[] {
+function timelineEntries(label: string): TimelineEntry[] {
   const run = { label, node: label };
   return entries.map((entry) => {
     return { run, header, entry, wallMs: beginsAtMs + entry.atMs - header.begunAtMs };
@@ -19,7 +19,7 @@ function linesAt(columns: number | null): string[] {
   const line = stateLines(nodes, columns);
   return nodes.flatMap(({ label }) => {
     let before: string | null = null;
-    return instants(label).flatMap((instant) => {
+    return timelineEntries(label).flatMap((instant) => {
       const lines = isTransition(instant, before) ? [line(instant, before)] : [];
       before = instant.entry.state;
       return lines;
@@ -71,8 +71,10 @@ describe('positions in a log', () => {
   ])('%s', (text, expected) => {
     const wanted = moment.parse(text);
     if (wanted === undefined) throw new Error('not understood');
-    const place = resolvePosition(wanted, timeline);
-    expect('seq' in place ? place : new Date(place.wallMs).toISOString()).toEqual(expected);
+    const position = resolvePosition(wanted, timeline);
+    expect('seq' in position ? position : new Date(position.wallMs).toISOString()).toEqual(
+      expected,
+    );
   });
 
   test.each(['', '0', '-3', 'soon', '25:00', '10:61:00', '2026-13-01T00:00:00Z', 'a:', ':3'])(

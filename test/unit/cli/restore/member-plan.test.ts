@@ -5,10 +5,14 @@ import type { NodeConfig } from '../../../../src/config/node-config.ts';
 const own = 'http://10.0.0.1:2380';
 const three = `a=${own},b=http://10.0.0.2:2380,c=http://10.0.0.3:2380`;
 
-function memberPlan(given: Partial<MembersGiven>, name: string | null = null, requiredSize = 3) {
+function memberPlan(
+  overrides: Partial<MembersGiven>,
+  name: string | null = null,
+  requiredSize = 3,
+) {
   const config = { name, requiredSize, urls: { peerAdvertise: own } } as NodeConfig;
-  const nothing = { initialCluster: undefined, token: undefined, isLatest: false };
-  return memberPlanOf({ ...nothing, generateToken: () => 'drawn', ...given }, config, null);
+  const defaults = { initialCluster: undefined, token: undefined, isLatest: false };
+  return memberPlanOf({ ...defaults, generateToken: () => 'drawn', ...overrides }, config, null);
 }
 
 describe('the member plan of a manual restore', () => {
@@ -39,7 +43,7 @@ describe('the member plan of a manual restore', () => {
       /does not include this node's peer URL http:\/\/10\.0\.0\.1:2380/,
     ],
     [{ initialCluster: three.replace('b=', 'a='), token: 't' }, null, /lists a member twice\./],
-  ])('%j is refused', (given, name, said) => {
-    expect(() => memberPlan(given, name)).toThrow(said);
+  ])('%j is refused', (overrides, name, message) => {
+    expect(() => memberPlan(overrides, name)).toThrow(message);
   });
 });

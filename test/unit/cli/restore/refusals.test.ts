@@ -61,8 +61,8 @@ describe('e2d recover', () => {
     const alone = { ...lost, quorum: { ...lost.quorum, witnesses: ['n1', 'n3'] } };
     expect(() => recoverableLineage(alone)).toThrow('has quorum according to n1 and n3');
     expect(() => recoverableLineage(surveying)).toThrow('does not know of any cluster');
-    const halfMade = { ...lost, cluster: { ...lost.cluster, lineage: null } };
-    expect(() => recoverableLineage(halfMade)).toThrow(
+    const withoutLineage = { ...lost, cluster: { ...lost.cluster, lineage: null } };
+    expect(() => recoverableLineage(withoutLineage)).toThrow(
       'lost quorum before it recorded its lineage',
     );
     const starting = { ...surveying, node: { ...surveying.node, name: '' } };

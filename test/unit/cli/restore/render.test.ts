@@ -23,7 +23,7 @@ const nowMs = Date.parse('2026-11-21T10:00:00Z');
 const own = degraded.members[0]?.id ?? null;
 const running: StatusReport = { ...degraded, etcd: { ...degraded.etcd, memberId: own } };
 const now = { revision: 4711, raftTerm: 3, raftIndex: 6000 };
-const ofOther: SnapshotEntry = {
+const otherLineage: SnapshotEntry = {
   ...entry,
   kind: 'e2d',
   record: { ...record, lineage: 'l-9' },
@@ -75,7 +75,7 @@ describe('the rollback preview', () => {
   });
 
   test('omits the key count if no restore test has counted the keys', () => {
-    const text = renderRollback({ report: running, position: now, entry: ofOther, nowMs });
+    const text = renderRollback({ report: running, position: now, entry: otherLineage, nowMs });
     expect(text).toMatch(/^size .*\nrestore test +none$/m);
   });
 
@@ -86,7 +86,7 @@ describe('the rollback preview', () => {
   });
 
   test.each([
-    ['another lineage', ofOther],
+    ['another lineage', otherLineage],
     ['no known lineage', single],
   ])('warns about a snapshot of %s', (_, other) => {
     const text = renderRollback({ report: running, position: now, entry: other, nowMs });
@@ -105,10 +105,10 @@ describe('the rollback preview', () => {
       { ...now, revision: 4000 },
       'ALL writes since the cluster was rolled back',
     ],
-  ])('does not claim that nothing is discarded when %s', (_, position, sentence) => {
-    const parts = { report: running, position, entry, nowMs };
-    expect(renderRollback(parts)).toContain(sentence);
-    expect(discardedRangeOf(parts)).toBeNull();
+  ])('does not claim that nothing is discarded when %s', (_, position, message) => {
+    const input = { report: running, position, entry, nowMs };
+    expect(renderRollback(input)).toContain(message);
+    expect(discardedRangeOf(input)).toBeNull();
   });
 
   test('discards nothing if nothing was written since the snapshot', () => {
@@ -128,9 +128,9 @@ describe('the rollback preview', () => {
 test('the preview for a lost cluster shows the snapshot that it is restored from', () => {
   const [m2] = degraded.peers;
   if (m2 === undefined) throw new Error('the example has changed');
-  const shown = (...peers: StatusReport['peers']) =>
+  const approvalText = (...peers: StatusReport['peers']) =>
     renderApproval({ report: { ...surveying, peers }, position: null, entry, nowMs });
-  const text = shown({ ...m2, data: 'none', status: 'surveying' });
+  const text = approvalText({ ...m2, data: 'none', status: 'surveying' });
   expect(text).toContain('snapshot      2026-11-21T07:00:00Z-000000004650-a1b2c3\n');
   expect(text).toContain(
     'No reachable node has data. All 3 nodes will restore this snapshot as a new lineage.',
@@ -138,8 +138,10 @@ test('the preview for a lost cluster shows the snapshot that it is restored from
   expect(text).not.toContain('UNREACHABLE');
   // S2: the preview names absent machines whose data would be discarded. Data on a reachable node
   // blocks the restore.
-  expect(shown()).toContain("UNREACHABLE members of the snapshot's cluster: m2 at http://m2:2380.");
-  const held = shown({ ...m2, status: 'surveying' });
+  expect(approvalText()).toContain(
+    "UNREACHABLE members of the snapshot's cluster: m2 at http://m2:2380.",
+  );
+  const held = approvalText({ ...m2, status: 'surveying' });
   expect(held).toContain(
     'Blocked: m2 may still have data, which takes precedence over any snapshot (S2)',
   );
@@ -153,9 +155,9 @@ test('the revision in the name of a missing snapshot counts as discarded', () =>
   const id = '2026-11-21T09:00:00Z-000000004700-d4e5f6';
   const missed = { id, isOwn: true, lineage: 'l-1', isBroken: false, problem: 'It is gone.' };
   const reached = revisionReached({ entries: [entry], unknown: [missed] }, 'l-1');
-  const parts = { report: surveying, position: null, entry, reached, nowMs };
-  expect(discardedRangeOf(parts)).toEqual({ from: 4651, to: 4700 });
-  expect(renderApproval(parts)).toContain(
+  const input = { report: surveying, position: null, entry, reached, nowMs };
+  expect(discardedRangeOf(input)).toEqual({ from: 4651, to: 4700 });
+  expect(renderApproval(input)).toContain(
     'Will be discarded: at least revisions 4651 to 4700 (50 in total)',
   );
   expect(revisionReached({ entries: [entry], unknown: [missed] }, 'l-2')).toBe(0);
@@ -174,8 +176,8 @@ describe('the recovery sources of a cluster without quorum', () => {
   const m1 = { ...of, name: 'm1', isOwn: true, clientUrl: 'http://m1:2379', status };
   const m2 = { ...of, name: 'm2', isOwn: false, clientUrl: 'http://m2:2379' };
   const survivors = [m1, { ...m2, status: { ...status, revision: 4700 } }];
-  const sought = { cluster: degraded.cluster, etcdVersion: '3.6.6', nowMs };
-  const stored = sourcesOf(listing(entry, { ...ofOther, id: 'other' }), sought, []);
+  const criteria = { cluster: degraded.cluster, etcdVersion: '3.6.6', nowMs };
+  const stored = sourcesOf(listing(entry, { ...otherLineage, id: 'other' }), criteria, []);
   const ranked = rankSources({
     survivors,
     snapshots: stored.snapshots,
@@ -208,8 +210,8 @@ Warning: m3 may still be serving clients behind a network partition.
   });
 
   test('include a second-cluster warning only if a current member is missing', () => {
-    const warns = (over: Partial<StatusReport>) =>
-      renderRecoverySources({ ...view, report: { ...running, ...over } }).includes(
+    const warns = (overrides: Partial<StatusReport>) =>
+      renderRecoverySources({ ...view, report: { ...running, ...overrides } }).includes(
         'second writable cluster',
       );
     const members = running.members.slice(0, 2);
@@ -231,7 +233,7 @@ Warning: m3 may still be serving clients behind a network partition.
     const cluster = { ...degraded.cluster, lineage: 'l-2' };
     const { snapshots } = sourcesOf(
       listing(entry),
-      { ...sought, cluster, parentLineage: 'l-1' },
+      { ...criteria, cluster, parentLineage: 'l-1' },
       [],
     );
     const known = { clusterId: cluster.id, lineage: 'l-2', parentLineage: 'l-1' };
@@ -260,8 +262,8 @@ Warning: m3 may still be serving clients behind a network partition.
   test('S1: have no proposal and no claim of zero loss while a survivor may have more data', () => {
     const { snapshots } = stored;
     const left = { snapshots, clusterId: status.clusterId, lineage: 'l-1' };
-    const silent = { ...m2, status: null, problem: 'no answer (deadline)' };
-    const inDoubt = { ...view, ranked: rankSources({ survivors: [m1, silent], ...left }) };
+    const unreachable = { ...m2, status: null, problem: 'no answer (deadline)' };
+    const inDoubt = { ...view, ranked: rankSources({ survivors: [m1, unreachable], ...left }) };
     const text = renderRecoverySources(inDoubt);
     expect(text).toContain('Recommended: none. The latest revision on m2 is unknown.\n');
     expect(text).toContain('revisions 4651 to 4711 (61 in total) or more\n');
@@ -299,7 +301,7 @@ Warning: m3 may still be serving clients behind a network partition.
       ...entry,
       record: { ...record, encryptionKeyId: 'k9' },
     } as SnapshotEntry;
-    const [source] = sourcesOf(listing(locked), sought, ['k1']).snapshots;
+    const [source] = sourcesOf(listing(locked), criteria, ['k1']).snapshots;
     expect(source?.obstacle).toContain('needs the encryption key k9');
   });
 });

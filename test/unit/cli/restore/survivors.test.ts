@@ -22,13 +22,13 @@ const report: StatusReport = {
 };
 
 async function found(
-  answering: readonly string[],
+  reachable: readonly string[],
   inFiles: SurvivorStatus | null = null,
   log: StatusReport['etcd']['log'] = null,
 ) {
   const at = (url: string) => {
     const status = async () => ({ clusterId: 'c1', revision: 9 }) as never;
-    return scriptedEndpoint(url, answering.some((name) => url.includes(name)) ? { status } : {});
+    return scriptedEndpoint(url, reachable.some((name) => url.includes(name)) ? { status } : {});
   };
   const pool = { at } as never;
   const options = { pool, readOwn: async () => inFiles, timeoutMs: 1, signal: AbortSignal.any([]) };
@@ -38,13 +38,16 @@ async function found(
 }
 
 test('S1: lists unresponsive nodes that may have data, but not dead ones', async () => {
-  const heard = [
+  const reachablePeers = [
     ['m1', true, undefined],
     ['m2', true, undefined],
     ['m3', false, undefined],
   ];
-  expect(await found([])).toEqual(heard);
-  expect(await found(['m4']), 'only its e2d has ended').toEqual([...heard, ['m4', true, 9]]);
+  expect(await found([])).toEqual(reachablePeers);
+  expect(await found(['m4']), 'only its e2d has ended').toEqual([
+    ...reachablePeers,
+    ['m4', true, 9],
+  ]);
 });
 
 test('S15: reads this node’s files if its etcd hangs', async () => {
@@ -57,9 +60,11 @@ test('S15: reads this node’s files if its etcd hangs', async () => {
 test('S15: shows the higher of two revisions for the local data, as the node uses that one', async () => {
   const inFiles = { clusterId: 'c1', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
   const log = { term: 4, index: 90, revision: 105, isOlder: false };
-  const shown = async (revision: number | null) =>
+  const ownRevision = async (revision: number | null) =>
     (await found([], { ...inFiles, revision }, log))[0]?.[2];
-  expect([await shown(104), await shown(106), await shown(null)]).toEqual([105, 106, 105]);
+  expect([await ownRevision(104), await ownRevision(106), await ownRevision(null)]).toEqual([
+    105, 106, 105,
+  ]);
 });
 
 test('S1: damaged data blocks a proposal until its node reports the result of a check', () => {

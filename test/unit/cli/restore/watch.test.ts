@@ -8,7 +8,7 @@ import { followRestore } from '../../../../src/cli/restore/follow.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { stateNames } from '../../../../src/simulation/coverage.ts';
-import { hostSurvey, identity, peer, settings, status } from '../../../support/builders.ts';
+import { hostCheck, identity, peer, settings, status } from '../../../support/builders.ts';
 import { healthyProbe, prepared, probed } from '../../../support/chart-run.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
@@ -19,7 +19,7 @@ const own = settings('a', {
 const member = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', requiredSize: 1 };
 const choice = { id: 's-1', sha256: 'ff', revision: 800, replaces: 'l1' };
 const secured = { kind: 'taken', id: 's-9', revision: 900, storedBytes: 1, atMs: 0 };
-const silent = { code: 'deadline', message: 'no answer' };
+const timeout = { code: 'deadline', message: 'no answer' };
 
 /** A running single-member cluster. */
 const running = () =>
@@ -41,7 +41,10 @@ function watchOf(run: InspectedRun, kind: OperatorRestoreRequest['kind'] = 'goBa
   return new RestoreWatch({ kind, lineage: cluster.lineage, afterSeq, pid: node.pid });
 }
 
-function order(run: InspectedRun, kind: OperatorRestoreRequest['kind'] = 'goBack'): InspectedRun {
+function requestRestore(
+  run: InspectedRun,
+  kind: OperatorRestoreRequest['kind'] = 'goBack',
+): InspectedRun {
   const snapshotId = kind === 'rebuild' ? null : 's-1';
   return run.send({
     type: 'operator.restore.requested',
@@ -69,7 +72,7 @@ function pinAll(run: InspectedRun, id = 'pinRestore'): void {
   }
 }
 
-const news = (run: InspectedRun, watch: RestoreWatch) => watch.note(run.report(watch.seq));
+const poll = (run: InspectedRun, watch: RestoreWatch) => watch.note(run.report(watch.seq));
 
 describe('a rollback', () => {
   /** Runs a rollback until the new cluster has a leader. */
@@ -78,11 +81,11 @@ describe('a rollback', () => {
     const watch = watchOf(run);
     const lines: string[] = [];
     const note = () => {
-      const { lines: more, verdict } = news(run, watch);
+      const { lines: more, verdict } = poll(run, watch);
       lines.push(...more);
       return verdict.kind;
     };
-    order(run);
+    requestRestore(run);
     const verdicts = [note()];
     run.done('secureBeforeRestore', secured);
     verdicts.push(note());
@@ -111,7 +114,7 @@ describe('a rollback', () => {
   test('is reported step by step until the new lineage runs', () => {
     const { run, watch, lines, verdicts, plan } = restored();
     expect(verdicts).toEqual(['goesOn', 'goesOn', 'goesOn', 'goesOn']);
-    expect(news(run, watch).verdict).toEqual({ kind: 'done', lineage: plan.id });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'done', lineage: plan.id });
     expect(lines).toEqual([
       'Taking a snapshot of the current data.',
       'Downloading and verifying the backup.',
@@ -130,26 +133,29 @@ describe('a rollback', () => {
     const afterSeq = recent.at(-1)?.lastSeq ?? 0;
     const watched = { kind: 'rebuild', lineage: 'l1', afterSeq, pid: node.pid } as const;
     const watch = new RestoreWatch({ ...watched, isFromOwnData: true });
-    order(run).done('secureBeforeRestore', secured);
-    expect(news(run, watch).lines.at(-1)).toBe("Copying and verifying this node's data.");
+    requestRestore(run).done('secureBeforeRestore', secured);
+    expect(poll(run, watch).lines.at(-1)).toBe("Copying and verifying this node's data.");
   });
 
   test('has failed when the node runs as before, and reports the cause', () => {
     const run = running();
     const watch = watchOf(run);
-    order(run).fails('secureBeforeRestore', { code: 'store', message: 'the store is full.' });
-    const first = news(run, watch);
+    requestRestore(run).fails('secureBeforeRestore', {
+      code: 'store',
+      message: 'the store is full.',
+    });
+    const first = poll(run, watch);
     expect(first.lines).toContain('A step failed: the store is full.');
     expect(first.verdict).toEqual({ kind: 'goesOn' });
     run.elapse('restoreRetry').send(probed());
-    expect(news(run, watch).verdict).toEqual({
+    expect(poll(run, watch).verdict).toEqual({
       kind: 'failed',
       sentence: 'the store is full',
     });
   });
 
   const three = { ...settings('a', { snapshots: own.snapshots }) };
-  const mates = (b: Partial<Peer> = {}) => {
+  const peersChanged = (b: Partial<Peer> = {}) => {
     const running = {
       status: 'running',
       data: 'readable',
@@ -166,9 +172,9 @@ describe('a rollback', () => {
       .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
       .send(probed())
-      .send(mates());
+      .send(peersChanged());
     const watch = watchOf(run);
-    order(run).done('secureBeforeRestore', secured).done('chooseSnapshot', { choice });
+    requestRestore(run).done('secureBeforeRestore', secured).done('chooseSnapshot', { choice });
     run.done('vouchForOrder', {
       planId: (run.input('vouchForOrder') as NodeEffects['vouchForOrder']['input']).plan.id,
     });
@@ -176,16 +182,16 @@ describe('a rollback', () => {
     run.done('stageSnapshot', {
       planId: (run.input('stageSnapshot') as NodeEffects['stageSnapshot']['input']).plan.id,
     });
-    expect(news(run, watch).verdict).toEqual({ kind: 'goesOn' });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'goesOn' });
     return { run, watch };
   }
 
   test('has failed when another node cannot follow, and names that node', () => {
     const { run, watch } = proposing();
-    run.send(mates({ cannotGoBack: true }));
+    run.send(peersChanged({ cannotGoBack: true }));
     pinAll(run, 'withdrawProposal');
     run.elapse('restoreRetry').send(probed());
-    expect(news(run, watch).verdict).toEqual({
+    expect(poll(run, watch).verdict).toEqual({
       kind: 'failed',
       sentence: 'b cannot prepare the snapshot. Run "e2d status" there for the cause',
     });
@@ -198,30 +204,30 @@ describe('a rollback', () => {
     pinAll(run);
     run.send(probed());
     const sentence = 'the request was cancelled';
-    expect(news(run, watch).verdict).toEqual({ kind: 'failed', sentence });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', sentence });
   });
 
   test('has an unknown outcome after the coordinator restarts, until all peers run as before', () => {
     const run = running();
     const watch = watchOf(run);
-    order(run).fails('secureBeforeRestore', silent);
+    requestRestore(run).fails('secureBeforeRestore', timeout);
     run.elapse('restoreRetry').send(probed());
     const report = run.report();
     const { cluster } = report;
     const restarted = { ...report, node: { ...report.node, pid: 1 } };
-    const mate = { ...peerReport, clusterId: cluster.id };
-    const beside = (...peers: InspectReport['peers']) =>
+    const otherNode = { ...peerReport, clusterId: cluster.id };
+    const verdictWith = (...peers: InspectReport['peers']) =>
       watch.note({ ...restarted, peers, cluster: { ...cluster, requiredSize: 3 } }).verdict.kind;
-    expect(beside(mate)).toBe('unsure');
-    expect(beside(mate, { ...mate, status: 'restoring' })).toBe('unsure');
-    expect(beside(mate, { ...mate, clusterId: 'c2' })).toBe('unsure');
-    expect(beside(mate, mate)).toBe('failed');
+    expect(verdictWith(otherNode)).toBe('unsure');
+    expect(verdictWith(otherNode, { ...otherNode, status: 'restoring' })).toBe('unsure');
+    expect(verdictWith(otherNode, { ...otherNode, clusterId: 'c2' })).toBe('unsure');
+    expect(verdictWith(otherNode, otherNode)).toBe('failed');
   });
 
   test('has an unknown outcome if the e2d that accepted the request has stopped', () => {
     const run = running();
     const watch = watchOf(run);
-    const report = order(run).report();
+    const report = requestRestore(run).report();
     const ended = { ...report, node: { ...report.node, state: 'stopped' } };
     expect(watch.note(ended).verdict.kind).toBe('unsure');
   });
@@ -229,7 +235,7 @@ describe('a rollback', () => {
   test('has failed when the node ignored the request', () => {
     const run = new InspectedRun(undefined, own);
     const watch = watchOf(run);
-    expect(news(order(run), watch).verdict).toMatchObject({
+    expect(poll(requestRestore(run), watch).verdict).toMatchObject({
       kind: 'failed',
       sentence: expect.stringContaining(
         'could not accept the request in its current state (preparing)',
@@ -240,8 +246,8 @@ describe('a rollback', () => {
   test('reports each step once, also after e2d restarts', () => {
     const run = running();
     const watch = watchOf(run);
-    order(run);
-    expect(news(run, watch).lines).toHaveLength(1);
+    requestRestore(run);
+    expect(poll(run, watch).lines).toHaveLength(1);
     expect(watch.note(run.report()).lines).toEqual([]);
     const report = run.report();
     const restarted = { ...report, node: { ...report.node, pid: 1 } };
@@ -258,12 +264,15 @@ test('every state that is reported as a step exists in the chart', () => {
 
 describe('other restore requests', () => {
   test('a rebuild has failed when the node is without quorum again', () => {
-    const run = running().send(probed({ linearizable: silent }));
+    const run = running().send(probed({ linearizable: timeout }));
     const watch = watchOf(run, 'rebuild');
-    order(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'the disk is full' });
-    expect(news(run, watch).verdict).toEqual({ kind: 'goesOn' });
-    run.elapse('restoreRetry').send(probed({ linearizable: silent }));
-    expect(news(run, watch).verdict).toMatchObject({ kind: 'failed' });
+    requestRestore(run, 'rebuild').fails('chooseSnapshot', {
+      code: 'x',
+      message: 'the disk is full',
+    });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'goesOn' });
+    run.elapse('restoreRetry').send(probed({ linearizable: timeout }));
+    expect(poll(run, watch).verdict).toMatchObject({ kind: 'failed' });
   });
 
   test('a rebuild has failed when a node with damaged data waits again', () => {
@@ -273,21 +282,24 @@ describe('other restore requests', () => {
       prepared({ identity: identity('a', member), data, store: 'snapshot' }),
     );
     const watch = watchOf(run, 'rebuild');
-    order(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
+    requestRestore(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
     run.elapse('restoreRetry');
-    run.send({ type: 'host.surveyed', atMs: 1, survey: hostSurvey({ data }) });
-    expect(news(run, watch).verdict).toEqual({ kind: 'failed', sentence: 'no answer' });
+    run.send({ type: 'host.surveyed', atMs: 1, survey: hostCheck({ data }) });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', sentence: 'no answer' });
   });
 
   test('an approved restore that lacks disk space needs an operator at once', () => {
-    const lone = settings('a', { ...own, restorePolicy: 'manual' });
-    const run = new InspectedRun(undefined, lone).done(
+    const singleNode = settings('a', { ...own, restorePolicy: 'manual' });
+    const run = new InspectedRun(undefined, singleNode).done(
       'prepare',
       prepared({ identity: identity('a', { requiredSize: 1 }), store: 'snapshot' }),
     );
     const watch = watchOf(run, 'approve');
-    order(run, 'approve').fails('chooseSnapshot', { code: 'E2D_DISK_FULL', message: 'no space' });
-    expect(news(run, watch).verdict).toMatchObject({
+    requestRestore(run, 'approve').fails('chooseSnapshot', {
+      code: 'E2D_DISK_FULL',
+      message: 'no space',
+    });
+    expect(poll(run, watch).verdict).toMatchObject({
       kind: 'blocked',
       sentence: expect.stringContaining('no space'),
       command: expect.stringContaining('Free disk space'),
@@ -295,9 +307,9 @@ describe('other restore requests', () => {
   });
 
   test('a rebuild is still in progress while its etcd starts', () => {
-    const run = running().send(probed({ linearizable: silent }));
+    const run = running().send(probed({ linearizable: timeout }));
     const watch = watchOf(run, 'rebuild');
-    order(run, 'rebuild');
+    requestRestore(run, 'rebuild');
     const report = run.report();
     const state = 'active.running.(etcd.launching quorum.unknown standing.unknown)';
     const launching = { ...report, node: { ...report.node, state }, path: report.path };
@@ -305,13 +317,13 @@ describe('other restore requests', () => {
   });
 
   test('a rebuild that ended because the others are back has failed, and was not overtaken', () => {
-    const run = running().send(probed({ linearizable: silent }));
+    const run = running().send(probed({ linearizable: timeout }));
     const watch = watchOf(run, 'rebuild');
     watch.note(run.report());
-    order(run, 'rebuild');
-    const mate = { ...peerReport, clusterId: 'c1' };
+    requestRestore(run, 'rebuild');
+    const otherNode = { ...peerReport, clusterId: 'c1' };
     const report = run.report();
-    watch.note({ ...report, cluster: { ...report.cluster, id: null }, peers: [mate] });
+    watch.note({ ...report, cluster: { ...report.cluster, id: null }, peers: [otherNode] });
     const back = {
       ...report,
       node: {
@@ -329,54 +341,54 @@ describe('other restore requests', () => {
   ])(
     'a rebuild is overtaken on a node that %s the cluster that another node rebuilt',
     (_, path, lineage, id) => {
-      const run = running().send(probed({ linearizable: silent }));
+      const run = running().send(probed({ linearizable: timeout }));
       const watch = watchOf(run, 'rebuild');
-      order(run, 'rebuild');
-      const mate = { ...peerReport, clusterId: 'c2' };
-      watch.note({ ...run.report(), peers: [mate] });
+      requestRestore(run, 'rebuild');
+      const otherNode = { ...peerReport, clusterId: 'c2' };
+      watch.note({ ...run.report(), peers: [otherNode] });
       const report = run.send(probed()).report();
       const joined = {
         ...report,
         node: { ...report.node, path, state: 'active.running.(quorum.held standing.voting)' },
         cluster: { ...report.cluster, lineage, id },
         quorum: { ...report.quorum, state: 'held' as const },
-        peers: [{ ...mate, name: 'c' }, mate],
+        peers: [{ ...otherNode, name: 'c' }, otherNode],
       };
       expect(watch.note(joined).verdict).toEqual({ kind: 'overtaken', by: ['b'] });
     },
   );
 
   test('the watch of a lost cluster keeps waiting, and shows the reason', () => {
-    const lone = settings('a', { ...own, restorePolicy: 'manual' });
-    const run = new InspectedRun(undefined, lone).done(
+    const singleNode = settings('a', { ...own, restorePolicy: 'manual' });
+    const run = new InspectedRun(undefined, singleNode).done(
       'prepare',
       prepared({ identity: identity('a', { requiredSize: 1 }), store: 'unread' }),
     );
     run.send({ type: 'cluster.surveyed', atMs: 1, answer: { kind: 'silent' } });
     run.send({ type: 'store.read', atMs: 2, reading: { fact: 'snapshot', sentence: 'one' } });
     const watch = watchOf(run, 'approve');
-    expect(news(run, watch).lines[0]).toMatch(/^Waiting: .* the restore policy is manual\.$/);
+    expect(poll(run, watch).lines[0]).toMatch(/^Waiting: .* the restore policy is manual\.$/);
     const wait = run.report().waitingFor?.sentence ?? null;
     const told = new RestoreWatch({ kind: 'approve', lineage: null, afterSeq: 0, pid: 1, wait });
-    expect(news(run, told).lines.join()).not.toContain('Waiting:');
-    order(run, 'approve').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
-    expect(news(run, watch)).toMatchObject({
+    expect(poll(run, told).lines.join()).not.toContain('Waiting:');
+    requestRestore(run, 'approve').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
+    expect(poll(run, watch)).toMatchObject({
       lines: expect.arrayContaining(['A step failed: no answer.']),
       verdict: { kind: 'goesOn' },
     });
   });
 
   test('the first requester is notified when a second request replaces theirs', () => {
-    const lone = settings('a', { ...own, restorePolicy: 'manual' });
+    const singleNode = settings('a', { ...own, restorePolicy: 'manual' });
     const prepare = prepared({
       identity: identity('a', { requiredSize: 1 }),
       store: 'snapshot',
     });
-    const run = new InspectedRun(undefined, lone).done('prepare', prepare);
+    const run = new InspectedRun(undefined, singleNode).done('prepare', prepare);
     const watch = watchOf(run, 'approve');
-    const said = expect.stringContaining('another restore request, which replaces this one');
-    expect(news(order(run, 'approve'), watch).lines).not.toContainEqual(said);
-    expect(news(order(run, 'approve'), watch).lines).toContainEqual(said);
+    const notice = expect.stringContaining('another restore request, which replaces this one');
+    expect(poll(requestRestore(run, 'approve'), watch).lines).not.toContainEqual(notice);
+    expect(poll(requestRestore(run, 'approve'), watch).lines).toContainEqual(notice);
   });
 
   test('a restore has failed when the node stops', () => {
@@ -401,18 +413,18 @@ describe('following a restore', () => {
   test('tolerates an e2d that is briefly unreachable', async () => {
     const run = running();
     const following = options(run);
-    let asked = 0;
+    let requests = 0;
     const report = await followRestore({
       ...following,
       ask: async (since) => {
-        asked += 1;
-        if (asked === 1) throw new E2dError('gone', { code: 'E2D_NOT_RUNNING' });
+        requests += 1;
+        if (requests === 1) throw new E2dError('gone', { code: 'E2D_NOT_RUNNING' });
         const found = run.report(since);
-        return asked < 3 ? found : { ...found, cluster: { ...found.cluster, lineage: 'l2' } };
+        return requests < 3 ? found : { ...found, cluster: { ...found.cluster, lineage: 'l2' } };
       },
     });
     expect(report.cluster.lineage).toBe('l2');
-    expect(asked).toBe(3);
+    expect(requests).toBe(3);
   });
 
   test('reports that the e2d with the request is unreachable, and stops waiting', async () => {
@@ -507,7 +519,7 @@ describe('following a restore', () => {
   test('fails when the restore fails', async () => {
     const run = running();
     const following = options(run);
-    order(run).fails('secureBeforeRestore', { code: 'x', message: 'the store is full' });
+    requestRestore(run).fails('secureBeforeRestore', { code: 'x', message: 'the store is full' });
     run.elapse('restoreRetry').send(probed());
     await expect(followRestore(following)).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',

@@ -8,22 +8,22 @@ import { buildRecord, DAY_MS, HOUR_MS, objectsOf } from '../../backup/catalogue/
 
 /** A backup store with six snapshots from the last hours. Their policy keeps them for a year. */
 async function storeOfSix() {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-removal-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-removal-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const retention = { allMs: 365 * DAY_MS, hourlyMs: 0, dailyMs: 0, count: null };
   const records = [6, 5, 4, 3, 2, 1].map((hours) =>
     buildRecord({ takenAtMs: Date.now() - hours * HOUR_MS, revision: 100 - hours, retention }),
   );
   for (const [key, content] of records.flatMap((record) => Object.entries(objectsOf(record)))) {
-    await mkdir(dirname(join(folder, key)), { recursive: true });
-    await writeFile(join(folder, key), content);
+    await mkdir(dirname(join(directory, key)), { recursive: true });
+    await writeFile(join(directory, key), content);
   }
-  return { store: `file://${folder}`, ids: records.map(({ id }) => id) };
+  return { store: `file://${directory}`, ids: records.map(({ id }) => id) };
 }
 
 /** The arguments of the `--force` command that the output suggests. */
-function printedCommand(said: string): readonly string[] {
-  const [, command = ''] = /: e2d (.* --force)$/m.exec(said) ?? [];
+function printedCommand(output: string): readonly string[] {
+  const [, command = ''] = /: e2d (.* --force)$/m.exec(output) ?? [];
   return command.split(' ');
 }
 

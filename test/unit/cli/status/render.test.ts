@@ -119,8 +119,8 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
   test('of a cluster without quorum, which takes no snapshots', () => {
     const snapshots = degraded.snapshots && { ...degraded.snapshots, state: 'idle' as const };
     const lost = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
-    const line = (over: Partial<StatusReport>) =>
-      /^Snapshots: .*$/m.exec(renderVerboseStatus({ ...degraded, snapshots, ...over }))?.[0];
+    const line = (overrides: Partial<StatusReport>) =>
+      /^Snapshots: .*$/m.exec(renderVerboseStatus({ ...degraded, snapshots, ...overrides }))?.[0];
     expect(line({})).toBe('Snapshots: taken by the leader');
     expect(line({ quorum: lost })).toBe('Snapshots: paused until quorum returns');
     expect(line({ quorum: { ...lost, witnesses: ['m2'] } })).toContain('by the leader');
@@ -128,12 +128,12 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
 
   test('of a follower shows the age of the newest verified snapshot', () => {
     const old = { newestAgeMs: 300_000, provenAgeMs: 21_600_000, storeReadMs: 30_000 };
-    const lines = (over: Partial<SnapshotReport>, quorum = degraded.quorum) => {
+    const lines = (overrides: Partial<SnapshotReport>, quorum = degraded.quorum) => {
       const snapshots = degraded.snapshots && {
         ...degraded.snapshots,
         state: 'idle' as const,
         ...old,
-        ...over,
+        ...overrides,
       };
       return snapshotLines({ snapshots, quorum });
     };
@@ -174,11 +174,11 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
 
   test('colours the headline by cluster health if colour is enabled', () => {
     const lost = { state: 'lost', sinceMs: 1, witnesses: [] } as const;
-    const painted = (over: Partial<StatusReport>, colour = true) =>
-      JSON.stringify(renderStatus({ ...degraded, ...over }, { colour }).split('\n')[0]);
-    expect(painted({})).toMatch(/^"\\u001b\[33mCluster .*\\u001b\[0m"$/);
-    expect(painted({ quorum: lost })).toMatch(/^"\\u001b\[31mCluster /);
-    expect(painted({}, false)).toMatch(/^"Cluster [^[]+"$/);
+    const headlineOf = (overrides: Partial<StatusReport>, colour = true) =>
+      JSON.stringify(renderStatus({ ...degraded, ...overrides }, { colour }).split('\n')[0]);
+    expect(headlineOf({})).toMatch(/^"\\u001b\[33mCluster .*\\u001b\[0m"$/);
+    expect(headlineOf({ quorum: lost })).toMatch(/^"\\u001b\[31mCluster /);
+    expect(headlineOf({}, false)).toMatch(/^"Cluster [^[]+"$/);
   });
 
   test('shows a warning once, even if it is also the next step', () => {
@@ -212,10 +212,10 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
   });
 
   const full = { etcd: { ...degraded.etcd, alarms: ['nospace'] } };
-  const ofTwo = { cluster: { ...degraded.cluster, requiredSize: 2 }, waitingFor: null };
+  const twoNodes = { cluster: { ...degraded.cluster, requiredSize: 2 }, waitingFor: null };
   const headlines: readonly (readonly [string, Partial<StatusReport>, string])[] = [
-    ['healthy', { ...ofTwo, members: degraded.members.slice(0, 2) }, '— healthy (2 of 2 voters'],
-    ['a learner, for which --check exits with 1', ofTwo, '— degraded (2 of 2 voters'],
+    ['healthy', { ...twoNodes, members: degraded.members.slice(0, 2) }, '— healthy (2 of 2 voters'],
+    ['a learner, for which --check exits with 1', twoNodes, '— degraded (2 of 2 voters'],
     [
       'one of three is ill',
       { members: degraded.members.map((member) => ({ ...member, learner: false })) },
@@ -238,8 +238,8 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
       'quorum unknown (2 of 3 voters',
     ],
   ];
-  test.each(headlines)('headline: %s', (_, over, expected) => {
-    expect(renderStatus({ ...degraded, ...over }).split('\n')[0]).toContain(expected);
+  test.each(headlines)('headline: %s', (_, overrides, expected) => {
+    expect(renderStatus({ ...degraded, ...overrides }).split('\n')[0]).toContain(expected);
   });
 });
 
@@ -264,11 +264,11 @@ describe('the status report schema', () => {
   );
 
   /** Every key path in the report. */
-  function places(value: unknown, path: readonly string[] = []): (readonly string[])[] {
+  function keyPaths(value: unknown, path: readonly string[] = []): (readonly string[])[] {
     if (typeof value !== 'object' || value === null) return [path];
     return [
       path,
-      ...Object.entries(value).flatMap(([key, inner]) => places(inner, [...path, key])),
+      ...Object.entries(value).flatMap(([key, inner]) => keyPaths(inner, [...path, key])),
     ];
   }
 
@@ -281,7 +281,7 @@ describe('the status report schema', () => {
     return copy;
   }
 
-  test.each(places(degraded).map((path) => [path.join('.'), path] as const))(
+  test.each(keyPaths(degraded).map((path) => [path.join('.'), path] as const))(
     'rejects a wrong value at "%s"',
     (_, path) => {
       expect(isStatusReport(replaced(degraded, path, undefined))).toBe(false);

@@ -52,8 +52,8 @@ const healthy: StatusReport = {
   safeToStopOne: { safe: true, reason: '3 of 3 voters are healthy' },
   warnings: [],
 };
-const withN3 = (over: Partial<PeerReport>) =>
-  healthy.peers.map((one) => (one.name === 'n3' ? { ...one, ...over } : one));
+const withN3 = (overrides: Partial<PeerReport>) =>
+  healthy.peers.map((one) => (one.name === 'n3' ? { ...one, ...overrides } : one));
 const oneDown: StatusReport = {
   ...healthy,
   members: healthy.members.map((one) =>
@@ -126,6 +126,6 @@ test.each<readonly [Partial<StatusReport>, string]>([
     { etcd: { ...healthy.etcd, room: { sizeBytes: 600, inUseBytes: 500, quotaBytes: 1_000 } } },
     'Database: 600 B of the 1000 B quota (500 B in use)',
   ],
-])('fact %#', (over, line) => {
-  expect(render({ ...healthy, ...over })).toContain(`\n${line}`);
+])('fact %#', (overrides, line) => {
+  expect(render({ ...healthy, ...overrides })).toContain(`\n${line}`);
 });

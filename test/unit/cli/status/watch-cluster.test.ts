@@ -28,22 +28,22 @@ test.each([
 });
 
 test('the watch continues through an election and an etcd outage, and exits on a split', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const difference = 'the members follow different leaders (a: a; b: b)';
   // One poll sees an election, then the local etcd is briefly down, then the cluster is split.
-  const seen = [[difference], [], null, [difference], [difference], [difference]];
-  const asked: unknown[] = [];
+  const polls = [[difference], [], null, [difference], [difference], [difference]];
+  const requests: unknown[] = [];
   const members = ({ isBrief }: { readonly isBrief?: boolean | undefined }) => {
-    asked.push(isBrief);
-    const differences = seen[asked.length - 1] ?? null;
+    requests.push(isBrief);
+    const differences = polls[requests.length - 1] ?? null;
     if (differences === null) throw new Error('No etcd of this node runs.');
     return { revision: 1, members: [], differences };
   };
-  const server = await serveControl(join(folder, 'e2d.sock'), { members });
+  const server = await serveControl(join(directory, 'e2d.sock'), { members });
   onTestFinished(() => server.close());
-  const flags = ['--cluster', '--check', '--watch', '--state-dir', folder];
+  const flags = ['--cluster', '--check', '--watch', '--state-dir', directory];
   const { exit, out } = await callE2d('status', ...flags);
   expect([exit, out]).toEqual([1, `Difference: ${difference}.\n`]);
-  expect(asked).toEqual(seen.map(() => true));
+  expect(requests).toEqual(polls.map(() => true));
 });

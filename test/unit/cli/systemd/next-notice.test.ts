@@ -43,7 +43,7 @@ describe('the status for systemd', () => {
 });
 
 describe('systemd is sent', () => {
-  const told: LastNotification = { isReady: true, words: 'well', atMs: 10_000 };
+  const lastSent: LastNotification = { isReady: true, words: 'well', atMs: 10_000 };
   const now: ServiceStatus = { serves: true, words: 'well', isDeaf: false };
   const at = (nowMs: number) => ({ nowMs, everyMs: 60_000 });
 
@@ -70,9 +70,9 @@ describe('systemd is sent', () => {
       [],
     ],
     ['no watchdog ping for an unresponsive node', {}, { isDeaf: true }, 70_000, ['STATUS=well']],
-  ])('%s', (_, before, change, nowMs, notice) => {
-    expect(nextNotification({ ...told, ...before }, { ...now, ...change }, at(nowMs))).toEqual(
-      notice,
+  ])('%s', (_, before, change, nowMs, expected) => {
+    expect(nextNotification({ ...lastSent, ...before }, { ...now, ...change }, at(nowMs))).toEqual(
+      expected,
     );
   });
 });

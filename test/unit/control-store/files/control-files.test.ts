@@ -12,14 +12,14 @@ import {
   writeSpec,
 } from '../../../../src/control-store/files/write-control.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
-import { anyTime } from '../../../support/store-contract.ts';
+import { defaultBounds } from '../../../support/store-contract.ts';
 
 const specKey = 'control/etcd-cluster-spec';
 const spec = { memberCount: 3, etcdVersion: '3.5.7' };
 const now = new Date('2026-11-21T10:00:00.500Z');
 
 function read(objects: Readonly<Record<string, string>>) {
-  return readControl(new MemoryStore(objects), anyTime());
+  return readControl(new MemoryStore(objects), defaultBounds());
 }
 
 describe('the cluster spec', () => {
@@ -66,12 +66,14 @@ test('commands are sorted by timestamp, and other files are skipped', async () =
 
 test('written files have only the fields that etcd-manager knows', async () => {
   const store = new MemoryStore();
-  await writeSpec(store, spec, anyTime());
-  await markCreated(store, now, anyTime());
+  await writeSpec(store, spec, defaultBounds());
+  await markCreated(store, now, defaultBounds());
   const given = { backup: 's1', clusterSpec: spec, lineage: 'oak', now };
-  const commands = [await addCommand(store, given, anyTime())];
+  const commands = [await addCommand(store, given, defaultBounds())];
   // A second command in the same second must not overwrite the first.
-  commands.push(await addCommand(store, { ...given, backup: 's2', lineage: null }, anyTime()));
+  commands.push(
+    await addCommand(store, { ...given, backup: 's2', lineage: null }, defaultBounds()),
+  );
   expect(store.text(specKey)).toBe('{\n  "memberCount": 3,\n  "etcdVersion": "3.5.7"\n}');
   expect(store.text('control/etcd-cluster-created')).toBe('{"timestamp":1795255200500000000}');
   const file = 'control/2026-11-21T10:00:00Z-000000/_command.json';
@@ -79,8 +81,8 @@ test('written files have only the fields that etcd-manager knows', async () => {
     timestamp: '1795255200500000000',
     restoreBackup: { clusterSpec: spec, backup: 's1' },
   });
-  expect((await readControl(store, anyTime())).commands).toEqual(commands);
-  for (const command of commands) await removeCommand(store, command, anyTime());
+  expect((await readControl(store, defaultBounds())).commands).toEqual(commands);
+  for (const command of commands) await removeCommand(store, command, defaultBounds());
   expect(store.keys).toEqual(['control/etcd-cluster-created', specKey]);
 });
 
@@ -92,27 +94,29 @@ test('S2: each command keeps its own lineage confirmation, even within one secon
     ['s2', 'oak'],
     ['s3', 'elm'],
   ] as const) {
-    commands.push(await addCommand(store, { backup, lineage, clusterSpec: null, now }, anyTime()));
+    commands.push(
+      await addCommand(store, { backup, lineage, clusterSpec: null, now }, defaultBounds()),
+    );
   }
-  expect((await readControl(store, anyTime())).commands).toEqual(commands);
-  for (const command of commands) await removeCommand(store, command, anyTime());
+  expect((await readControl(store, defaultBounds())).commands).toEqual(commands);
+  for (const command of commands) await removeCommand(store, command, defaultBounds());
   expect(store.keys).toEqual([]);
 });
 
 test('the control files record which cluster owns them', async () => {
   const store = new MemoryStore();
-  expect(await readControl(store, anyTime())).toMatchObject({ owner: null });
-  await writeOwner(store, 'oak', anyTime());
-  expect(await readControl(store, anyTime())).toMatchObject({ owner: 'oak' });
+  expect(await readControl(store, defaultBounds())).toMatchObject({ owner: null });
+  await writeOwner(store, 'oak', defaultBounds());
+  expect(await readControl(store, defaultBounds())).toMatchObject({ owner: 'oak' });
   const damaged = await read({ 'control/e2d.owner.json': '{"version":2}' });
   expect(damaged).toMatchObject({ owner: 'unreadable' });
 });
 
 test('the latest response is kept for operators who can only read the store', async () => {
   const store = new MemoryStore();
-  expect(await readCommandResponse(store, anyTime())).toBeNull();
-  const answer = { backup: 's1', sentence: 'no', answeredAt: now.toISOString() };
-  await writeCommandResponse(store, { ...answer, sentence: 'yes' }, anyTime());
-  await writeCommandResponse(store, answer, anyTime());
-  expect(await readCommandResponse(store, anyTime())).toMatchObject(answer);
+  expect(await readCommandResponse(store, defaultBounds())).toBeNull();
+  const response = { backup: 's1', sentence: 'no', answeredAt: now.toISOString() };
+  await writeCommandResponse(store, { ...response, sentence: 'yes' }, defaultBounds());
+  await writeCommandResponse(store, response, defaultBounds());
+  expect(await readCommandResponse(store, defaultBounds())).toMatchObject(response);
 });

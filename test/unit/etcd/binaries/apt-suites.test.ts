@@ -9,7 +9,7 @@ function source(uri: string, ...suites: string[]): AptSource {
 }
 
 /** Formats each suite to query as `suite: uri suite, uri suite`. */
-function asked(sources: readonly AptSource[], osRelease = debian): string[] {
+function searchedSuites(sources: readonly AptSource[], osRelease = debian): string[] {
   return suitesToSearch(sources, osRelease).map(
     ({ name, sources: lines }) =>
       `${name}: ${lines.map(({ uri, suite }) => `${uri} ${suite}`).join(', ')}`,
@@ -31,7 +31,7 @@ describe('the suites to search for etcd', () => {
       source('http://m', 'bookworm', 'bookworm-updates', 'bookworm-backports'),
       source('http://s', 'bookworm-security'),
     ];
-    expect(asked(sources)).toEqual([
+    expect(searchedSuites(sources)).toEqual([
       'bookworm: http://m bookworm, http://m bookworm-updates, http://m bookworm-backports, ' +
         'http://s bookworm-security',
       'trixie: http://m trixie',
@@ -55,7 +55,7 @@ describe('the suites to search for etcd', () => {
 
   test('skip repositories with their own suite names', () => {
     const sources = [source('http://v', 'bookworm-vendor'), source('http://w', 'nodistro')];
-    expect(asked(sources)).toEqual([]);
+    expect(searchedSuites(sources)).toEqual([]);
   });
 
   test('put the distribution before a vendor whose repository has the same suite', () => {
@@ -64,17 +64,17 @@ describe('the suites to search for etcd', () => {
       source('http://m', 'bookworm'),
       source('http://m', 'bookworm-updates'),
     ];
-    expect(asked(sources)[0]).toMatch('bookworm: http://m bookworm');
-    expect(asked(sources)[4]).toMatch('bookworm: http://vendor bookworm');
+    expect(searchedSuites(sources)[0]).toMatch('bookworm: http://m bookworm');
+    expect(searchedSuites(sources)[4]).toMatch('bookworm: http://vendor bookworm');
   });
 
   test('name each mirror and suite once', () => {
     const sources = [source('http://m', 'sid'), source('http://m', 'sid')];
-    expect(asked(sources)).toEqual(['sid: http://m sid']);
+    expect(searchedSuites(sources)).toEqual(['sid: http://m sid']);
   });
 
   test('use aliases if the machine is configured by alias', () => {
-    expect(asked([source('http://m', 'stable')])).toEqual([
+    expect(searchedSuites([source('http://m', 'stable')])).toEqual([
       'stable: http://m stable',
       'testing: http://m testing',
       'unstable: http://m unstable',
@@ -83,7 +83,7 @@ describe('the suites to search for etcd', () => {
 
   test('continue with testing after an unknown suite', () => {
     const future = parseOsRelease('ID=debian\nVERSION_CODENAME=duke\n');
-    expect(asked([source('http://m', 'duke')], future)).toEqual([
+    expect(searchedSuites([source('http://m', 'duke')], future)).toEqual([
       'duke: http://m duke',
       'testing: http://m testing',
       'unstable: http://m unstable',
@@ -101,6 +101,8 @@ describe('the suites to search for etcd', () => {
   });
 
   test('are empty on other distributions', () => {
-    expect(asked([source('http://m', 'bookworm')], parseOsRelease('ID=alpine\n'))).toEqual([]);
+    expect(searchedSuites([source('http://m', 'bookworm')], parseOsRelease('ID=alpine\n'))).toEqual(
+      [],
+    );
   });
 });

@@ -47,13 +47,13 @@ describe('the classification of an etcd error', () => {
       message: 'etcdserver: no leader',
     });
     const refused = 'connect ECONNREFUSED 10.0.0.5:2379';
-    const told = `14 UNAVAILABLE: No connection established. Last error: Error: ${refused}. Resolution note: `;
-    expect(plainErrorOf(new Error(told)).message).toBe(`no connection (${refused})`);
+    const grpcMessage = `14 UNAVAILABLE: No connection established. Last error: Error: ${refused}. Resolution note: `;
+    expect(plainErrorOf(new Error(grpcMessage)).message).toBe(`no connection (${refused})`);
   });
 
   test('does not wrap an EtcdFault again, and keeps the cause', () => {
-    const fault = new EtcdFault('lock-lost', 'gone');
-    expect(toEtcdFault(fault)).toBe(fault);
+    const error = new EtcdFault('lock-lost', 'gone');
+    expect(toEtcdFault(error)).toBe(error);
     const cause = new Error('4 DEADLINE_EXCEEDED: late');
     expect(toEtcdFault(cause).cause).toBe(cause);
   });

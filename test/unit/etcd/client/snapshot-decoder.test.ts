@@ -7,8 +7,8 @@ import { snapshotMessage } from '../../../support/grpc-snapshot-server.ts';
 function decode(bytes: Uint8Array, sizes: readonly number[] = [bytes.length]) {
   const parts: Uint8Array[] = [];
   const decoder = new SnapshotDecoder((chunk, start, end) => parts.push(chunk.slice(start, end)));
-  for (let at = 0, turn = 0; at < bytes.length; turn += 1) {
-    const size = sizes[turn % sizes.length] ?? 1;
+  for (let at = 0, index = 0; at < bytes.length; index += 1) {
+    const size = sizes[index % sizes.length] ?? 1;
     decoder.push(bytes.subarray(at, at + size));
     at += size;
   }

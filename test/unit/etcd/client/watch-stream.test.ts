@@ -12,20 +12,20 @@ test('aborting a watch while it connects causes no uncaught exception', async ()
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const unheard: Error[] = [];
-  const note = (problem: Error) => unheard.push(problem);
-  process.prependListener('uncaughtException', note);
-  onTestFinished(() => void process.removeListener('uncaughtException', note));
+  const uncaught: Error[] = [];
+  const onUncaught = (problem: Error) => uncaught.push(problem);
+  process.prependListener('uncaughtException', onUncaught);
+  onTestFinished(() => void process.removeListener('uncaughtException', onUncaught));
   for (let pauses = 0; pauses < 20; pauses += 1) {
-    const ending = new AbortController();
-    const answers = watchAllKeys(url, { from: 1, signal: ending.signal });
-    const first = answers.next();
+    const controller = new AbortController();
+    const responses = watchAllKeys(url, { from: 1, signal: controller.signal });
+    const first = responses.next();
     first.catch(() => undefined);
     for (let at = 0; at < pauses; at += 1) await (at % 2 === 0 ? null : moment());
-    ending.abort();
+    controller.abort();
     await expect(first).rejects.toMatchObject({ code: 'aborted' });
   }
   await moment();
   expect(connections).toBeGreaterThan(0);
-  expect(unheard).toEqual([]);
+  expect(uncaught).toEqual([]);
 });

@@ -7,25 +7,25 @@ import {
   ensureStateDir,
 } from '../../../../src/etcd/data-dir/ensure-data-dir.ts';
 
-let folder: string;
+let directory: string;
 let stateDir: string;
-const somebody = 12_345;
+const otherUid = 12_345;
 const isRoot = process.geteuid?.() === 0;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'e2d-state-dir-'));
-  stateDir = join(folder, 'data', 'e2d');
+  directory = await mkdtemp(join(tmpdir(), 'e2d-state-dir-'));
+  stateDir = join(directory, 'data', 'e2d');
 });
-afterEach(() => rm(folder, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true }));
 
 const modeOf = async (path: string) => (await stat(path)).mode & 0o777;
 
 describe('the state directory', () => {
   test('and its parents are created with mode 0700', async () => {
-    const usual = process.umask(0);
-    await ensureStateDir(stateDir).finally(() => process.umask(usual));
+    const previousUmask = process.umask(0);
+    await ensureStateDir(stateDir).finally(() => process.umask(previousUmask));
     expect(await modeOf(stateDir)).toBe(0o700);
-    expect(await modeOf(join(folder, 'data'))).toBe(0o700);
+    expect(await modeOf(join(directory, 'data'))).toBe(0o700);
   });
 
   test('is reset to mode 0700 if it is world-writable and holds only our files', async () => {
@@ -38,7 +38,7 @@ describe('the state directory', () => {
 
   test.runIf(isRoot)('of another user is refused and left unchanged', async () => {
     await mkdir(stateDir, { recursive: true, mode: 0o755 });
-    await chown(stateDir, somebody, somebody);
+    await chown(stateDir, otherUid, otherUid);
     await expect(ensureStateDir(stateDir)).rejects.toMatchObject({
       code: 'E2D_STATE_DIR',
       message: `The state directory ${stateDir} belongs to user 12345, but this e2d runs as user 0.`,
@@ -50,14 +50,14 @@ describe('the state directory', () => {
     });
     expect(await modeOf(stateDir)).toBe(0o755);
     await expect(assertOwnDirectory('data', stateDir)).rejects.toThrow('The data directory');
-    await assertOwnDirectory('data', join(folder, 'nowhere'));
+    await assertOwnDirectory('data', join(directory, 'nowhere'));
   });
 
   test.runIf(isRoot)('is refused if it contains another user’s file', async () => {
     await mkdir(stateDir, { recursive: true });
     const planted = join(stateDir, 'control.token');
     await writeFile(planted, 'known');
-    await chown(planted, somebody, somebody);
+    await chown(planted, otherUid, otherUid);
     await expect(ensureStateDir(stateDir)).rejects.toMatchObject({
       code: 'E2D_STATE_DIR',
       message: `${planted} in the state directory belongs to user 12345.`,

@@ -15,7 +15,7 @@ const own = { nodeId: 'id-a', name: 'a', peerUrl: 'http://a:2380' };
 const plan = { id: 'p1', coordinator: 'id-a', members: [own] };
 const launched = identity('a', { plan: { stage: 'launched', plan } });
 
-function folders() {
+function directories() {
   const dataDir = mkdtempSync(join(tmpdir(), 'first-start-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const stateDir = join(dataDir, 'e2d');
@@ -24,7 +24,7 @@ function folders() {
 }
 
 test('S8: a power cut before etcd wrote anything is an abandoned start, not a lost disk', async () => {
-  const { dataDir, stateDir } = folders();
+  const { dataDir, stateDir } = directories();
   await prepareFirstStart(launched, { dataDir, stateDir });
   expect(await inspectDataDir(dataDir)).toMatchObject({
     data: { kind: 'none' },
@@ -35,14 +35,14 @@ test('S8: a power cut before etcd wrote anything is an abandoned start, not a lo
 });
 
 test('S8: data that was lost after the first start still counts as lost', async () => {
-  const { dataDir, stateDir } = folders();
+  const { dataDir, stateDir } = directories();
   await writeIdentity(stateDir, launched);
   await prepareFirstStart(launched, { dataDir, stateDir });
   expect(readdirSync(dataDir)).toEqual(['e2d']);
 });
 
 test('the files of an interrupted start are moved aside', async () => {
-  const { dataDir } = folders();
+  const { dataDir } = directories();
   mkdirSync(join(dataDir, 'member', 'snap'), { recursive: true });
   writeFileSync(join(dataDir, 'member', 'snap', 'db'), '');
   await clearAbandonedStart(dataDir, now);

@@ -83,13 +83,13 @@ describe('expiry of moved-aside data', () => {
     writeFileSync(join(dir, 'ledger'), JSON.stringify(ledger));
   });
 
-  async function expire(over: Partial<ExpiryOptions>): Promise<readonly string[]> {
+  async function expire(overrides: Partial<ExpiryOptions>): Promise<readonly string[]> {
     const removed = await expireMovedAside(dir, {
       policy: defaultExpiryPolicy,
       now,
       ledger: join(dir, 'ledger'),
       freeShare: async () => 0.5,
-      ...over,
+      ...overrides,
     });
     for (const name of others) expect(existsSync(join(dir, name))).toBe(true);
     for (const { path } of removed) expect(existsSync(path)).toBe(false);

@@ -19,12 +19,12 @@ function entryAt(index: number, bytes = 3): Buffer {
 }
 
 async function logOf(files: Readonly<Record<string, readonly Buffer[]>>): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-wal-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-wal-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   for (const [name, records] of Object.entries(files)) {
-    await writeFile(join(folder, name), Buffer.concat([...records, Buffer.alloc(4096)]));
+    await writeFile(join(directory, name), Buffer.concat([...records, Buffer.alloc(4096)]));
   }
-  return folder;
+  return directory;
 }
 
 const first = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;

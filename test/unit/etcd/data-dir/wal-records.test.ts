@@ -8,9 +8,9 @@ import { walFrame } from '../../../support/wal-frame.ts';
 const allocatedBytes = 64 * 1024 * 1024;
 
 test('reads only the written part of a WAL file, not the zeros up to 64 MB', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-wal-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const path = join(folder, 'log');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-wal-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const path = join(directory, 'log');
   // Zeros inside a record are not the end of the file, even if they exceed one read.
   const long = [0x08, 0x02, ...Array<number>(1_200_000).fill(0)];
   const written = Buffer.concat([walFrame([0x08, 0x01]), walFrame(long), walFrame([0x08, 0x03])]);

@@ -55,7 +55,7 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
   const revoked: string[] = [];
   let leases = 6;
   const writes: Operation[] = [];
-  const looks = [...lists];
+  const remainingLists = [...lists];
   const removals = Array.from({ length: removalsLastHour }, (_, at) => ({
     key: removalKey(`m${at}`),
     value: '{}',
@@ -72,7 +72,9 @@ function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Scri
     renewLease,
     revokeLease: async (id) => void revoked.push(id),
     memberList:
-      memberList ?? (async () => (looks.length > 1 ? looks.shift() : looks[0]) as MemberList),
+      memberList ??
+      (async () =>
+        (remainingLists.length > 1 ? remainingLists.shift() : remainingLists[0]) as MemberList),
     remove: async (id) => {
       asked.push(`remove ${id}`);
       if (fault) throw fault;
@@ -170,8 +172,8 @@ describe('a membership change', () => {
 
   test('what a rule forbids is not even asked for', async () => {
     const { deps, asked, writes } = cluster({});
-    const young = { ...removalOfGone, ground: { kind: 'gone', heldMs: 59_999 } } as const;
-    expect(await changeMembership(young, deps)).toMatchObject({
+    const tooRecent = { ...removalOfGone, ground: { kind: 'gone', heldMs: 59_999 } } as const;
+    expect(await changeMembership(tooRecent, deps)).toMatchObject({
       kind: 'refused',
       refusal: { rule: 'S11' },
     });
@@ -245,10 +247,10 @@ describe('a membership change', () => {
   });
 
   /** Makes the first member list call block until `go` is called or the caller aborts it. */
-  function slowLook() {
-    let onLook: () => void = () => undefined;
+  function slowMemberList() {
+    let onCall: () => void = () => undefined;
     const looked = new Promise<void>((resolve) => {
-      onLook = resolve;
+      onCall = resolve;
     });
     let go: () => void = () => undefined;
     const lists = [three, two];
@@ -258,14 +260,14 @@ describe('a membership change', () => {
       return new Promise((resolve, reject) => {
         options?.signal?.addEventListener('abort', () => reject(new Error('aborted')));
         go = () => resolve(list);
-        onLook();
+        onCall();
       });
     };
     return { memberList, looked, go: () => go() };
   }
 
   test('work that takes too long is given up before the lock ends', async () => {
-    const { memberList, looked } = slowLook();
+    const { memberList, looked } = slowMemberList();
     const { deps, asked, endTimer } = cluster({ memberList });
     const outcome = changeMembership(removalOfGone, deps);
     await looked;
@@ -275,7 +277,7 @@ describe('a membership change', () => {
   });
 
   test('slow work continues as long as the lease of its lock is renewed', async () => {
-    const { memberList, looked, go } = slowLook();
+    const { memberList, looked, go } = slowMemberList();
     const renewed: string[] = [];
     const renewLease = async (id: string) => void renewed.push(id);
     const { deps, timers, endTimer } = cluster({ memberList, renewLease });
@@ -314,7 +316,7 @@ describe('a membership change', () => {
     const joining = { ...three, members: [...two.members, member('c', { learner: true })] };
     const { deps } = cluster({ lists: [joining, three] });
     const promoted: string[] = [];
-    const led = (name: string, learner = false) =>
+    const endpointOf = (name: string, learner = false) =>
       scriptedEndpoint(clientUrlOf(name), {
         status: async () => ({ ...status(name, { leaderId: 'mb', learner }), alarms: [] }),
         promote: async (id) => {
@@ -322,7 +324,7 @@ describe('a membership change', () => {
           return three;
         },
       });
-    const endpoints = scriptedPool(led('a'), led('b'), led('c', true));
+    const endpoints = scriptedPool(endpointOf('a'), endpointOf('b'), endpointOf('c', true));
     const peers = () => [peer('b'), peer('c')];
     const outcome = await changeMembership(
       { kind: 'promote', memberId: 'mc' },

@@ -11,8 +11,8 @@ import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const { signal } = new AbortController();
 
-/** Three members with one leader. `onOrder` handles a leadership transfer request. */
-function clusterOf(leader: string, onOrder: (cluster: { leader: string }, to: string) => void) {
+/** Three members with one leader. `onTransfer` handles a leadership transfer request. */
+function clusterOf(leader: string, onTransfer: (cluster: { leader: string }, to: string) => void) {
   const state = { leader };
   const endpoints = ['a', 'b', 'c'].map((name) =>
     scriptedEndpoint(clientUrlOf(name), {
@@ -21,28 +21,28 @@ function clusterOf(leader: string, onOrder: (cluster: { leader: string }, to: st
         ...status(name, { leaderId: `m${state.leader}`, raftAppliedIndex: name === 'b' ? 9 : 10 }),
         alarms: [],
       }),
-      moveLeader: async (to) => onOrder(state, to),
+      moveLeader: async (to) => onTransfer(state, to),
     }),
   );
   const pool = scriptedPool(...endpoints);
   return { state, cluster: { own: pool.at(clientUrlOf('a')), endpoints: pool } };
 }
 
-async function handedToB(onOrder: Parameters<typeof clusterOf>[1]) {
-  const { cluster } = clusterOf('a', onOrder);
-  const order = { seen: await probeCluster(cluster, signal), from: 'ma', to: 'mb' };
-  return handOver(order, { ...cluster, clock: systemClock, signal });
+async function transferToB(onTransfer: Parameters<typeof clusterOf>[1]) {
+  const { cluster } = clusterOf('a', onTransfer);
+  const request = { seen: await probeCluster(cluster, signal), from: 'ma', to: 'mb' };
+  return handOver(request, { ...cluster, clock: systemClock, signal });
 }
 
 test('a transfer is complete once a majority follows the new leader', async () => {
-  const outcome = await handedToB((cluster, to) => {
+  const outcome = await transferToB((cluster, to) => {
     cluster.leader = to.slice(1);
   });
   expect(outcome).toMatchObject({ leaderId: 'mb', fault: null });
 });
 
 test('a transfer ends when the leader abandons it and stays leader', async () => {
-  const outcome = await handedToB(() => {
+  const outcome = await transferToB(() => {
     throw new EtcdFault('deadline', 'leader transfer took too long');
   });
   expect(outcome).toMatchObject({ leaderId: 'ma', fault: { code: 'deadline' } });

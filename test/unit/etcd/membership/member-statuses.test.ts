@@ -10,7 +10,7 @@ function member(id: string, ...clientUrls: string[]): Member {
   return { id, name, peerUrls: [`http://${id}:2380`], clientUrls, learner: false };
 }
 
-function answering(url: string, memberId: string, cluster = clusterId) {
+function respondingEndpoint(url: string, memberId: string, cluster = clusterId) {
   const status = {
     memberId,
     clusterId: cluster,
@@ -32,28 +32,28 @@ async function ask(members: readonly Member[], pool: ReturnType<typeof scriptedP
 }
 
 test('one responding client URL of a member is enough', async () => {
-  const pool = scriptedPool(answering('http://a:2', 'a'));
+  const pool = scriptedPool(respondingEndpoint('http://a:2', 'a'));
   const { statuses, faults } = await ask([member('a', 'http://a:1', 'http://a:2')], pool);
   expect(statuses['a']?.memberId).toBe('a');
   expect(faults).toEqual({});
 });
 
 test('an answer of another member, as from a shared localhost, is no answer', async () => {
-  const pool = scriptedPool(answering('http://localhost:2379', 'b'));
+  const pool = scriptedPool(respondingEndpoint('http://localhost:2379', 'b'));
   const { statuses, faults } = await ask([member('a', 'http://localhost:2379')], pool);
   expect(statuses).toEqual({});
   expect(faults['a']).toMatchObject({ code: 'wrong-member' });
 });
 
 test('a response from another cluster is rejected', async () => {
-  const pool = scriptedPool(answering('http://a:1', 'a', 'c2'));
+  const pool = scriptedPool(respondingEndpoint('http://a:1', 'a', 'c2'));
   const { statuses, faults } = await ask([member('a', 'http://a:1')], pool);
   expect(statuses).toEqual({});
   expect(faults['a']).toMatchObject({ code: 'wrong-member' });
 });
 
 test('unstarted and unreachable members are reported as faults by id', async () => {
-  const pool = scriptedPool(answering('http://a:1', 'a'));
+  const pool = scriptedPool(respondingEndpoint('http://a:1', 'a'));
   const members = [member('a', 'http://a:1'), member('b', 'http://b:1'), member('c')];
   const { statuses, faults } = await ask(members, pool);
   expect(Object.keys(statuses)).toEqual(['a']);

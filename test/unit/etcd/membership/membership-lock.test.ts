@@ -30,12 +30,12 @@ test.each([
 const counted = { value: '', createRevision: '1', modRevision: '1', leaseId: '7' };
 
 test('a removal or addition record without a lease does not count', async () => {
-  const { leaseId: _, ...back } = counted;
+  const { leaseId: _, ...withoutLease } = counted;
   const removals = [
     { ...counted, key: `${removalsPrefix}a` },
-    { ...back, key: `${removalsPrefix}b` },
+    { ...withoutLease, key: `${removalsPrefix}b` },
   ];
-  const additions = [{ ...back, key: `${additionsPrefixOf('http://a:2380')}1` }];
+  const additions = [{ ...withoutLease, key: `${additionsPrefixOf('http://a:2380')}1` }];
   const etcd = scriptedEndpoint('http://a:1', {
     grantLease: async () => '1',
     transact: async () => ({ succeeded: true, found: [removals, additions], revision: '1' }),

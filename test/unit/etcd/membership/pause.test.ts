@@ -24,8 +24,8 @@ test.each([
   ['{"by":"ann@db1"}', { by: null, why: null }],
   [JSON.stringify({ ...pause, why: '\u001b[2J' }), { by: null, why: null }],
   [JSON.stringify({ ...pause, why: 'x'.repeat(257) }), { by: null, why: null }],
-])('S1: the value %j under the pause key pauses the cluster', (value, told) => {
-  expect(parsePause(value)).toEqual(told);
+])('S1: the value %j under the pause key pauses the cluster', (value, expected) => {
+  expect(parsePause(value)).toEqual(expected);
 });
 
 test.each([
@@ -50,11 +50,11 @@ test.each([
 test('the end of a pause is queried once a minute and cached in between', async () => {
   let nowMs = 0;
   let seconds = 7_200;
-  const asked: string[] = [];
+  const queried: string[] = [];
   const etcd = scriptedEndpoint('http://a:1', {
     ...paused,
     timeToLive: async (id) => {
-      asked.push(id);
+      queried.push(id);
       return seconds;
     },
   });
@@ -66,11 +66,11 @@ test('the end of a pause is queried once a minute and cached in between', async 
   expect([await until(0), await until(2_000), await until(59_000)]).toEqual(
     Array(3).fill(7_200_000),
   );
-  expect(asked).toEqual(['70']);
+  expect(queried).toEqual(['70']);
   // A new leader has reset the lease to its full TTL.
   seconds = 7_190;
   expect(await until(60_000)).toBe(7_250_000);
-  expect(asked).toHaveLength(2);
+  expect(queried).toHaveLength(2);
 });
 
 test('a pause with an unknown end is still a pause', async () => {
@@ -80,9 +80,9 @@ test('a pause with an unknown end is still a pause', async () => {
 });
 
 test('a pause that was written back without its lease has no end', async () => {
-  const { leaseId: _, ...back } = pair;
+  const { leaseId: _, ...withoutLease } = pair;
   const etcd = scriptedEndpoint('http://a:1', {
-    transact: async () => ({ succeeded: true, found: [[back], []], revision: '8' }),
+    transact: async () => ({ succeeded: true, found: [[withoutLease], []], revision: '8' }),
   });
   const found = await desiredStateReader(etcd, () => 0)(bounds);
   expect(found).toEqual({ pause: { ...pause, untilMs: null, isEndless: true } });
@@ -91,12 +91,12 @@ test('a pause that was written back without its lease has no end', async () => {
 test.each([
   [pair.value, ['70']],
   ['of somebody else', []],
-])('ending the pause %j revokes the leases %j', async (value, ended) => {
+])('ending the pause %j revokes the leases %j', async (value, expectedRevoked) => {
   const revoked: string[] = [];
   const etcd = scriptedEndpoint('http://a:1', {
     transact: async () => ({ succeeded: true, found: [[{ ...pair, value }], []], revision: '8' }),
     revokeLease: async (id) => void revoked.push(id),
   });
   expect(await endPause(etcd, bounds)).not.toBeNull();
-  expect(revoked).toEqual(ended);
+  expect(revoked).toEqual(expectedRevoked);
 });

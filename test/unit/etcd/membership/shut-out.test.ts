@@ -23,6 +23,6 @@ test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
     usersMark,
     status: async () => ({ ...status('a'), alarms }),
   });
-  const obstacle = await blockerToCopy(endpoint);
-  expect(expected === null ? obstacle : obstacle?.includes(expected)).toBe(expected && true);
+  const blocker = await blockerToCopy(endpoint);
+  expect(expected === null ? blocker : blocker?.includes(expected)).toBe(expected && true);
 });

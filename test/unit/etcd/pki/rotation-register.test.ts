@@ -48,8 +48,8 @@ test.each([
   ['no certificate', { ...to, certificate: 'x' }],
   ['a megabyte of padding', { ...to, certificate: `${to.certificate}${' '.repeat(2 ** 20)}` }],
   ['a leaf certificate', written(next.issue('leaf', ['127.0.0.1']).certificate)],
-])('rejects a rotation to a CA with %s', async (_, authority) => {
-  await expect(read({ ...rotation, new: authority })).rejects.toMatchObject({
+])('rejects a rotation to a CA with %s', async (_, ca) => {
+  await expect(read({ ...rotation, new: ca })).rejects.toMatchObject({
     code: 'unexpected-answer',
   });
 });

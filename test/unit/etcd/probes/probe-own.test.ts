@@ -34,10 +34,10 @@ test('a read that etcd denies for lack of permission still shows quorum', async 
 });
 
 test('the quorum read returns the pause and the desired cluster size', async () => {
-  const told = { by: 'ann@db1', why: 'moving racks' };
+  const pause = { by: 'ann@db1', why: 'moving racks' };
   const revisions = { createRevision: '7', modRevision: '7' };
   const size = { lineage: 'l1', requiredSize: 3, wantedSize: 5 };
-  const values: Record<string, unknown> = { '/_e2d/pause': told, '/_e2d/cluster': size };
+  const values: Record<string, unknown> = { '/_e2d/pause': pause, '/_e2d/cluster': size };
   const endpoint = scriptedEndpoint('http://a:1', {
     transact: async ({ success }) => ({
       succeeded: true,
@@ -49,15 +49,15 @@ test('the quorum read returns the pause and the desired cluster size', async () 
     timeToLive: async () => 60,
   });
   const { probe } = await firstValueFrom(probeOwn$(endpoint, { ...timing, intervalMs: 1_000 }));
-  expect(probe).toMatchObject({ linearizable: 'ok', pause: { ...told, untilMs: 60_042 }, size });
+  expect(probe).toMatchObject({ linearizable: 'ok', pause: { ...pause, untilMs: 60_042 }, size });
 });
 
 test('known members are probed even while the member list cannot be read', async () => {
   const a = { id: 'a', name: 'a', peerUrls: [], clientUrls: ['http://a:1'], learner: false };
   const list: MemberList = { clusterId: 'c1', members: [a] };
-  const answers = [() => Promise.resolve(list), noQuorum];
+  const responses = [() => Promise.resolve(list), noQuorum];
   const endpoint = scriptedEndpoint('http://b:1', {
-    memberList: () => (answers.shift() ?? noQuorum)(),
+    memberList: () => (responses.shift() ?? noQuorum)(),
   });
   const options = { ...timing, endpoint, endpoints: scriptedPool(), everyMs$: of(1), now$: NEVER };
   const probes = await firstValueFrom(probeMembers$(options).pipe(take(2), toArray()));
@@ -70,8 +70,8 @@ test('known members are probed even while the member list cannot be read', async
 
 test('the member list is read from the next endpoint if the first fails', async () => {
   const list: MemberList = { clusterId: 'c1', members: [] };
-  const silent = scriptedEndpoint('http://a:1', {});
-  const answering = scriptedEndpoint('http://b:1', { memberList: async () => list });
-  expect(await firstAvailableLister([silent, answering]).memberList()).toBe(list);
-  await expect(firstAvailableLister([silent]).memberList()).rejects.toThrow('http://a:1');
+  const unreachable = scriptedEndpoint('http://a:1', {});
+  const reachable = scriptedEndpoint('http://b:1', { memberList: async () => list });
+  expect(await firstAvailableLister([unreachable, reachable]).memberList()).toBe(list);
+  await expect(firstAvailableLister([unreachable]).memberList()).rejects.toThrow('http://a:1');
 });

@@ -68,13 +68,13 @@ describe('repeating a probe', () => {
 describe('an abortable probe', () => {
   test('has a signal that allows any number of listeners', async () => {
     const warnings: Error[] = [];
-    const note = (warning: Error) => warnings.push(warning);
-    process.on('warning', note);
+    const onWarning = (warning: Error) => warnings.push(warning);
+    process.on('warning', onWarning);
     abortable$(async (signal) => {
       for (let call = 0; call < 20; call += 1) signal.addEventListener('abort', () => undefined);
     }).subscribe();
     await new Promise((resolve) => setImmediate(resolve));
-    process.off('warning', note);
+    process.off('warning', onWarning);
     expect(warnings).toEqual([]);
   });
 
@@ -90,18 +90,18 @@ describe('an abortable probe', () => {
   test('is aborted when it is unsubscribed, and emits nothing more', async () => {
     const values: unknown[] = [];
     let aborted: AbortSignal | undefined;
-    let answer: (value: string) => void = () => {};
+    let respond: (value: string) => void = () => {};
     const probe$ = abortable$((signal) => {
       aborted = signal;
       return new Promise<string>((resolve) => {
-        answer = resolve;
+        respond = resolve;
       });
     });
     const subscription = probe$.subscribe((value) => values.push(value));
     expect(aborted?.aborted).toBe(false);
     subscription.unsubscribe();
     expect(aborted?.aborted).toBe(true);
-    answer('late');
+    respond('late');
     await Promise.resolve();
     expect(values).toEqual([]);
   });

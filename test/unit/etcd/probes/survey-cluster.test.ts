@@ -19,7 +19,7 @@ function at(...clientUrls: readonly string[]): readonly ClusterProbeTarget[] {
 }
 
 /** Survey inputs for a new node of a three-member cluster that can reach these endpoints. */
-function among(...endpoints: readonly EtcdEndpoint[]): ClusterProbeParts {
+function depsWith(...endpoints: readonly EtcdEndpoint[]): ClusterProbeParts {
   return { endpoints: scriptedPool(...endpoints), seeker: identity('a') };
 }
 
@@ -80,13 +80,17 @@ describe('one survey', () => {
   const bounds = { timeoutMs: 100 };
 
   test('is silent if no endpoint responds, and lists the untrusted ones', async () => {
-    expect(await surveyCluster([], among(), bounds)).toEqual(silent);
-    const stranger = scriptedEndpoint('https://b:1', {
+    expect(await surveyCluster([], depsWith(), bounds)).toEqual(silent);
+    const untrusted = scriptedEndpoint('https://b:1', {
       memberList: async () => {
         throw new EtcdFault('unavailable', 'its certificate is of nobody we know');
       },
     });
-    const answer = await surveyCluster(at('http://a:1', 'https://b:1'), among(stranger), bounds);
+    const answer = await surveyCluster(
+      at('http://a:1', 'https://b:1'),
+      depsWith(untrusted),
+      bounds,
+    );
     expect(answer).toEqual({ kind: 'silent', distrusted: ['https://b:1'] });
   });
 
@@ -96,7 +100,7 @@ describe('one survey', () => {
       get: async () => null,
     });
     const urls = at('http://a:1', 'http://b:1');
-    expect(await surveyCluster(urls, among(answering), bounds)).toEqual({
+    expect(await surveyCluster(urls, depsWith(answering), bounds)).toEqual({
       kind: 'answers',
       clusterId: 'c1',
       members: [],
@@ -106,8 +110,8 @@ describe('one survey', () => {
   });
 
   test('ignores an endpoint that returns no member list', async () => {
-    const halfway = scriptedEndpoint('http://a:1', { get: async () => null });
-    const answer = await surveyCluster(at('http://a:1'), among(halfway), bounds);
+    const withoutMemberList = scriptedEndpoint('http://a:1', { get: async () => null });
+    const answer = await surveyCluster(at('http://a:1'), depsWith(withoutMemberList), bounds);
     expect(answer.kind).toBe('silent');
   });
 
@@ -124,14 +128,14 @@ describe('one survey', () => {
     ids.map((clusterId) => ({ clientUrl: `http://${clusterId}:1`, clusterId }));
 
   test('S22: picks the cluster that lists this node when there are several', async () => {
-    const parts = among(cluster('c9', ['x', 'y', 'z']), cluster('c1', ['a', 'b', 'c']));
-    const answer = await surveyCluster(claimed('c9', 'c1'), parts, bounds);
+    const deps = depsWith(cluster('c9', ['x', 'y', 'z']), cluster('c1', ['a', 'b', 'c']));
+    const answer = await surveyCluster(claimed('c9', 'c1'), deps, bounds);
     expect(answer).toMatchObject({ kind: 'answers', clusterId: 'c1' });
   });
 
   test('S22: where nothing tells them apart, it names them all', async () => {
-    const parts = among(cluster('c9', ['x', 'y']), cluster('c1', ['b', 'c']));
-    const answer = await surveyCluster(claimed('c9', 'c1'), parts, bounds);
+    const deps = depsWith(cluster('c9', ['x', 'y']), cluster('c1', ['b', 'c']));
+    const answer = await surveyCluster(claimed('c9', 'c1'), deps, bounds);
     expect(answer).toMatchObject({
       kind: 'several',
       clusters: [{ clusterId: 'c9' }, { clusterId: 'c1' }],
@@ -151,7 +155,7 @@ describe('one survey', () => {
     'S22: one response while another cluster is unreachable %s',
     async (_, name, serves, expected) => {
       const targets = claimed('c9', 'c1').map((target) => ({ ...target, serves }));
-      expect(await surveyCluster(targets, among(cluster('c9', [name])), bounds)).toMatchObject(
+      expect(await surveyCluster(targets, depsWith(cluster('c9', [name])), bounds)).toMatchObject(
         expected,
       );
     },
@@ -159,7 +163,7 @@ describe('one survey', () => {
 
   test('S22: an answer of another cluster than the node says it is of is none', async () => {
     const elsewhere = [{ clientUrl: 'http://c9:1', clusterId: 'c1' }];
-    const answer = await surveyCluster(elsewhere, among(cluster('c9', ['x'])), bounds);
+    const answer = await surveyCluster(elsewhere, depsWith(cluster('c9', ['x'])), bounds);
     expect(answer).toEqual(silent);
   });
 
@@ -176,14 +180,14 @@ describe('one survey', () => {
       get: (key, options) =>
         options?.linearizable === false ? Promise.resolve({ key, ...pair }) : lost(),
     });
-    const surveyFrom = (lineage: string) => {
+    const probeFrom = (lineage: string) => {
       const seeker = identity('a', { clusterId: 'c1', lineage });
-      return surveyCluster(claimed('c2'), { ...among(heir), seeker }, bounds);
+      return surveyCluster(claimed('c2'), { ...depsWith(heir), seeker }, bounds);
     };
-    expect(await surveyFrom('l1')).toEqual({
+    expect(await probeFrom('l1')).toEqual({
       kind: 'silent',
       heir: { clusterId: 'c2', members: [], record },
     });
-    expect(await surveyFrom('l7')).toEqual(silent);
+    expect(await probeFrom('l7')).toEqual(silent);
   });
 });

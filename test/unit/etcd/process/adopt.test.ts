@@ -26,29 +26,29 @@ import { RunningEtcd } from '../../../../src/etcd/process/running-etcd.ts';
 /** Node.js arguments for a process that runs until it is killed, and ignores further arguments. */
 const idle = ['-e', 'setInterval(() => {}, 60_000)', '--'];
 
-let folder: string;
+let directory: string;
 let stateDir: string;
 let dataDir: string;
 const children: ChildProcess[] = [];
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'e2d-adopt-'));
-  stateDir = join(folder, 'state');
-  dataDir = join(folder, 'data');
+  directory = mkdtempSync(join(tmpdir(), 'e2d-adopt-'));
+  stateDir = join(directory, 'state');
+  dataDir = join(directory, 'data');
   for (const path of [stateDir, dataDir]) mkdirSync(path);
 });
 
 afterEach(async () => {
   for (const child of children.splice(0)) {
     if (child.exitCode !== null || child.signalCode !== null) continue;
-    const ended = once(child, 'exit');
+    const exited = once(child, 'exit');
     child.kill('SIGKILL');
-    await ended;
+    await exited;
   }
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
-interface Stranger {
+interface LookalikeOptions {
   readonly name?: string;
   readonly dataDir?: string;
   readonly log?: string;
@@ -56,7 +56,7 @@ interface Stranger {
 }
 
 /** Starts a process that looks like etcd from the outside. */
-async function startLookalike(stranger: Stranger = {}): Promise<number> {
+async function startLookalike(stranger: LookalikeOptions = {}): Promise<number> {
   const log = openSync(stranger.log ?? join(stateDir, 'etcd.log'), 'a');
   const child = spawn(
     process.execPath,
@@ -94,7 +94,7 @@ function adopt() {
   return adoptEtcd({ stateDir, dataDir, name: 'a' });
 }
 
-function isThere(pid: number): boolean {
+function isAlive(pid: number): boolean {
   return process.kill(pid, 0);
 }
 
@@ -109,7 +109,7 @@ describe('a running etcd', () => {
   test('an etcd of another name on our data dir is a conflict', async () => {
     const pid = await startLookalike({ name: 'stranger' });
     expect(await adopt()).toMatchObject({ kind: 'conflict', pid });
-    expect(isThere(pid)).toBe(true);
+    expect(isAlive(pid)).toBe(true);
   });
 
   test('an etcd that serves another address is a conflict', async () => {
@@ -135,13 +135,13 @@ describe('a running etcd', () => {
   });
 
   test('an etcd that writes to another log than ours is a conflict', async () => {
-    const pid = await startLookalike({ log: join(folder, 'other.log') });
+    const pid = await startLookalike({ log: join(directory, 'other.log') });
     expect(await adopt()).toMatchObject({ kind: 'conflict', pid });
-    expect(isThere(pid)).toBe(true);
+    expect(isAlive(pid)).toBe(true);
   });
 
   test('an etcd on another data dir is none of ours', async () => {
-    const elsewhere = join(folder, 'elsewhere');
+    const elsewhere = join(directory, 'elsewhere');
     mkdirSync(elsewhere);
     await startLookalike({ dataDir: elsewhere });
     expect(await adopt()).toMatchObject({ kind: 'not-running' });
@@ -167,12 +167,12 @@ describe('a running etcd', () => {
 });
 
 test('an etcd started without --data-dir is found on etcd’s default directory', async () => {
-  const usual = join(folder, 'default.etcd');
-  mkdirSync(usual);
-  const child = spawn(process.execPath, idle, { argv0: 'etcd', cwd: folder, stdio: 'ignore' });
+  const defaultDataDir = join(directory, 'default.etcd');
+  mkdirSync(defaultDataDir);
+  const child = spawn(process.execPath, idle, { argv0: 'etcd', cwd: directory, stdio: 'ignore' });
   children.push(child);
   await once(child, 'spawn');
-  expect(await pidOfEtcdOn(usual)).toBe(child.pid);
+  expect(await pidOfEtcdOn(defaultDataDir)).toBe(child.pid);
 });
 
 test('a process that got the number of ours is not signalled', async () => {
@@ -180,11 +180,11 @@ test('a process that got the number of ours is not signalled', async () => {
   const record = await recordOf(pid, { startTime: '1' });
   const etcd = new RunningEtcd({ stateDir, record, log: new EtcdLog(stateDir) });
   const [stranger] = children as [ChildProcess];
-  const ended = once(stranger, 'exit');
+  const exited = once(stranger, 'exit');
   await etcd.stop({ graceMs: 1_000, signal: 'SIGKILL' });
   // The process exits with the first signal that it received.
   stranger.kill('SIGTERM');
-  expect(await ended).toEqual([null, 'SIGTERM']);
+  expect(await exited).toEqual([null, 'SIGTERM']);
 });
 
 test('what is launched has a session of its own', async () => {

@@ -138,10 +138,10 @@ test.each([
 });
 
 test('an unreadable page is distinguished from a database with invalid pages', () => {
-  const of = (start: string) =>
+  const isTransient = (start: string) =>
     classifyExit({ code: 2, signal: null }, fixture('corrupt-data', start)).mayPass;
-  expect(of('corrupt-db-truncated.')).toBe(true);
-  expect(of('corrupt-db-garbage')).toBeUndefined();
+  expect(isTransient('corrupt-db-truncated.')).toBe(true);
+  expect(isTransient('corrupt-db-garbage')).toBeUndefined();
 });
 
 test('a hostile log line breaks nothing and evidence stays short', () => {
@@ -165,7 +165,7 @@ test('an etcd that e2d killed for hanging is reported as such', () => {
 describe('an exit for an unknown reason', () => {
   const line = (level: string, msg: string, fields: object = {}) =>
     `${JSON.stringify({ level, ts: '2026-01-01T00:00:00Z', msg, ...fields })}\n`;
-  const sentenceOf = (log: string) => classifyExit({ code: 2, signal: null }, log).sentence;
+  const messageOf = (log: string) => classifyExit({ code: 2, signal: null }, log).sentence;
   const noise = line('error', 'an earlier error') + line('warn', 'a warning');
 
   test.each([
@@ -182,7 +182,7 @@ describe('an exit for an unknown reason', () => {
       'exit code 2. It logged no error that e2d recognizes. See etcd.log in the state directory.',
     ],
   ])('quotes %s', (_, log, expected) => {
-    expect(sentenceOf(log)).toContain(expected);
+    expect(messageOf(log)).toContain(expected);
   });
 
   test('quotes the last error of an adopted etcd, whose exit code is unknown', () => {
@@ -201,6 +201,6 @@ describe('an exit for an unknown reason', () => {
   });
 
   test('S20: never cuts a word, so that a secret flag value can still be redacted', () => {
-    expect(sentenceOf(line('fatal', `${'a '.repeat(147)}hunter2-and-more`))).not.toContain('hun');
+    expect(messageOf(line('fatal', `${'a '.repeat(147)}hunter2-and-more`))).not.toContain('hun');
   });
 });

@@ -10,7 +10,7 @@ const stateDir = mkdtempSync(join(tmpdir(), 'e2d-ended-'));
 afterAll(() => rmSync(stateDir, { recursive: true, force: true }));
 
 /** Records the test process as the running etcd. */
-async function recorded(changes: Partial<EtcdPidFile>, hasRunHere = false): Promise<boolean> {
+async function hasExitedWith(changes: Partial<EtcdPidFile>, hasRunHere = false): Promise<boolean> {
   const identity = await identifyProcess(process.pid);
   if (identity === null) throw new Error('this process is not in the process table');
   await writePidFile(stateDir, {
@@ -31,28 +31,28 @@ test('an etcd that was stopped cleanly has exited, because its pid file is gone'
 });
 
 test('a killed etcd has exited if its process is gone', async () => {
-  expect(await recorded({ startTime: '1' })).toBe(true);
+  expect(await hasExitedWith({ startTime: '1' })).toBe(true);
 });
 
 test('S22: a running etcd has not exited', async () => {
-  expect(await recorded({})).toBe(false);
+  expect(await hasExitedWith({})).toBe(false);
 });
 
 test('S22: nobody knows what became of an etcd of another machine', async () => {
-  expect(await recorded({ bootId: 'another', machineId: 'another' })).toBe(false);
-  expect(await recorded({ bootId: 'another' })).toBe(false);
+  expect(await hasExitedWith({ bootId: 'another', machineId: 'another' })).toBe(false);
+  expect(await hasExitedWith({ bootId: 'another' })).toBe(false);
 });
 
 test('S22: in a container without a machine id, the machine’s marker identifies its member', async () => {
-  expect(await recorded({ bootId: 'another' }, true)).toBe(true);
-  expect(await recorded({}, true), 'and it runs').toBe(false);
+  expect(await hasExitedWith({ bootId: 'another' }, true)).toBe(true);
+  expect(await hasExitedWith({}, true), 'and it runs').toBe(false);
   const machineId = await readMachineId();
-  const isCopy = await recorded({ bootId: 'another', machineId: 'another' }, true);
+  const isCopy = await hasExitedWith({ bootId: 'another', machineId: 'another' }, true);
   expect(isCopy, 'an id outweighs that').toBe(machineId === undefined);
 });
 
 test('an etcd that ran before this machine lost power has exited', async ({ skip }) => {
   const machineId = await readMachineId();
   if (machineId === undefined) return skip('this machine has no id');
-  expect(await recorded({ bootId: 'another', machineId })).toBe(true);
+  expect(await hasExitedWith({ bootId: 'another', machineId })).toBe(true);
 });

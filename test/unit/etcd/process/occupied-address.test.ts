@@ -27,9 +27,9 @@ test.each([
   ['an IPv6 address', '::1', 'http://[::1]'],
 ])('S22: an address is occupied by a listener on %s', (_, host, url) =>
   whileTaken(host, async (port) => {
-    const told = await occupiedAddress([`${url}:1`, `${url}:${port}`]);
-    expect(told).toContain(`${url.slice('http://'.length)}:${port} is in use by process`);
-    expect(told).toContain(`process ${process.pid} (`);
+    const message = await occupiedAddress([`${url}:1`, `${url}:${port}`]);
+    expect(message).toContain(`${url.slice('http://'.length)}:${port} is in use by process`);
+    expect(message).toContain(`process ${process.pid} (`);
   }),
 );
 
@@ -44,8 +44,10 @@ test.skipIf(process.getuid?.() !== 0)(
     const [port] = await once(other.stdout, 'data');
     const url = `http://127.0.0.1:${String(port).trim()}`;
     process.seteuid?.(65_534);
-    const told = await occupiedAddress([url]).finally(() => process.seteuid?.(0));
-    expect(told).toContain('is in use by another process (run "ss -ltnp" as root to identify it)');
+    const message = await occupiedAddress([url]).finally(() => process.seteuid?.(0));
+    expect(message).toContain(
+      'is in use by another process (run "ss -ltnp" as root to identify it)',
+    );
   },
 );
 

@@ -44,24 +44,26 @@ test('an entry is written only if the stored one differs', async () => {
     written.push(value);
     return '2';
   };
-  const by = (serverKey: string) => ({ serverKey, bounds });
-  const authority = new CertificateAuthority();
-  const [first, second] = [authority.issue('a', []).key, authority.issue('b', []).key];
-  const telling = async (entry: object, told: Parameters<typeof registerE2dUser>[2]) =>
-    registerE2dUser({ ...holding({ a: entry }), put }, 'a', told);
+  const signedBy = (serverKey: string) => ({ serverKey, bounds });
+  const ca = new CertificateAuthority();
+  const [first, second] = [ca.issue('a', []).key, ca.issue('b', []).key];
+  const register = async (entry: object, registration: Parameters<typeof registerE2dUser>[2]) =>
+    registerE2dUser({ ...holding({ a: entry }), put }, 'a', registration);
   // An entry without `proof`, as an earlier e2d wrote it.
-  expect(await telling(own, { ...own, ...by(first) })).toBe(true);
-  const proven = JSON.parse(written.pop() ?? '');
-  expect(proven).toEqual({ ...own, proof: expect.any(String) });
-  expect(await telling(proven, { ...own, ...by(first) })).toBe(false);
-  expect(await telling(proven, { ...own, ...by(second) })).toBe(true);
-  expect(await telling(proven, { ...own, user: 'x', ...by(first) })).toBe(true);
-  expect(await telling({ ...proven, user: 'x' }, { ...own, user: 'x', ...by(first) })).toBe(true);
+  expect(await register(own, { ...own, ...signedBy(first) })).toBe(true);
+  const signed = JSON.parse(written.pop() ?? '');
+  expect(signed).toEqual({ ...own, proof: expect.any(String) });
+  expect(await register(signed, { ...own, ...signedBy(first) })).toBe(false);
+  expect(await register(signed, { ...own, ...signedBy(second) })).toBe(true);
+  expect(await register(signed, { ...own, user: 'x', ...signedBy(first) })).toBe(true);
+  expect(await register({ ...signed, user: 'x' }, { ...own, user: 'x', ...signedBy(first) })).toBe(
+    true,
+  );
 });
 
 test('nobody is believed to be the e2d of a member but by the word of its server', async () => {
-  const authority = new CertificateAuthority();
-  const [server, mallory] = [authority.issue('a', []).key, authority.issue('mallory', []).key];
+  const ca = new CertificateAuthority();
+  const [server, mallory] = [ca.issue('a', []).key, ca.issue('mallory', []).key];
   const written = async (user: string, serverKey: string) => {
     let entry = '';
     const put = async (_: string, value: string) => {
@@ -72,16 +74,16 @@ test('nobody is believed to be the e2d of a member but by the word of its server
     return entry;
   };
   const member = { id: 'a', name: 'a', peerUrls: [], clientUrls: ['https://a:1'], learner: false };
-  const believed = async (entry: string) => {
+  const verifiedUsers = async (entry: string) => {
     const serverKeyAt = async () => createPublicKey(server);
     const request = { members: [member], serverKeyAt, bounds };
     return [...(await verifiedE2dUsers(holding({ a: entry }), request)).values()].map(
       (one) => one.user,
     );
   };
-  expect(await believed(await written('etcd peer', server))).toEqual(['etcd peer']);
-  expect(await believed(await written('mallory', mallory))).toEqual([]);
+  expect(await verifiedUsers(await written('etcd peer', server))).toEqual(['etcd peer']);
+  expect(await verifiedUsers(await written('mallory', mallory))).toEqual([]);
   const stolen = JSON.parse(await written('etcd peer', server));
-  expect(await believed(JSON.stringify({ ...stolen, user: 'mallory' }))).toEqual([]);
-  expect(await believed(JSON.stringify({ user: 'mallory', node: 'a' }))).toEqual([]);
+  expect(await verifiedUsers(JSON.stringify({ ...stolen, user: 'mallory' }))).toEqual([]);
+  expect(await verifiedUsers(JSON.stringify({ user: 'mallory', node: 'a' }))).toEqual([]);
 });

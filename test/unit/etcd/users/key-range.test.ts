@@ -42,6 +42,6 @@ test.each([
   ['/_e2e', '/_e2d', false],
   ['/_e2c', '/_e2d', false],
   ['/shop/', '/_e2d', false],
-])('%s and %s have keys in common: %s', (one, other, isSo) => {
-  expect(prefixesOverlap(one, other)).toBe(isSo);
+])('%s and %s have keys in common: %s', (one, other, expected) => {
+  expect(prefixesOverlap(one, other)).toBe(expected);
 });

@@ -22,8 +22,8 @@ type Mutation = { readonly at: number; readonly value: number; readonly kind: nu
 function mutate(bytes: Uint8Array, mutations: readonly Mutation[]): Uint8Array {
   let result = Buffer.from(bytes);
   for (const { at, value, kind } of mutations) {
-    const place = result.length === 0 ? 0 : at % result.length;
-    const [head, tail] = [result.subarray(0, place), result.subarray(place)];
+    const offset = result.length === 0 ? 0 : at % result.length;
+    const [head, tail] = [result.subarray(0, offset), result.subarray(offset)];
     if (kind === 0) result = Buffer.concat([head, Uint8Array.of(value), tail.subarray(1)]);
     else if (kind === 1) result = Buffer.concat([head, Uint8Array.of(value), tail]);
     else if (kind === 2) result = Buffer.concat([head, tail.subarray(1 + (value % 8))]);
@@ -68,16 +68,16 @@ function checkStream(bytes: Uint8Array, cut: number): void {
     for (const options of [{}, { keyring }, { keyring, acceptPlaintext: true }, { label: 'lbl' }]) {
       const decoder = new StreamDecoder({ role, ...options });
       decoder.push(bytes.subarray(0, cut));
-      const pieces = settled(decoder, bytes.subarray(cut));
+      const pieces = decodeToEnd(decoder, bytes.subarray(cut));
       expect(pieces.kind === 'problem' ? pieces.problem.code : '').not.toBe('internal');
       // The result must not depend on how the input is split.
-      const whole = settled(new StreamDecoder({ role, ...options }), bytes);
+      const whole = decodeToEnd(new StreamDecoder({ role, ...options }), bytes);
       expect(pieces).toEqual(whole);
     }
   }
 }
 
-function settled(decoder: StreamDecoder, bytes: Uint8Array): StreamResult {
+function decodeToEnd(decoder: StreamDecoder, bytes: Uint8Array): StreamResult {
   decoder.push(bytes);
   return decoder.end();
 }
@@ -125,7 +125,7 @@ describe('arbitrary input', () => {
 
 describe('hostile lengths', () => {
   /** Type bytes and headers that claim up to 4 GiB, or 2^32 values. */
-  const promises = [
+  const oversizedHeaders = [
     '0484a44e6f6465dbffffffff61',
     '04dfffffffff',
     '00ddffffffff',
@@ -146,7 +146,7 @@ describe('hostile lengths', () => {
     `07ff${'0001'.repeat(255)}${'07'.repeat(255)}`,
   ];
 
-  test.each(promises.map((hex) => [hex.slice(0, 40), hex]))(
+  test.each(oversizedHeaders.map((hex) => [hex.slice(0, 40), hex]))(
     '%s… is refused at little cost',
     (_, hex) => {
       const input = fromHex(hex);
@@ -155,7 +155,7 @@ describe('hostile lengths', () => {
         // always valid.
         if (input[0] !== 8) expect(decodePacket(input).problems).not.toEqual([]);
         for (const options of [{}, { keyring }]) {
-          const result = settled(new StreamDecoder({ role: 'acceptor', ...options }), input);
+          const result = decodeToEnd(new StreamDecoder({ role: 'acceptor', ...options }), input);
           expect(result.kind).toBe('problem');
         }
       });
@@ -217,8 +217,8 @@ describe('hostile lengths', () => {
   });
 
   test('input that arrives byte by byte stays cheap to decode', () => {
-    const promise = fromHex('0681a54e6f64657301');
-    const nested = Buffer.concat([promise, fromHex('81a178'), Buffer.alloc(1100, 0x91)]);
+    const prefix = fromHex('0681a54e6f64657301');
+    const nested = Buffer.concat([prefix, fromHex('81a178'), Buffer.alloc(1100, 0x91)]);
     const decoder = new StreamDecoder({ role: 'acceptor' });
     const elapsedMs = timed(() => {
       for (const byte of nested) decoder.push(Uint8Array.of(byte));

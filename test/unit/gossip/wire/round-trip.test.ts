@@ -33,9 +33,9 @@ test('at most 127 messages fit in a packet, and they round-trip', () => {
 
 /** Cuts `bytes` at the given places and feeds the pieces. */
 function feed(decoder: StreamDecoder, bytes: Uint8Array, cuts: readonly number[]): StreamResult {
-  const places = [...new Set(cuts.map((cut) => cut % bytes.length))].sort((a, b) => a - b);
+  const offsets = [...new Set(cuts.map((cut) => cut % bytes.length))].sort((a, b) => a - b);
   let from = 0;
-  for (const to of places) {
+  for (const to of offsets) {
     if (to === 0) continue;
     expect(decoder.push(bytes.subarray(from, to))).toEqual({ kind: 'more' });
     from = to;
@@ -47,13 +47,13 @@ test('streams of any message in any framing and any chunks', () => {
   const cuts = fc.array(fc.nat(5000), { maxLength: 6 });
   const dialler = fc.boolean();
   const all = fc.tuple(streamMessage, framing, cuts, dialler);
-  const property = fc.property(all, ([message, options, places, isDialler]) => {
+  const property = fc.property(all, ([message, options, offsets, isDialler]) => {
     const [sender, receiver] = isDialler
       ? (['dialler', 'acceptor'] as const)
       : (['acceptor', 'dialler'] as const);
     const bytes = encodeStream(message, { ...options, role: sender });
     const decoder = new StreamDecoder({ ...options, role: receiver });
-    expect(feed(decoder, bytes, places)).toEqual({ kind: 'message', message, problems: [] });
+    expect(feed(decoder, bytes, offsets)).toEqual({ kind: 'message', message, problems: [] });
   });
   fc.assert(property, { seed: 2, numRuns: 400 });
 });
@@ -62,8 +62,8 @@ test('streams byte by byte', () => {
   const property = fc.property(streamMessage, framing, (message, options) => {
     const bytes = encodeStream(message, { ...options, role: 'dialler' });
     const decoder = new StreamDecoder({ ...options, role: 'acceptor' });
-    const places = Array.from(bytes.keys());
-    expect(feed(decoder, bytes, places)).toEqual({ kind: 'message', message, problems: [] });
+    const offsets = Array.from(bytes.keys());
+    expect(feed(decoder, bytes, offsets)).toEqual({ kind: 'message', message, problems: [] });
   });
   fc.assert(property, { seed: 3, numRuns: 25 });
 });

@@ -82,17 +82,17 @@ describe('label', () => {
     expect(decode(encodeStream(ping, { role: 'dialler' }), { label: 'lbl' })).toEqual(
       problem('label-mismatch'),
     );
-    const answer = encodeStream(ping, { role: 'acceptor', label: 'lbl' });
-    expect(answer[0]).toBe(0);
-    expect(decode(answer, { role: 'dialler', label: 'lbl' })).toMatchObject({ message: ping });
+    const response = encodeStream(ping, { role: 'acceptor', label: 'lbl' });
+    expect(response[0]).toBe(0);
+    expect(decode(response, { role: 'dialler', label: 'lbl' })).toMatchObject({ message: ping });
     expect(decode(request, { role: 'dialler', label: 'lbl' })).toEqual(problem('unknown-type'));
   });
 
   test('an encrypted response is bound to the label, although it omits it', () => {
-    const answer = encodeStream(ping, { role: 'acceptor', label: 'one', keyring });
+    const response = encodeStream(ping, { role: 'acceptor', label: 'one', keyring });
     const role = 'dialler';
-    expect(decode(answer, { role, label: 'one', keyring })).toMatchObject({ message: ping });
-    expect(decode(answer, { role, label: 'two', keyring })).toEqual(problem('undecryptable'));
+    expect(decode(response, { role, label: 'one', keyring })).toMatchObject({ message: ping });
+    expect(decode(response, { role, label: 'two', keyring })).toEqual(problem('undecryptable'));
   });
 });
 

@@ -15,7 +15,7 @@ const timer = (id: string, delayMs: number): Effect => ({
   delayMs,
   event: { type: id },
 });
-const because = (rule: string, sentence: string) => start({ reason: { rule, sentence } });
+const startWithReason = (rule: string, sentence: string) => start({ reason: { rule, sentence } });
 const running = new Set(['running']);
 const current = allowancesFor(decisionRevision);
 const older = allowancesFor(0);
@@ -23,7 +23,7 @@ const launch = (fields: object) => start({ launch: fields }, 'launchEtcd');
 
 test.each<Case>([
   ['a different order', [start(null), start(null, 'b')], [start(null, 'b'), start(null)]],
-  ['a reworded reason', [because('S1', 'old')], [because('S1', 'new')]],
+  ['a reworded reason', [startWithReason('S1', 'old')], [startWithReason('S1', 'new')]],
   [
     'a reworded cause',
     [start({ x: { cause: 'no room' } })],
@@ -44,7 +44,7 @@ test.each<readonly [...Case, string | null]>([
   ['a missing cancellation', [stop('running')], [], null],
   ['a restart', [], [stop('running'), start(null, 'running')], null],
   ['another source', [start(null)], [start(null, 'a', 'b')], 'src'],
-  ['another rule', [because('S1', '')], [because('S2', '')], 'input.reason.rule'],
+  ['another rule', [startWithReason('S1', '')], [startWithReason('S2', '')], 'input.reason.rule'],
   ['another member', [start({ ids: ['a'] })], [start({ ids: ['b'] })], 'input.ids.0'],
   ['one more member', [start({ ids: ['a'] })], [start({ ids: ['a', 'b'] })], 'input.ids'],
   ['another code', [start({ cause: 'removed' })], [start({ cause: 'stale' })], 'input.cause'],

@@ -15,7 +15,7 @@ import {
 } from '../../../../src/journal/entry.ts';
 import { HashChain } from '../../../../src/journal/hash-chain.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
-import { looked, observed, prepared, probed } from '../../../support/chart-run.ts';
+import { hostCheckReply, observed, prepared, probed } from '../../../support/chart-run.ts';
 
 export interface Segment {
   readonly header: Header;
@@ -39,10 +39,14 @@ export class RecordedRun {
   #seq = 0;
   atMs = 1_000;
 
-  constructor(name = 'a', own: Partial<NodeSettings> = {}, begunAt = '2026-01-02T10:00:00.000Z') {
+  constructor(
+    name = 'a',
+    overrides: Partial<NodeSettings> = {},
+    begunAt = '2026-01-02T10:00:00.000Z',
+  ) {
     this.#name = name;
     this.#begunAt = begunAt;
-    this.#settings = settings(name, own);
+    this.#settings = settings(name, overrides);
     this.segments.push({ header: this.#header(null), entries: [] });
     const first = firstStep(this.#settings);
     this.#snapshot = first.snapshot;
@@ -138,8 +142,8 @@ export class RecordedRun {
       effects,
     };
     this.segments.at(-1)?.entries.push(entrySchema.parse(JSON.parse(JSON.stringify(entry))));
-    const seen = looked({ snapshot, effects });
-    return seen === null ? this : this.send(seen);
+    const hostEvent = hostCheckReply({ snapshot, effects });
+    return hostEvent === null ? this : this.send(hostEvent);
   }
 }
 
@@ -148,9 +152,9 @@ export function probe(): AnyEventObject {
 }
 
 /** A settled voter of three, whose member c is gone from `goneAtMs` on. */
-export function settledRun(own: Partial<NodeSettings> = {}, name = 'a', begunAt?: string) {
+export function settledRun(overrides: Partial<NodeSettings> = {}, name = 'a', begunAt?: string) {
   const known = identity(name, { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
-  return new RecordedRun(name, own, begunAt)
+  return new RecordedRun(name, overrides, begunAt)
     .after(20)
     .done('prepare', prepared({ identity: known, data: { kind: 'readable', member: null } }))
     .after(10)
@@ -161,11 +165,11 @@ export function settledRun(own: Partial<NodeSettings> = {}, name = 'a', begunAt?
 
 const members = [member('a'), member('b'), member('c')];
 
-export function allAnswer(atMs: number): AnyEventObject {
+export function allMembersRespond(atMs: number): AnyEventObject {
   return observed(atMs, { members, statuses: statuses('a', 'b', 'c') });
 }
 
-export function cIsGone(atMs: number): AnyEventObject {
+export function cUnreachable(atMs: number): AnyEventObject {
   return observed(atMs, { members, statuses: statuses('a', 'b') });
 }
 
@@ -176,9 +180,9 @@ export function peersWithoutC(atMs: number): AnyEventObject {
 }
 
 /** Member c fails, and is removed at the time-out, for node d waits for its place. */
-export function removalRun(own: Partial<NodeSettings> = {}): RecordedRun {
-  const run = settledRun(own);
+export function removalRun(overrides: Partial<NodeSettings> = {}): RecordedRun {
+  const run = settledRun(overrides);
   run.after(1_000).send(peersWithoutC(run.atMs));
-  for (let second = 0; second <= 61; second += 1) run.after(1_000).send(cIsGone(run.atMs));
+  for (let second = 0; second <= 61; second += 1) run.after(1_000).send(cUnreachable(run.atMs));
   return run;
 }

@@ -3,12 +3,12 @@ import type { Entry, Header } from '../../../../src/journal/entry.ts';
 import { RunReplay } from '../../../../src/journal/replay/run-replay.ts';
 import { prepared } from '../../../support/chart-run.ts';
 import { type ReplayResult, replayRun } from '../../../support/replay-run.ts';
-import { allAnswer, probe, RecordedRun, removalRun, settledRun } from './recorded-run.ts';
+import { allMembersRespond, probe, RecordedRun, removalRun, settledRun } from './recorded-run.ts';
 
 /** A whole life: a join, a promotion's worth of sweeps, an exit, a stop. */
-function wholeLife(): RecordedRun {
+function fullLifecycleRun(): RecordedRun {
   const run = settledRun();
-  for (let count = 0; count < 5; count += 1) run.after(500).send(allAnswer(run.atMs));
+  for (let count = 0; count < 5; count += 1) run.after(500).send(allMembersRespond(run.atMs));
   const reason = { kind: 'crashed', sentence: 'etcd crashed' };
   run.after(100).send({ type: 'etcd.exited', atMs: run.atMs, reason });
   return run
@@ -23,7 +23,7 @@ function wholeLife(): RecordedRun {
 }
 
 /** The log with one of its entries changed. */
-function doctored(run: RecordedRun, seq: number, changes: Partial<Entry>): ReplayResult {
+function replayEdited(run: RecordedRun, seq: number, changes: Partial<Entry>): ReplayResult {
   const entries = run.entries.map((entry) =>
     entry.seq === seq ? { ...entry, ...changes } : entry,
   );
@@ -32,7 +32,7 @@ function doctored(run: RecordedRun, seq: number, changes: Partial<Entry>): Repla
 
 describe('a log of this version', () => {
   test.each([
-    ['of a full lifecycle', wholeLife()],
+    ['of a full lifecycle', fullLifecycleRun()],
     ['of a removal', removalRun()],
     ['of a node that has only just started', new RecordedRun()],
   ])('%s replays the same', (_, run) => {
@@ -69,7 +69,7 @@ describe('a log of this version', () => {
   });
 
   test('is compared between two entries only, where that is asked for', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const entries = run.entries.map((one) => (one.seq === 3 ? { ...one, effects: [] } : one));
     const limits = { fromSeq: 4, untilSeq: 8 };
     expect(replayRun(run.header, entries, limits)).toEqual({ entries: 5, divergence: null });
@@ -80,9 +80,9 @@ describe('a log of this version', () => {
 
 describe('a replay diverges', () => {
   test('at an effect that was not recorded', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const effects = run.entries[2]?.effects.filter(({ id }) => id !== 'observeEtcd') ?? [];
-    expect(doctored(run, 3, { effects }).divergence).toMatchObject({
+    expect(replayEdited(run, 3, { effects }).divergence).toMatchObject({
       seq: 3,
       differs: ['effects'],
       effect: { index: effects.length, expected: null, actual: { id: 'observeEtcd' } },
@@ -90,10 +90,10 @@ describe('a replay diverges', () => {
   });
 
   test('where another event came in', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const output = prepared({ data: { kind: 'none' } });
     const event = { type: 'xstate.done.actor.prepare', output, actorId: 'prepare' };
-    const { divergence } = doctored(run, 2, { event });
+    const { divergence } = replayEdited(run, 2, { event });
     expect(divergence).toMatchObject({
       seq: 2,
       expectedState: run.entries[1]?.state,
@@ -103,7 +103,7 @@ describe('a replay diverges', () => {
   });
 
   test('behind a dropped entry', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const { entries, divergence } = replayRun(
       run.header,
       run.entries.filter(({ seq }) => seq !== 6),
@@ -113,7 +113,7 @@ describe('a replay diverges', () => {
   });
 
   test('at swapped entries, also when their numbers were made to fit', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const [one, two, three, four, ...rest] = run.entries;
     if (!one || !two || !three || !four) throw new Error('too short');
     expect(replayRun(run.header, [one, two, four, three, ...rest]).divergence?.seq).toBe(4);
@@ -122,7 +122,7 @@ describe('a replay diverges', () => {
   });
 
   test('where this chart cannot begin with what the header says', () => {
-    const run = wholeLife();
+    const run = fullLifecycleRun();
     const { divergence } = replayRun({ ...run.header, settings: {} }, run.entries);
     expect(divergence).toMatchObject({ seq: 1, actualState: null });
     expect(divergence?.problem).toContain('settings');
@@ -132,18 +132,20 @@ describe('a replay diverges', () => {
 
   test('where the chart cannot process the event', () => {
     const event = { type: 'etcd.exited', atMs: 1 };
-    expect(doctored(removalRun(), 5, { event }).divergence?.problem).toContain('cannot process');
+    expect(replayEdited(removalRun(), 5, { event }).divergence?.problem).toContain(
+      'cannot process',
+    );
   });
 });
 
 test('a renamed state is not a divergence', () => {
-  expect(doctored(wholeLife(), 4, { state: 'active.renamed' }).divergence).toBeNull();
+  expect(replayEdited(fullLifecycleRun(), 4, { state: 'active.renamed' }).divergence).toBeNull();
 });
 
 describe('a segment on its own', () => {
   function replayWith(change: (checkpoint: NonNullable<Header['checkpoint']>) => object) {
     const run = removalRun().cut();
-    const [, second] = run.send(allAnswer(run.atMs)).segments;
+    const [, second] = run.send(allMembersRespond(run.atMs)).segments;
     const checkpoint = second?.header.checkpoint;
     if (!second || !checkpoint) throw new Error('no checkpoint');
     const header = { ...second.header, checkpoint: { ...checkpoint, ...change(checkpoint) } };
@@ -170,5 +172,5 @@ test('nothing but JSON counts: keys in another order are the same effect', () =>
     Object.fromEntries(Object.entries(effect).reverse()),
   );
   const changes = { effects: effects as Entry['effects'] };
-  expect(doctored(run, 2, changes).divergence).toBeNull();
+  expect(replayEdited(run, 2, changes).divergence).toBeNull();
 });

@@ -19,30 +19,34 @@ function logOf({ segments }: Pick<RecordedRun, 'segments'>): RunLog {
   };
 }
 
-async function all(runs: readonly RunLog[]): Promise<TimelineEntry[]> {
+async function mergedEntries(runs: readonly RunLog[]): Promise<TimelineEntry[]> {
   const { instants } = await mergeRuns(runs);
   const found: TimelineEntry[] = [];
   for await (const instant of instants) found.push(instant);
   return found;
 }
 
-function begun(name: string, at: string): RecordedRun {
+function runStartedAt(name: string, at: string): RecordedRun {
   return settledRun({}, name, `2026-01-02T10:00:0${at}Z`);
 }
 
 test('runs of three nodes are merged by wall time, each entry with its node', async () => {
-  const [a, b, c] = [begun('a', '0.000'), begun('b', '0.015'), begun('c', '5.000')];
-  const merged = await all([c, a, b].map(logOf));
+  const [a, b, c] = [
+    runStartedAt('a', '0.000'),
+    runStartedAt('b', '0.015'),
+    runStartedAt('c', '5.000'),
+  ];
+  const merged = await mergedEntries([c, a, b].map(logOf));
   expect(merged.map(({ run, entry }) => `${run.label}${entry.seq}`).join(' ')).toBe(
     'a1 b1 a2 a3 b2 b3 a4 b4 c1 c2 c3 c4',
   );
-  const walls = merged.map(({ wallMs }) => wallMs);
-  expect(walls).toEqual([...walls].sort((x, y) => x - y));
-  expect(walls[0]).toBe(Date.parse('2026-01-02T10:00:00.000Z'));
+  const wallTimes = merged.map(({ wallMs }) => wallMs);
+  expect(wallTimes).toEqual([...wallTimes].sort((x, y) => x - y));
+  expect(wallTimes[0]).toBe(Date.parse('2026-01-02T10:00:00.000Z'));
 });
 
 test('runs of one node are numbered in the order in which they began', async () => {
-  const runs = [begun('a', '8.000'), begun('b', '0.000'), begun('a', '1.000')];
+  const runs = [runStartedAt('a', '8.000'), runStartedAt('b', '0.000'), runStartedAt('a', '1.000')];
   const { runs: named, beginsAtMs } = await mergeRuns(runs.map(logOf));
   expect(named.map(({ label }) => label)).toEqual(['b', 'a#1', 'a#2']);
   expect(named.map(({ node }) => node)).toEqual(['b', 'a', 'a']);
@@ -53,8 +57,15 @@ test('a run is marked as killed if it ends without a stop and its node runs agai
   const failed = new RecordedRun('a', {}, '2026-01-02T10:00:02.000Z').fails('prepare');
   const named = failed.segments.map((one) => ({ ...one, header: { ...one.header, node: 'a' } }));
   expect(failed.state).toBe('failed');
-  const runs = [begun('a', '0.000'), begun('b', '1.000'), { segments: named }, begun('a', '4.000')];
-  const killed = (await all(runs.map(logOf))).filter(({ isKilledAfter }) => isKilledAfter);
+  const runs = [
+    runStartedAt('a', '0.000'),
+    runStartedAt('b', '1.000'),
+    { segments: named },
+    runStartedAt('a', '4.000'),
+  ];
+  const killed = (await mergedEntries(runs.map(logOf))).filter(
+    ({ isKilledAfter }) => isKilledAfter,
+  );
   expect(killed.map((instant) => killedLine(instant, null))).toEqual([
     expect.stringMatching(/^2026-01-02T10:00:00\.\d+Z a#1 was KILLED/),
   ]);
@@ -62,19 +73,19 @@ test('a run is marked as killed if it ends without a stop and its node runs agai
 });
 
 test('within a run the order is the recorded one, whatever the wall clock did', async () => {
-  const a = begun('a', '5.000').cut();
+  const a = runStartedAt('a', '5.000').cut();
   a.after(10).send(probe());
   const [first, second] = a.segments;
   if (!first || !second) throw new Error('no segments');
-  const back = { ...second.header, begunAt: '2026-01-02T09:00:00.000Z' };
-  const jumped = { segments: [first, { header: back, entries: second.entries }] };
-  const merged = await all([logOf(jumped), logOf(begun('b', '0.000'))]);
-  const own = merged.filter(({ run }) => run.label === 'a').map(({ entry }) => entry.seq);
-  expect(own).toEqual([1, 2, 3, 4, 5]);
+  const earlierHeader = { ...second.header, begunAt: '2026-01-02T09:00:00.000Z' };
+  const jumped = { segments: [first, { header: earlierHeader, entries: second.entries }] };
+  const merged = await mergedEntries([logOf(jumped), logOf(runStartedAt('b', '0.000'))]);
+  const seqsOfA = merged.filter(({ run }) => run.label === 'a').map(({ entry }) => entry.seq);
+  expect(seqsOfA).toEqual([1, 2, 3, 4, 5]);
 });
 
 test('a node is called by its checkpoint’s name, or by its run where nothing names it', async () => {
-  const a = begun('a', '0.000').cut();
+  const a = runStartedAt('a', '0.000').cut();
   a.send(probe());
   a.segments.shift();
   const nameless = new RecordedRun();
@@ -83,9 +94,9 @@ test('a node is called by its checkpoint’s name, or by its run where nothing n
 });
 
 test('there is nothing on the time line of logs without entries', async () => {
-  const { header } = begun('a', '0.000');
+  const { header } = runStartedAt('a', '0.000');
   const empty = logOf({ segments: [{ header, entries: [] }] });
   const { runs, beginsAtMs } = await mergeRuns([empty]);
   expect([runs, beginsAtMs]).toEqual([[], null]);
-  expect(await all([empty])).toEqual([]);
+  expect(await mergedEntries([empty])).toEqual([]);
 });

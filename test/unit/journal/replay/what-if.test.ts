@@ -4,7 +4,13 @@ import { RunReplay } from '../../../../src/journal/replay/run-replay.ts';
 import { type OutcomeDifference, WhatIf } from '../../../../src/journal/replay/what-if.ts';
 import { identity, member } from '../../../support/builders.ts';
 import { prepared } from '../../../support/chart-run.ts';
-import { cIsGone, peersWithoutC, RecordedRun, removalRun, settledRun } from './recorded-run.ts';
+import {
+  cUnreachable,
+  peersWithoutC,
+  RecordedRun,
+  removalRun,
+  settledRun,
+} from './recorded-run.ts';
 
 function whatIf(
   run: RecordedRun,
@@ -56,13 +62,13 @@ test('a longer one does not remove it when it was removed', () => {
 test('it goes on across segments, and from a checkpoint alone', () => {
   const run = settledRun();
   run.after(1_000).send(peersWithoutC(run.atMs));
-  run.after(1_000).send(cIsGone(run.atMs)).cut();
-  for (let second = 0; second <= 30; second += 1) run.after(1_000).send(cIsGone(run.atMs));
+  run.after(1_000).send(cUnreachable(run.atMs)).cut();
+  for (let second = 0; second <= 30; second += 1) run.after(1_000).send(cUnreachable(run.atMs));
   const change = policy({ healthCheckTimeoutMs: 20_000 });
-  const whole = whatIf(run, change);
+  const fullRunDifference = whatIf(run, change);
   run.segments.shift();
-  expect(whatIf(run, change)?.seq).toBe(whole?.seq);
-  expect(whole?.instead.effects).toMatchObject([{ id: 'remove' }]);
+  expect(whatIf(run, change)?.seq).toBe(fullRunDifference?.seq);
+  expect(fullRunDifference?.instead.effects).toMatchObject([{ id: 'remove' }]);
 });
 
 function waitingForPeers(): RecordedRun {
@@ -100,13 +106,13 @@ test('the cluster size is the whole cluster’s, and follows in what the machine
   expect(difference?.instead.decision).toMatchObject({ kind: 'act', path: 'bootstrap-new' });
 });
 
-function removed(run: RecordedRun): RecordedRun {
+function completeRemoval(run: RecordedRun): RecordedRun {
   const output = { kind: 'done', clusterId: 'c1', members: [member('a')], memberId: 'mc' };
   return run.done('remove', output);
 }
 
 test('a cap of none would have refused the removal, one of three would not', () => {
-  const run = removed(removalRun());
+  const run = completeRemoval(removalRun());
   expect(whatIf(run, policy({ maxRemovalsPerHour: 1 }))).toBeNull();
   const difference = whatIf(run, policy({ maxRemovalsPerHour: 0 }));
   expect(difference?.because).toContain('would have been refused (S14)');

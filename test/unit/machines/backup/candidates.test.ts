@@ -3,31 +3,34 @@ import { type CandidatesRequest, candidatesFor } from '../../../../machines/back
 import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
 import {
   buildEntry,
-  buildProof,
-  type EntryGiven,
+  buildRestoreTest,
+  type EntryOverrides,
   etcdManagerEntry,
   NOW_MS,
   singleEntry,
 } from '../../backup/catalogue/build-entries.ts';
 
-function ask(entries: readonly SnapshotEntry[], given: Partial<CandidatesRequest> = {}) {
-  const nobody = { unknown: [], lineage: null, etcdVersion: '3.6.14', keyIds: [] };
-  return candidatesFor({ entries, ...nobody, ...given });
+function selectCandidates(
+  entries: readonly SnapshotEntry[],
+  given: Partial<CandidatesRequest> = {},
+) {
+  const defaults = { unknown: [], lineage: null, etcdVersion: '3.6.14', keyIds: [] };
+  return candidatesFor({ entries, ...defaults, ...given });
 }
 
-const sound = buildEntry({ revision: 100 });
+const intact = buildEntry({ revision: 100 });
 
 test('an intact snapshot of the cluster’s lineage is a candidate, and the reason is given', () => {
-  const answer = ask([sound]);
-  expect(answer.candidates).toEqual([sound]);
+  const answer = selectCandidates([intact]);
+  expect(answer.candidates).toEqual([intact]);
   expect(answer.passedOver).toEqual([]);
-  expect(answer.reasons.get(sound.id)).toBe(
+  expect(answer.reasons.get(intact.id)).toBe(
     'It belongs to lineage oak, the latest in the backup store.',
   );
 });
 
 const stored = { sizeBytes: 8, sha256: 'a'.repeat(64) };
-const cases: [string, EntryGiven, string][] = [
+const cases: [string, EntryOverrides, string][] = [
   [
     'empty in the store',
     { storedBytes: 0 },
@@ -45,7 +48,7 @@ const cases: [string, EntryGiven, string][] = [
   ],
   [
     'shown to be bad',
-    { proof: buildProof('failed') },
+    { proof: buildRestoreTest('failed') },
     'Its restore test failed at 2026-11-21T10:10:00Z: The hashes differ.',
   ],
   [
@@ -69,8 +72,8 @@ const cases: [string, EntryGiven, string][] = [
 
 test.each(cases)('skips a snapshot that is %s and uses the previous one', (_, given, sentence) => {
   const bad = buildEntry({ revision: 200, ...given });
-  const { candidates, passedOver } = ask([bad, sound]);
-  expect(candidates).toEqual([sound]);
+  const { candidates, passedOver } = selectCandidates([bad, intact]);
+  expect(candidates).toEqual([intact]);
   expect(passedOver).toEqual([{ id: bad.id, sentence }]);
 });
 
@@ -81,7 +84,7 @@ test.each([
   'S1: a %s partial snapshot is in doubt only if it could be the latest',
   (_, revision, doubts) => {
     const partial = buildEntry({ revision, stored, storedBytes: 5 });
-    const { inDoubt } = ask([partial, sound].sort((a, b) => (a.id < b.id ? 1 : -1)));
+    const { inDoubt } = selectCandidates([partial, intact].sort((a, b) => (a.id < b.id ? 1 : -1)));
     expect(inDoubt).toHaveLength(doubts);
   },
 );
@@ -90,18 +93,18 @@ describe('the etcd version', () => {
   test.each(['3.6.20', '3.5.1', '3.6.0-rc.1', 'v3.6.2', '3.6'])(
     '%s does not count as newer',
     (version) => {
-      expect(ask([buildEntry({ etcdVersion: version })]).candidates).toHaveLength(1);
+      expect(selectCandidates([buildEntry({ etcdVersion: version })]).candidates).toHaveLength(1);
     },
   );
 
   test('is compared numerically', () => {
     const [entry] = [buildEntry({ etcdVersion: '3.10.0' })];
-    expect(ask([entry]).candidates).toEqual([]);
-    expect(ask([entry], { etcdVersion: '3.10.1' }).candidates).toEqual([entry]);
+    expect(selectCandidates([entry]).candidates).toEqual([]);
+    expect(selectCandidates([entry], { etcdVersion: '3.10.1' }).candidates).toEqual([entry]);
   });
 
   test('of the installed binary must be known', () => {
-    const { candidates, passedOver } = ask([sound], { etcdVersion: 'unknown' });
+    const { candidates, passedOver } = selectCandidates([intact], { etcdVersion: 'unknown' });
     expect(candidates).toEqual([]);
     expect(passedOver[0]?.sentence).toBe(
       'It was written by etcd 3.6.14, and the installed etcd reports the invalid version ' +
@@ -111,7 +114,7 @@ describe('the etcd version', () => {
 
   test('2.x cannot be restored', () => {
     const old = { ...etcdManagerEntry, id: '2018', etcdVersion: '2.2.1' };
-    const { candidates, passedOver } = ask([old, etcdManagerEntry]);
+    const { candidates, passedOver } = selectCandidates([old, etcdManagerEntry]);
     expect(candidates).toEqual([etcdManagerEntry]);
     expect(passedOver).toEqual([
       {
@@ -122,14 +125,14 @@ describe('the etcd version', () => {
   });
 
   test('of a single-object snapshot is not checked until it is opened', () => {
-    expect(ask([singleEntry]).candidates).toEqual([singleEntry]);
+    expect(selectCandidates([singleEntry]).candidates).toEqual([singleEntry]);
   });
 });
 
 test('an encrypted snapshot is a candidate only if its key is available', () => {
   const entry = buildEntry({ encryptionKeyId: 'k1' });
-  expect(ask([entry], { keyIds: ['k0', 'k1'] }).candidates).toEqual([entry]);
-  expect(ask([entry], { keyIds: ['k0', 'k2'] }).passedOver).toEqual([
+  expect(selectCandidates([entry], { keyIds: ['k0', 'k1'] }).candidates).toEqual([entry]);
+  expect(selectCandidates([entry], { keyIds: ['k0', 'k2'] }).passedOver).toEqual([
     {
       id: entry.id,
       sentence:
@@ -141,8 +144,10 @@ test('an encrypted snapshot is a candidate only if its key is available', () => 
 
 test('skips snapshots of other lineages and says why', () => {
   const other = buildEntry({ lineage: 'fir', revision: 300 });
-  const { candidates, passedOver, ambiguous } = ask([other, sound], { lineage: 'oak' });
-  expect(candidates).toEqual([sound]);
+  const { candidates, passedOver, ambiguous } = selectCandidates([other, intact], {
+    lineage: 'oak',
+  });
+  expect(candidates).toEqual([intact]);
   expect(ambiguous).toBeNull();
   expect(passedOver).toEqual([
     {
@@ -154,18 +159,18 @@ test('skips snapshots of other lineages and says why', () => {
 
 test('has no candidate when two lineages are possible', () => {
   const other = buildEntry({ lineage: 'fir', revision: 300 });
-  const { candidates, ambiguous } = ask([other, sound]);
+  const { candidates, ambiguous } = selectCandidates([other, intact]);
   expect(candidates).toEqual([]);
   expect(ambiguous).toEqual(['fir', 'oak']);
 });
 
 describe('a snapshot that cannot be read', () => {
-  const unknown = (given: EntryGiven, more: Partial<UnknownSnapshot> = {}): UnknownSnapshot => {
+  const unknown = (given: EntryOverrides, more: Partial<UnknownSnapshot> = {}): UnknownSnapshot => {
     const { id } = buildEntry({ suffix: 'ffffff', ...given });
     return { id, isOwn: true, lineage: null, isBroken: false, problem: 'Denied.', ...more };
   };
   const doubts = (one: UnknownSnapshot, given: Partial<CandidatesRequest> = {}) =>
-    ask([sound], { unknown: [one], ...given }).inDoubt;
+    selectCandidates([intact], { unknown: [one], ...given }).inDoubt;
 
   test('does not block a restore if its name shows an older revision and time', () => {
     expect(doubts(unknown({ revision: 99, takenAtMs: NOW_MS - 1000 }))).toEqual([]);
@@ -184,19 +189,21 @@ describe('a snapshot that cannot be read', () => {
   });
 
   test('is also in doubt if it failed a restore test only on an older etcd', () => {
-    const proof = { ...buildProof('failed'), etcdVersion: '3.5.16' };
+    const proof = { ...buildRestoreTest('failed'), etcdVersion: '3.5.16' };
     const newest = buildEntry({ revision: 101, suffix: 'ffffff', proof });
-    const here = { etcdVersion: '3.5.16' };
-    const before = buildEntry({ revision: 100, ...here });
-    expect(ask([newest, before], here).inDoubt).toMatchObject([{ id: newest.id }]);
-    expect(ask([newest, sound]).candidates[0]).toBe(newest);
-    const bad = buildEntry({ revision: 101, suffix: 'ffffff', proof: buildProof('failed') });
-    expect(ask([bad, sound]).candidates[0]).toBe(sound);
+    const olderEtcd = { etcdVersion: '3.5.16' };
+    const before = buildEntry({ revision: 100, ...olderEtcd });
+    expect(selectCandidates([newest, before], olderEtcd).inDoubt).toMatchObject([
+      { id: newest.id },
+    ]);
+    expect(selectCandidates([newest, intact]).candidates[0]).toBe(newest);
+    const bad = buildEntry({ revision: 101, suffix: 'ffffff', proof: buildRestoreTest('failed') });
+    expect(selectCandidates([bad, intact]).candidates[0]).toBe(intact);
   });
 
   test('is skipped if its metadata is corrupt', () => {
     const one = unknown({ revision: 101 }, { isBroken: true, problem: 'It is not JSON.' });
-    const { inDoubt, passedOver } = ask([sound], { unknown: [one] });
+    const { inDoubt, passedOver } = selectCandidates([intact], { unknown: [one] });
     expect(inDoubt).toEqual([]);
     expect(passedOver).toEqual([{ id: one.id, sentence: 'It is not JSON.' }]);
   });

@@ -7,7 +7,11 @@ import { changesWarning } from '../../../../src/backup/reports/snapshot-status.t
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-news.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
-import { expectIntendedChange, replacing, without } from '../../../support/intended-change.ts';
+import {
+  expectIntendedChange,
+  replacing,
+  withoutEffect,
+} from '../../../support/intended-change.ts';
 
 const hourMs = 3_600_000;
 const snapshots = {
@@ -21,18 +25,18 @@ const taken = { kind: 'taken', id: 's1', revision: 900, storedBytes: 10, atMs: 0
 const pruned = { atMs: 0, kept: 1, removed: 0, refusal: null };
 
 /** A node that has taken a full snapshot and is running continuous backup from it. */
-function followed(more: Partial<FollowedChanges> = {}): ChartRun {
+function withContinuousBackup(more: Partial<FollowedChanges> = {}): ChartRun {
   const run = settledVoter(settings('a', { snapshots })).elapse('snapshotPause');
   run.done('takeSnapshot', taken).done('thinStore', pruned);
-  return tell(run, more);
+  return reportChanges(run, more);
 }
 
-function tell(run: ChartRun, more: Partial<FollowedChanges> = {}): ChartRun {
+function reportChanges(run: ChartRun, more: Partial<FollowedChanges> = {}): ChartRun {
   const changes = { snapshotId: 's1', revision: 900, waits: false, ...more };
   return run.send({ type: 'changes.followed', atMs: 0, changes });
 }
 
-const wrote = (run: ChartRun, revision: number) =>
+const writeUpTo = (run: ChartRun, revision: number) =>
   run.send(probed({ status: status('a', { revision }) }));
 
 describe('continuous backup', () => {
@@ -43,8 +47,8 @@ describe('continuous backup', () => {
     expect(run.input('takeSnapshot').mayContinue).toBe(true);
     run.done('takeSnapshot', taken).done('thinStore', pruned);
     expect(run.input('followChanges')).toEqual({ snapshotId: 's1' });
-    const { backupDelayMs: _, ...without } = snapshots;
-    const other = settledVoter(settings('a', { snapshots: without })).elapse('snapshotPause');
+    const { backupDelayMs: _, ...withoutEffect } = snapshots;
+    const other = settledVoter(settings('a', { snapshots: withoutEffect })).elapse('snapshotPause');
     expect(other.input('takeSnapshot').mayContinue).toBeUndefined();
     other.done('takeSnapshot', taken).done('thinStore', pruned);
     expect(other.state).toContain('changes.idle');
@@ -53,12 +57,12 @@ describe('continuous backup', () => {
   });
 
   test('uploads pending changes, retries after a failure, and then uploads newer changes', () => {
-    const run = followed({ revision: 905, waits: true });
+    const run = withContinuousBackup({ revision: 905, waits: true });
     expect(run.input('storeChanges')).toMatchObject({ snapshotId: 's1', reason: { rule: 'S6' } });
     run.fails('storeChanges');
     expect(run.state).toContain('changes.following.failing');
     run.elapse('changesRetry');
-    tell(run, { revision: 910, waits: true });
+    reportChanges(run, { revision: 910, waits: true });
     run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 1 });
     expect(run.running).toContain('storeChanges');
     run.done('storeChanges', { snapshotId: 's1', revision: 910, atMs: 2 });
@@ -67,10 +71,10 @@ describe('continuous backup', () => {
   });
 
   test('postpones full snapshots until many revisions have accumulated', () => {
-    const run = wrote(followed(), 950);
+    const run = writeUpTo(withContinuousBackup(), 950);
     run.elapse('snapshotPause');
     expect(run.state).toContain('backup.resting');
-    tell(run, { revision: 1_000_900 });
+    reportChanges(run, { revision: 1_000_900 });
     run.elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
     run.done('takeSnapshot', { ...taken, id: 's2', revision: 1_000_900 });
@@ -78,33 +82,37 @@ describe('continuous backup', () => {
   });
 
   test('takes a full snapshot when the change log reaches 1 GiB', () => {
-    const run = wrote(followed({ storedBytes: 2 ** 30 - 1 }), 950);
+    const run = writeUpTo(withContinuousBackup({ storedBytes: 2 ** 30 - 1 }), 950);
     run.elapse('snapshotPause');
     expect(run.state).toContain('backup.resting');
-    tell(run, { storedBytes: 2 ** 30 });
+    reportChanges(run, { storedBytes: 2 ** 30 });
     run.elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
   });
 
   test('falls back to full snapshots when it fails, unless the backup store is unreachable', () => {
-    const run = wrote(followed({ isStuck: true }), 950);
+    const run = writeUpTo(withContinuousBackup({ isStuck: true }), 950);
     run.elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
-    const denied = wrote(followed({ waits: true }), 950);
+    const denied = writeUpTo(withContinuousBackup({ waits: true }), 950);
     denied.fails('storeChanges', 'E2D_STORE_DENIED').elapse('snapshotPause');
     expect(denied.running).toContain('takeSnapshot');
-    const away = wrote(followed({ waits: true }), 950);
-    away.fails('storeChanges', 'E2D_STORE_UNREACHABLE').elapse('snapshotPause');
-    expect(away.state).toContain('backup.resting');
+    const unreachable = writeUpTo(withContinuousBackup({ waits: true }), 950);
+    unreachable.fails('storeChanges', 'E2D_STORE_UNREACHABLE').elapse('snapshotPause');
+    expect(unreachable.state).toContain('backup.resting');
   });
 
   test('falls back to full snapshots while a peer’s e2d is too old to restore changes', () => {
-    const mate = peer('b', { status: 'running', lineage: 'l1' });
-    const run = wrote(followed(), 950).send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
+    const oldPeer = peer('b', { status: 'running', lineage: 'l1' });
+    const run = writeUpTo(withContinuousBackup(), 950).send({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [oldPeer],
+    });
     expect(run.state).toContain('changes.idle');
     expect(changesWarning(run.snapshot.context)).toContain('e2d on b is too old');
     run.elapse('snapshotPause').done('takeSnapshot', { ...taken, id: 's2', revision: 950 });
-    run.send({ type: 'gossip.changed', atMs: 0, peers: [{ ...mate, readsChanges: true }] });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: [{ ...oldPeer, readsChanges: true }] });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });
   });
 
@@ -112,30 +120,30 @@ describe('continuous backup', () => {
     const id = 'storeLastChanges';
     const stopped = (run: ChartRun) =>
       run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
-    const run = stopped(followed());
+    const run = stopped(withContinuousBackup());
     expect(run.input('storeChanges', id)).toMatchObject({ areLast: true });
     run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 1 }, id);
     const others = [
-      stopped(followed()).fails(id),
-      stopped(followed()).elapse('lastChangesDeadline'),
+      stopped(withContinuousBackup()).fails(id),
+      stopped(withContinuousBackup()).elapse('lastChangesDeadline'),
     ];
     for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
   });
 
   test('R16: uploads the last changes at shutdown even on a node that was not writing them', () => {
-    const run = followed().send(probed({ status: status('a', { leaderId: 'mb' }) }));
+    const run = withContinuousBackup().send(probed({ status: status('a', { leaderId: 'mb' }) }));
     run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
     expect(run.input('storeChanges', 'storeLastChanges')).toMatchObject({
       areLast: true,
       lineage: 'l1',
     });
     run.done('storeChanges', null, 'storeLastChanges').fails('handOverLeadership');
-    expectIntendedChange('last-changes-on-every-node', run, without('storeLastChanges'));
+    expectIntendedChange('last-changes-on-every-node', run, withoutEffect('storeLastChanges'));
   });
 
   test('triggers unscheduled snapshots while it is stuck, at most once per interval', () => {
     const scheduled = { ...snapshots, isScheduled: true } as const;
-    const { context } = wrote(followed({ isStuck: true }), 950).snapshot;
+    const { context } = writeUpTo(withContinuousBackup({ isStuck: true }), 950).snapshot;
     const own = { ...context, settings: settings('a', { snapshots: scheduled }) };
     expect(snapshotIsDue({ ...own, observedAtMs: 10_000 })).toBe(false);
     expect(snapshotIsDue({ ...own, observedAtMs: 60_000 })).toBe(true);
@@ -150,16 +158,20 @@ describe('continuous backup', () => {
     [0.5, 24, 's1'],
   ])(
     'at hour %d, %d hours after the last restore test, selects %s for testing',
-    (hours, sinceProof, toProve) => {
+    (hours, hoursSinceTest, toProve) => {
       const daily = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 24 * hourMs } });
-      const now = { ...followed().snapshot.context, settings: daily, observedAtMs: hours * hourMs };
-      const proofs = { latest: null, ageMs: sinceProof * hourMs, newestId: 's1' };
+      const now = {
+        ...withContinuousBackup().snapshot.context,
+        settings: daily,
+        observedAtMs: hours * hourMs,
+      };
+      const proofs = { latest: null, ageMs: hoursSinceTest * hourMs, newestId: 's1' };
       expect(recordRestoreTests(now, proofs)).toMatchObject({ backup: { toProve } });
     },
   );
 
   test('restarts from a new snapshot immediately when the change log cannot be continued', () => {
-    const run = followed({ ended: 'etcd compacted revisions' });
+    const run = withContinuousBackup({ ended: 'etcd compacted revisions' });
     expect(run.state).toContain('changes.idle');
     expect(replacementPauseMs(run.snapshot.context)).toBe(0);
     run.elapse('replacementPause');
@@ -175,9 +187,9 @@ describe('continuous backup', () => {
   });
 
   test('R6: continues during a snapshot for changed users, and such snapshots back off', () => {
-    const run = followed();
+    const run = withContinuousBackup();
     const pausesMs = ['s1', 's2', 's3', 's4'].map((snapshotId, at) => {
-      tell(run, { snapshotId, usersChanged: true });
+      reportChanges(run, { snapshotId, usersChanged: true });
       const pauseMs = replacementPauseMs({ ...run.snapshot.context, observedAtMs: 0 });
       run.elapse('replacementPause');
       expect(run.input('followChanges')).toEqual({ snapshotId });
@@ -185,7 +197,7 @@ describe('continuous backup', () => {
       return pauseMs;
     });
     expect(pausesMs).toEqual([0, 1_000, 2_000, 4_000]);
-    const { context } = tell(run, { snapshotId: 's5', usersChanged: true }).snapshot;
+    const { context } = reportChanges(run, { snapshotId: 's5', usersChanged: true }).snapshot;
     expect(recentReplacements({ ...context, observedAtMs: hourMs })).toBe(0);
   });
 
@@ -220,7 +232,7 @@ describe('continuous backup', () => {
   });
 
   test('switches to a change log that another node has started', () => {
-    const run = followed({ isSuperseded: true }).elapse('snapshotPause');
+    const run = withContinuousBackup({ isSuperseded: true }).elapse('snapshotPause');
     expect(run.input('takeSnapshot').mayContinue).toBe(true);
     run.done('takeSnapshot', { ...taken, kind: 'continued', id: 's2' });
     expect(run.input('followChanges')).toEqual({ snapshotId: 's2' });

@@ -17,7 +17,7 @@ import {
   singleEntry,
 } from '../../backup/catalogue/build-entries.ts';
 
-interface Taken {
+interface SnapshotSpec {
   readonly lineage: string;
   readonly revision: number;
   /** The lineage and revision that it was restored from. */
@@ -28,7 +28,7 @@ interface Taken {
   readonly hour?: number;
 }
 
-function take({ lineage, revision, from, replaces, hour = 0 }: Taken) {
+function snapshotEntry({ lineage, revision, from, replaces, hour = 0 }: SnapshotSpec) {
   const [parentLineage = null, parentRevision = 0] = from ?? [];
   const parent =
     from === undefined
@@ -42,16 +42,16 @@ function take({ lineage, revision, from, replaces, hour = 0 }: Taken) {
   return buildEntry({ lineage, revision, parent, takenAtMs: NOW_MS + hour * HOUR_MS });
 }
 
-const oak1 = take({ lineage: 'oak', revision: 10, hour: 0 });
-const oak2 = take({ lineage: 'oak', revision: 20, hour: 1 });
-const oakLost = take({ lineage: 'oak', revision: 30, hour: 2 });
-const elm = take({ lineage: 'elm', revision: 1020, from: ['oak', 20], hour: 3 });
-const ash = take({ lineage: 'ash', revision: 2020, from: ['elm', 1020], hour: 4 });
-const yew = take({ lineage: 'yew', revision: 1010, from: ['oak', 10], hour: 5 });
-const fir = take({ lineage: 'fir', revision: 9 });
+const oak1 = snapshotEntry({ lineage: 'oak', revision: 10, hour: 0 });
+const oak2 = snapshotEntry({ lineage: 'oak', revision: 20, hour: 1 });
+const oakLost = snapshotEntry({ lineage: 'oak', revision: 30, hour: 2 });
+const elm = snapshotEntry({ lineage: 'elm', revision: 1020, from: ['oak', 20], hour: 3 });
+const ash = snapshotEntry({ lineage: 'ash', revision: 2020, from: ['elm', 1020], hour: 4 });
+const yew = snapshotEntry({ lineage: 'yew', revision: 1010, from: ['oak', 10], hour: 5 });
+const fir = snapshotEntry({ lineage: 'fir', revision: 9 });
 
 /** Returns the current lineage and its candidate snapshots or, if it is ambiguous, the leaves. */
-function outcome(entries: readonly SnapshotEntry[], known: string | null = null) {
+function selectLineage(entries: readonly SnapshotEntry[], known: string | null = null) {
   const current = currentLineage(entries, known);
   if (current.kind === 'ambiguous') return { leaves: current.leaves };
   return { lineage: current.lineage, order: current.order.map(({ entry }) => entry) };
@@ -59,22 +59,22 @@ function outcome(entries: readonly SnapshotEntry[], known: string | null = null)
 
 describe('when the cluster’s lineage is unknown', () => {
   test('an empty backup store has no lineage', () => {
-    expect(outcome([])).toEqual({ lineage: null, order: [] });
+    expect(selectLineage([])).toEqual({ lineage: null, order: [] });
   });
 
   test('selects the only lineage, highest revision first', () => {
-    const clockWentBack = take({ lineage: 'oak', revision: 40, hour: -5 });
+    const clockWentBack = snapshotEntry({ lineage: 'oak', revision: 40, hour: -5 });
     const order = [clockWentBack, oak2, oak1];
-    expect(outcome([oak1, clockWentBack, oak2])).toEqual({ lineage: 'oak', order });
+    expect(selectLineage([oak1, clockWentBack, oak2])).toEqual({ lineage: 'oak', order });
   });
 
   test('selects the last lineage of a chain, then its ancestors up to each restore point', () => {
     const entries = [oak1, oak2, elm, ash];
-    expect(outcome(entries)).toEqual({ lineage: 'ash', order: [ash, elm, oak2, oak1] });
+    expect(selectLineage(entries)).toEqual({ lineage: 'ash', order: [ash, elm, oak2, oak1] });
   });
 
   test('selects a lineage whose ancestors are no longer in the backup store', () => {
-    expect(outcome([ash])).toEqual({ lineage: 'ash', order: [ash] });
+    expect(selectLineage([ash])).toEqual({ lineage: 'ash', order: [ash] });
   });
 
   test.each([
@@ -84,35 +84,48 @@ describe('when the cluster’s lineage is unknown', () => {
     [
       'a cycle',
       [
-        take({ lineage: 'a', revision: 1, from: ['b', 1] }),
-        take({ lineage: 'b', revision: 1, from: ['a', 1] }),
+        snapshotEntry({ lineage: 'a', revision: 1, from: ['b', 1] }),
+        snapshotEntry({ lineage: 'b', revision: 1, from: ['a', 1] }),
       ],
       ['a', 'b'],
     ],
     [
       'a cycle next to a chain',
       [
-        take({ lineage: 'a', revision: 1, from: ['b', 1] }),
-        take({ lineage: 'b', revision: 1, from: ['a', 1] }),
+        snapshotEntry({ lineage: 'a', revision: 1, from: ['b', 1] }),
+        snapshotEntry({ lineage: 'b', revision: 1, from: ['a', 1] }),
         oak1,
       ],
       ['a', 'b', 'oak'],
     ],
     [
       'a cluster that kept running alongside its restored copy, regardless of timestamps',
-      [oak1, oak2, take({ lineage: 'oak', revision: 21, hour: -9 }), elm],
+      [oak1, oak2, snapshotEntry({ lineage: 'oak', revision: 21, hour: -9 }), elm],
       ['elm', 'oak'],
     ],
   ])('%s is ambiguous', (_, entries, leaves) => {
-    expect(outcome(entries)).toEqual({ leaves });
+    expect(selectLineage(entries)).toEqual({ leaves });
   });
 
   test('ignores a lineage that an operator discarded, even if it has later writes', () => {
-    const back = take({ lineage: 'elm', revision: 1010, from: ['oak', 10], replaces: 'oak' });
-    expect(outcome([oak1, oak2, back])).toEqual({ lineage: 'elm', order: [back, oak1] });
-    const undone = take({ lineage: 'ash', revision: 1020, from: ['oak', 20], replaces: 'elm' });
+    const rolledBack = snapshotEntry({
+      lineage: 'elm',
+      revision: 1010,
+      from: ['oak', 10],
+      replaces: 'oak',
+    });
+    expect(selectLineage([oak1, oak2, rolledBack])).toEqual({
+      lineage: 'elm',
+      order: [rolledBack, oak1],
+    });
+    const undone = snapshotEntry({
+      lineage: 'ash',
+      revision: 1020,
+      from: ['oak', 20],
+      replaces: 'elm',
+    });
     const order = [undone, oak2, oak1];
-    expect(outcome([oak1, oak2, back, undone])).toEqual({ lineage: 'ash', order });
+    expect(selectLineage([oak1, oak2, rolledBack, undone])).toEqual({ lineage: 'ash', order });
   });
 });
 
@@ -120,25 +133,25 @@ describe('the history discarded by restoring an older snapshot', () => {
   const older = buildEntry({ lineage: 'oak', revision: 10, suffix: 'aaaaa1' });
   const newer = buildEntry({ lineage: 'oak', revision: 20, suffix: 'aaaaa2' });
   const later = buildEntry({ lineage: 'oak', revision: 30, suffix: 'aaaaa3' });
-  const alone = { revision: 10, isNamed: false };
+  const automatic = { revision: 10, isNamed: false };
   const restoredFrom = (leftBehind: Pick<PinnedSnapshot, 'leftBehind'>) => {
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 10, ...leftBehind };
     return buildEntry({ lineage: 'elm', revision: 1010, parent });
   };
 
   test('is ignored, but a later snapshot shows that the old cluster is still running', () => {
-    const back = restoredFrom(discardedByRestore(older, [older, newer], alone));
-    const order = [back, older];
-    expect(outcome([older, newer, back])).toEqual({ lineage: 'elm', order });
-    expect(outcome([older, back])).toEqual({ lineage: 'elm', order });
-    expect(outcome([older, newer, later, back])).toEqual({ leaves: ['elm', 'oak'] });
+    const rolledBack = restoredFrom(discardedByRestore(older, [older, newer], automatic));
+    const order = [rolledBack, older];
+    expect(selectLineage([older, newer, rolledBack])).toEqual({ lineage: 'elm', order });
+    expect(selectLineage([older, rolledBack])).toEqual({ lineage: 'elm', order });
+    expect(selectLineage([older, newer, later, rolledBack])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
   test('is empty if the newest snapshot was restored, so one more snapshot makes a fork', () => {
-    expect(discardedByRestore(older, [older], alone)).toEqual({});
+    expect(discardedByRestore(older, [older], automatic)).toEqual({});
     const copy = restoredFrom({});
-    expect(outcome([older, copy])).toEqual({ lineage: 'elm', order: [copy, older] });
-    expect(outcome([older, newer, copy])).toEqual({ leaves: ['elm', 'oak'] });
+    expect(selectLineage([older, copy])).toEqual({ lineage: 'elm', order: [copy, older] });
+    expect(selectLineage([older, newer, copy])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
   test('is recorded if an operator named the snapshot, even when there is no newer one', () => {
@@ -150,38 +163,40 @@ describe('the history discarded by restoring an older snapshot', () => {
     const further = { revision: 25, isNamed: false };
     expect(discardedByRestore(older, [older, newer], further)).toEqual({});
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 25 };
-    const heir = buildEntry({ lineage: 'elm', revision: 1025, parent });
-    const order = [heir, newer, older];
-    expect(outcome([older, newer, heir])).toEqual({ lineage: 'elm', order });
-    expect(outcome([older, newer, later, heir])).toEqual({ leaves: ['elm', 'oak'] });
+    const successor = buildEntry({ lineage: 'elm', revision: 1025, parent });
+    const order = [successor, newer, older];
+    expect(selectLineage([older, newer, successor])).toEqual({ lineage: 'elm', order });
+    expect(selectLineage([older, newer, later, successor])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
   test('does not hide later changes, which show that the old cluster is still running', () => {
     const parent = { lineage: 'oak', snapshotId: older.id, revision: 15 };
     const drill = buildEntry({ lineage: 'elm', revision: 1015, parent });
-    const livesOn = { ...older, changesUpTo: 16 };
-    expect(outcome([older, drill])).toMatchObject({ lineage: 'elm' });
+    const stillRunning = { ...older, changesUpTo: 16 };
+    expect(selectLineage([older, drill])).toMatchObject({ lineage: 'elm' });
     expect([...takeoverPoints([older, drill])]).toEqual([[older, 15]]);
-    expect(outcome([livesOn, drill])).toEqual({ leaves: ['elm', 'oak'] });
-    expect(lineagesSince([livesOn, drill], 'oak')).toEqual(['oak']);
-    expect(branchRevision(livesOn, { entries: [livesOn, drill], restored: null })).toBeNull();
-    const ordered = { ...parent, leftBehind: 'aaaaa1' };
-    expect([...takeoverPoints([older, buildEntry({ ...drill.record, parent: ordered })])]).toEqual(
-      [],
-    );
+    expect(selectLineage([stillRunning, drill])).toEqual({ leaves: ['elm', 'oak'] });
+    expect(lineagesSince([stillRunning, drill], 'oak')).toEqual(['oak']);
+    expect(
+      branchRevision(stillRunning, { entries: [stillRunning, drill], restored: null }),
+    ).toBeNull();
+    const requestedParent = { ...parent, leftBehind: 'aaaaa1' };
+    expect([
+      ...takeoverPoints([older, buildEntry({ ...drill.record, parent: requestedParent })]),
+    ]).toEqual([]);
   });
 
   test('is empty for a snapshot without a lineage', () => {
-    expect(discardedByRestore(singleEntry, [older, newer, singleEntry], alone)).toEqual({});
+    expect(discardedByRestore(singleEntry, [older, newer, singleEntry], automatic)).toEqual({});
   });
 });
 
 describe('when the cluster’s lineage is known', () => {
   test('a fork or an unrelated lineage is not ambiguous', () => {
     const entries = [oak1, oak2, elm, yew, fir];
-    expect(outcome(entries, 'elm')).toEqual({ lineage: 'elm', order: [elm, oak2, oak1] });
-    expect(outcome(entries, 'yew')).toEqual({ lineage: 'yew', order: [yew, oak1] });
-    expect(outcome(entries, 'oak')).toEqual({ lineage: 'oak', order: [oak2, oak1] });
+    expect(selectLineage(entries, 'elm')).toEqual({ lineage: 'elm', order: [elm, oak2, oak1] });
+    expect(selectLineage(entries, 'yew')).toEqual({ lineage: 'yew', order: [yew, oak1] });
+    expect(selectLineage(entries, 'oak')).toEqual({ lineage: 'oak', order: [oak2, oak1] });
   });
 
   test('a lineage restored from its last snapshot may be a drill or its successor', () => {
@@ -195,31 +210,44 @@ describe('when the cluster’s lineage is known', () => {
     const parent = { lineage: 'oak', snapshotId: oak2.id, revision: 20, isByHand: true } as const;
     const drill = buildEntry({ lineage: 'elm', revision: 1020, parent });
     expect(lineagesSince([oak1, oak2, drill], 'oak')).toEqual(['oak']);
-    expect(outcome([oak1, oak2, drill])).toEqual({ leaves: ['elm', 'oak'] });
+    expect(selectLineage([oak1, oak2, drill])).toEqual({ leaves: ['elm', 'oak'] });
   });
 
   test('follows an operator’s replacement of it, even if this node was offline at the time', () => {
-    const back = take({ lineage: 'elm', revision: 1010, from: ['oak', 10], replaces: 'oak' });
-    const undone = take({ lineage: 'ash', revision: 1020, from: ['oak', 20], replaces: 'elm' });
+    const rolledBack = snapshotEntry({
+      lineage: 'elm',
+      revision: 1010,
+      from: ['oak', 10],
+      replaces: 'oak',
+    });
+    const undone = snapshotEntry({
+      lineage: 'ash',
+      revision: 1020,
+      from: ['oak', 20],
+      replaces: 'elm',
+    });
     const order = [undone, oak2, oak1];
-    expect(outcome([oak1, oak2, back, undone], 'oak')).toEqual({ lineage: 'ash', order });
+    expect(selectLineage([oak1, oak2, rolledBack, undone], 'oak')).toEqual({
+      lineage: 'ash',
+      order,
+    });
   });
 
   test('uses no snapshots of other lineages when it has none', () => {
-    expect(outcome([oak1, singleEntry], 'elm')).toEqual({ lineage: 'elm', order: [] });
+    expect(selectLineage([oak1, singleEntry], 'elm')).toEqual({ lineage: 'elm', order: [] });
   });
 });
 
 describe('snapshots without a lineage', () => {
   test('are used, newest first, if there are no others', () => {
     const order = [singleEntry, etcdManagerEntry];
-    expect(outcome([etcdManagerEntry, singleEntry])).toEqual({ lineage: null, order });
+    expect(selectLineage([etcdManagerEntry, singleEntry])).toEqual({ lineage: null, order });
   });
 
   test('are not used if an e2d snapshot exists', () => {
-    const fromSingle = take({ lineage: 'oak', revision: 10, from: [null, 0] });
+    const fromSingle = snapshotEntry({ lineage: 'oak', revision: 10, from: [null, 0] });
     const entries = [etcdManagerEntry, singleEntry, fromSingle];
-    expect(outcome(entries)).toEqual({ lineage: 'oak', order: [fromSingle] });
+    expect(selectLineage(entries)).toEqual({ lineage: 'oak', order: [fromSingle] });
   });
 });
 
@@ -227,11 +255,11 @@ test('gives the reason why each snapshot is or is not a candidate', () => {
   const entries = [oak1, oakLost, elm, yew, singleEntry];
   const current = currentLineage(entries, 'elm');
   if (current.kind === 'ambiguous') throw new Error('it is not ambiguous');
-  const told = [...current.order, ...current.outside].map(({ entry, sentence }) => [
+  const reasons = [...current.order, ...current.outside].map(({ entry, sentence }) => [
     entry,
     sentence,
   ]);
-  expect(new Map(told as [SnapshotEntry, string][])).toEqual(
+  expect(new Map(reasons as [SnapshotEntry, string][])).toEqual(
     new Map<SnapshotEntry, string>([
       [elm, "It belongs to this cluster's lineage elm."],
       [oak1, 'It belongs to lineage oak, from which lineage elm was restored at revision 20.'],
@@ -248,23 +276,23 @@ test('gives the reason why each snapshot is or is not a candidate', () => {
 
 test('classifies each snapshot exactly once, regardless of input order', () => {
   const names = fc.constantFrom('a', 'b', 'c', 'd');
-  const anyTaken = fc.record({
+  const anySpec = fc.record({
     lineage: names,
     revision: fc.integer({ min: 1, max: 50 }),
     hour: fc.integer({ min: 0, max: 40 }),
   });
   const parents = fc.dictionary(names, fc.tuple(names, fc.integer({ min: 1, max: 50 })));
   const property = fc.property(
-    fc.uniqueArray(anyTaken, { selector: ({ revision }) => revision, maxLength: 12 }),
+    fc.uniqueArray(anySpec, { selector: ({ revision }) => revision, maxLength: 12 }),
     parents,
     fc.option(names),
-    (taken, from, known) => {
-      const entries = taken.map((one) => {
+    (specs, from, known) => {
+      const entries = specs.map((one) => {
         const parent = from[one.lineage];
-        return take(parent === undefined ? one : { ...one, from: parent });
+        return snapshotEntry(parent === undefined ? one : { ...one, from: parent });
       });
       const current = currentLineage(entries, known);
-      expect(outcome([...entries].reverse(), known)).toEqual(outcome(entries, known));
+      expect(selectLineage([...entries].reverse(), known)).toEqual(selectLineage(entries, known));
       if (current.kind === 'ambiguous') {
         expect(known).toBeNull();
         expect(current.leaves.length).toBeGreaterThan(1);

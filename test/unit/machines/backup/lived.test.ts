@@ -7,9 +7,9 @@ import { buildEntry, NOW_MS } from '../../backup/catalogue/build-entries.ts';
 const at = (hour: number): PointInTime => ({ kind: 'time', timeMs: NOW_MS + hour * 3_600_000 });
 
 function entry(hour: number, lineage: string, parent: Partial<SnapshotRecord['parent']> = null) {
-  const whole = parent && { lineage: '', snapshotId: 'any', revision: 1, ...parent };
+  const fullParent = parent && { lineage: '', snapshotId: 'any', revision: 1, ...parent };
   const takenAtMs = NOW_MS + hour * 3_600_000;
-  return buildEntry({ takenAtMs, lineage, revision: 100 + hour, parent: whole });
+  return buildEntry({ takenAtMs, lineage, revision: 100 + hour, parent: fullParent });
 }
 
 /** The cluster was rolled back, then lost all disks, and then the rollback was undone. */
@@ -31,14 +31,17 @@ test('each lineage covers the time until its successor replaced it', () => {
 });
 
 test('a rollback also starts a new history', () => {
-  const since = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
-  const lived = historiesOfLineage([entry(0, 'oak'), since], 'oak');
-  expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([since.id, entry(0, 'oak').id]);
+  const afterRollback = buildEntry({ takenAtMs: NOW_MS + 9_000, revision: 50, ordinal: 1 });
+  const lived = historiesOfLineage([entry(0, 'oak'), afterRollback], 'oak');
+  expect(lived.map(({ snapshots }) => snapshots[0]?.id)).toEqual([
+    afterRollback.id,
+    entry(0, 'oak').id,
+  ]);
 });
 
 test('after a manual restore from an ended lineage, another may cover the same time', () => {
-  const byHand = entry(8, 'ash', { lineage: 'oak', isByHand: true });
-  const all = [...entries, byHand];
+  const manualRestore = entry(8, 'ash', { lineage: 'oak', isByHand: true });
+  const all = [...entries, manualRestore];
   const lived = historiesOfLineage(all, 'ash');
   const rivals = (hour: number) => {
     const history = lived[historyIndexAt(at(hour), lived)];

@@ -8,8 +8,8 @@ import { evidence, member, peer, settings, status, statuses } from '../../../sup
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: 86_400_000, presumeLostAfterMs: null };
-const own = settings('a', { snapshots });
-const silent = { code: 'deadline', message: 'no answer' };
+const nodeSettings = settings('a', { snapshots });
+const timeoutError = { code: 'deadline', message: 'no answer' };
 const taken = { kind: 'taken', id: 's1', revision: 900, storedBytes: 10, atMs: 5 } as const;
 const pruned = { atMs: 5, kept: 1, removed: 0, refusal: null };
 const proof = {
@@ -20,20 +20,25 @@ const proof = {
   rtoMs: 10,
 } as const;
 
-const leader = () => settledVoter(own);
-const led = (leaderId: string | null) => probed({ status: status('a', { leaderId }) });
-const moved = (revision: number) => probed({ status: status('a', { revision }) });
+const leader = () => settledVoter(nodeSettings);
+const probeWithLeader = (leaderId: string | null) => probed({ status: status('a', { leaderId }) });
+const probeAtRevision = (revision: number) => probed({ status: status('a', { revision }) });
 
 function backedUp(): ChartRun {
   return leader().elapse('snapshotPause').done('takeSnapshot', taken).done('thinStore', pruned);
 }
 
-const known = (...peers: Peer[]) => ({ type: 'gossip.changed', atMs: 0, peers }) as const;
+const gossip = (...peers: Peer[]) => ({ type: 'gossip.changed', atMs: 0, peers }) as const;
 
 test('S2: a snapshot records the members’ machine IDs where they are known', () => {
-  const mate = peer('b', { status: 'running', clusterId: 'c1', lineage: 'l1', machine: 'i-2' });
+  const otherPeer = peer('b', {
+    status: 'running',
+    clusterId: 'c1',
+    lineage: 'l1',
+    machine: 'i-2',
+  });
   const run = settledVoter(settings('a', { snapshots, machine: 'i-1' }))
-    .send(known(mate, peer('c'), peer('d', { liveness: 'failed' })))
+    .send(gossip(otherPeer, peer('c'), peer('d', { liveness: 'failed' })))
     .elapse('snapshotPause');
   expect(run.input('takeSnapshot').machines).toEqual({
     'http://a:2380': 'i-1',
@@ -50,10 +55,10 @@ test('S2: accepts a machine ID that the cloud reports late, and keeps the config
 });
 
 test('S6: prunes between the hourly runs only when there are too many snapshots', () => {
-  const run = backedUp().send(moved(901)).elapse('snapshotPause');
+  const run = backedUp().send(probeAtRevision(901)).elapse('snapshotPause');
   run.done('takeSnapshot', { ...taken, id: 's2' });
   expect(run.state).toContain('backup.resting');
-  run.send(moved(902)).elapse('snapshotPause');
+  run.send(probeAtRevision(902)).elapse('snapshotPause');
   run.done('takeSnapshot', { ...taken, id: 's3', isOneTooMany: true });
   expect(run.running).toContain('thinStore');
 });
@@ -63,7 +68,7 @@ test('with a schedule, takes snapshots at the scheduled time and not after write
     .elapse('snapshotPause')
     .done('takeSnapshot', taken)
     .done('thinStore', pruned)
-    .send(moved(901))
+    .send(probeAtRevision(901))
     .elapse('snapshotPause');
   expect(run.running).not.toContain('takeSnapshot');
   run.send(probed({ scheduledAtMs: 6 })).elapse('snapshotPause');
@@ -86,56 +91,56 @@ describe('snapshots', () => {
     expect(run.input('takeSnapshot').machines).toBeUndefined();
     run.done('takeSnapshot', taken).done('thinStore', pruned);
     expect(run.delayOf('snapshotPause')).toBe(60_000);
-    expect(leader().send(led('mb')).state).toContain('backup.idle');
+    expect(leader().send(probeWithLeader('mb')).state).toContain('backup.idle');
   });
 
   const running = (name: string, liveness: Peer['liveness'] = 'alive') =>
     peer(name, { status: 'running', data: 'readable', lineage: 'l1', liveness });
   const follower = () =>
     leader()
-      .send(led('mb'))
+      .send(probeWithLeader('mb'))
       .send(
         observed(0, {
           members: [member('a'), member('b'), member('c')],
           statuses: statuses('a', 'b', 'c'),
         }),
       )
-      .send(known(running('b'), running('c')));
+      .send(gossip(running('b'), running('c')));
 
   test('keep their interval when one probe briefly reports another leader', () => {
-    const run = backedUp().send(known(running('b'), running('c')));
+    const run = backedUp().send(gossip(running('b'), running('c')));
     const members = [member('a'), member('b'), member('c')];
     const at = (atMs: number) =>
       run.send(observed(atMs, { members, statuses: statuses('a', 'b', 'c') }));
-    at(40_005).send(led('mb')).send(led('ma'));
+    at(40_005).send(probeWithLeader('mb')).send(probeWithLeader('ma'));
     expect(run.delayOf('snapshotPause')).toBe(20_000);
-    at(90_005).send(moved(901)).send(led('mb')).send(moved(901));
+    at(90_005).send(probeAtRevision(901)).send(probeWithLeader('mb')).send(probeAtRevision(901));
     expect(run.delayOf('snapshotPause'), 'it is overdue').toBeLessThan(1_000);
-    run.send(led('mb')).send(led('ma'));
+    run.send(probeWithLeader('mb')).send(probeWithLeader('ma'));
     expect(run.delayOf('snapshotPause'), 'nothing was written since').toBe(30_000);
   });
 
   test('are taken by one standby, after a delay, when the leader’s e2d is down', () => {
     const run = follower();
     expect(run.state).toContain('backup.idle');
-    run.send(known(running('b', 'failed'), running('c')));
+    run.send(gossip(running('b', 'failed'), running('c')));
     expect(run.state).toContain('backup.standingBy');
     expect(run.delayOf('standInPause')).toBe(30_000);
-    run.send(known(running('b'), running('c'))).send(known(running('b', 'failed'), running('c')));
+    run.send(gossip(running('b'), running('c'))).send(gossip(running('b', 'failed'), running('c')));
     run.elapse('standInPause').elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
-    run.send(known(running('b'), running('c'))).done('takeSnapshot', taken);
+    run.send(gossip(running('b'), running('c'))).done('takeSnapshot', taken);
     run.done('thinStore', pruned);
     expect(run.state).toContain('backup.idle');
   });
 
   test('are taken by one standby, after a delay, when the leader’s snapshots fail', () => {
     const failing = { ...running('b'), snapshotsFail: true } as const;
-    const run = follower().send(known(failing, running('c')));
+    const run = follower().send(gossip(failing, running('c')));
     expect(run.state).toContain('backup.standingBy');
     run.elapse('standInPause').elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
-    run.send(known(running('b'), running('c'))).done('takeSnapshot', taken);
+    run.send(gossip(running('b'), running('c'))).done('takeSnapshot', taken);
     run.done('thinStore', pruned);
     expect(run.state).toContain('backup.idle');
   });
@@ -143,21 +148,21 @@ describe('snapshots', () => {
   test.each<[string, Partial<Peer>]>([
     ['the leader’s node', {}],
     ['the leader’s node, like a node with a smaller name,', { name: 'A', hasNoStore: true }],
-  ])('are taken by a standby when %s has no backup store', (_, of) => {
+  ])('are taken by a standby when %s has no backup store', (_, overrides) => {
     const run = follower();
-    run.send(known({ ...running('b'), hasNoStore: true }, { ...running('c'), ...of }));
+    run.send(gossip({ ...running('b'), hasNoStore: true }, { ...running('c'), ...overrides }));
     expect(run.state).toContain('backup.standingBy');
     expect(announcementOf(run.snapshot)).not.toHaveProperty('hasNoStore');
     expect(announcementOf(settledVoter().snapshot).hasNoStore).toBe(true);
   });
 
   test('are taken by a standby while the leader’s snapshots do not reach the backup store', () => {
-    const behind = status('a', { leaderId: 'mb' });
-    const run = follower().send(probed({ status: behind, snapshotsAreMissed: true }));
+    const followerStatus = status('a', { leaderId: 'mb' });
+    const run = follower().send(probed({ status: followerStatus, snapshotsAreMissed: true }));
     expect(run.state).toContain('backup.standingBy');
     run.elapse('standInPause').elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
-    run.done('takeSnapshot', taken).done('thinStore', pruned).send(led('mb'));
+    run.done('takeSnapshot', taken).done('thinStore', pruned).send(probeWithLeader('mb'));
     expect(run.state).toContain('backup.idle');
   });
 
@@ -166,21 +171,23 @@ describe('snapshots', () => {
     expect(announcementOf(run.snapshot)).not.toHaveProperty('snapshotsFail');
     run.elapse('snapshotRetry').fails('takeSnapshot');
     expect(announcementOf(run.snapshot).snapshotsFail).toBe(true);
-    run.send(led('mb')).send(known(running('b'), running('c')));
+    run.send(probeWithLeader('mb')).send(gossip(running('b'), running('c')));
     expect(announcementOf(run.snapshot)).not.toHaveProperty('snapshotsFail');
   });
 
   test('are taken immediately by a standby that becomes the leader', () => {
-    const run = follower().send(known(running('b', 'left'), running('c')));
+    const run = follower().send(gossip(running('b', 'left'), running('c')));
     expect(run.state).toContain('backup.standingBy');
-    run.send(led('ma')).elapse('snapshotPause');
+    run.send(probeWithLeader('ma')).elapse('snapshotPause');
     expect(run.running).toContain('takeSnapshot');
   });
 
   test('are skipped while the revision is unchanged', () => {
     const run = backedUp().elapse('snapshotPause');
     expect(run.running).not.toContain('takeSnapshot');
-    expect(run.send(moved(901)).elapse('snapshotPause').running).toContain('takeSnapshot');
+    expect(run.send(probeAtRevision(901)).elapse('snapshotPause').running).toContain(
+      'takeSnapshot',
+    );
   });
 
   test('are taken after users change, although the revision stays the same', () => {
@@ -220,7 +227,7 @@ describe('snapshots', () => {
   });
 
   test('are not taken before the node has settled, or without quorum', () => {
-    const fresh = new ChartRun(own)
+    const fresh = new ChartRun(nodeSettings)
       .done('prepare', prepared({ data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
       .send(probed());
@@ -231,7 +238,7 @@ describe('snapshots', () => {
 
   test('are completed even if leadership moves or they slow etcd down', () => {
     const run = leader().elapse('snapshotPause');
-    run.send(probed({ linearizable: silent })).send(led('mb'));
+    run.send(probed({ linearizable: timeoutError })).send(probeWithLeader('mb'));
     expect(run.running).toContain('takeSnapshot');
     run.done('takeSnapshot', taken).done('thinStore', pruned);
     expect(run.state).toContain('backup.idle');
@@ -263,7 +270,7 @@ describe('snapshots', () => {
     const run = backedUp();
     const takenAt = (atMs: number, revision: number) =>
       run
-        .send(moved(revision))
+        .send(probeAtRevision(revision))
         .elapse('snapshotPause')
         .done('takeSnapshot', { ...taken, revision, atMs });
     expect(takenAt(3_600_004, 901).state).toContain('backup.resting');
@@ -279,8 +286,8 @@ describe('snapshots', () => {
 });
 
 describe('restore tests', () => {
-  const looking = () => leader().elapse('proofPause');
-  const proofs = (ageMs: number | null, newestId: string | null = 's1') => ({
+  const checkingRestoreTests = () => leader().elapse('proofPause');
+  const restoreTests = (ageMs: number | null, newestId: string | null = 's1') => ({
     latest: ageMs === null ? null : proof,
     ageMs,
     newestId,
@@ -292,11 +299,13 @@ describe('restore tests', () => {
     ['is recent', 86_399_999, 's1', 'proof.waiting'],
     ['never ran, and there is no snapshot', null, null, 'proof.waiting'],
   ])('run or wait when the last test %s', (_, ageMs, newestId, state) => {
-    expect(looking().done('readProofs', proofs(ageMs, newestId)).state).toContain(state);
+    expect(
+      checkingRestoreTests().done('readProofs', restoreTests(ageMs, newestId)).state,
+    ).toContain(state);
   });
 
   test('use the newest snapshot, and their result is recorded', () => {
-    const run = looking().done('readProofs', proofs(null));
+    const run = checkingRestoreTests().done('readProofs', restoreTests(null));
     expect(run.input('proveSnapshot').snapshotId).toBe('s1');
     run.done('proveSnapshot', proof);
     expect(run.state).toContain('proof.waiting');
@@ -307,7 +316,9 @@ describe('restore tests', () => {
     expect(leader().delayOf('proofPause')).toBe(600_000);
     const hourly = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 60_000 } });
     expect(settledVoter(hourly).delayOf('proofPause')).toBe(15_000);
-    const run = looking().done('readProofs', proofs(null)).send(led('mb'));
+    const run = checkingRestoreTests()
+      .done('readProofs', restoreTests(null))
+      .send(probeWithLeader('mb'));
     expect(run.running).toContain('proveSnapshot');
     expect(run.fails('proveSnapshot').state).toContain('proof.waiting');
     expect(run.elapse('proofPause').state).toContain('proof.idle');
@@ -320,16 +331,16 @@ describe('restore tests', () => {
 });
 
 describe('S19: backup store failures do not affect other regions of the chart', () => {
-  const elsewhere = (run: ChartRun) =>
+  const otherRegions = (run: ChartRun) =>
     run.state.replaceAll(/(backup|proof)\.\w+/g, '$1').split(/[,|& ]+/);
 
   test('for any sequence of failures', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(9), { maxLength: 60 }), (choices) => {
         const run = leader();
-        const before = elsewhere(run);
-        for (const chance of choices) stumble(run, chance);
-        expect(elsewhere(run)).toEqual(before);
+        const before = otherRegions(run);
+        for (const chance of choices) randomStep(run, chance);
+        expect(otherRegions(run)).toEqual(before);
         expect(run.context).toMatchObject({ store: 'none', fault: null, pid: 7, failedStarts: 0 });
       }),
       { numRuns: 200, seed: 19 },
@@ -337,7 +348,7 @@ describe('S19: backup store failures do not affect other regions of the chart', 
   });
 
   /** Takes one random step in the two regions: a delay elapses, or an effect succeeds or fails. */
-  function stumble(run: ChartRun, chance: number): void {
+  function randomStep(run: ChartRun, chance: number): void {
     const busy = ['takeSnapshot', 'thinStore', 'readProofs', 'proveSnapshot'].filter((id) =>
       run.running.includes(id),
     );
@@ -367,7 +378,7 @@ describe('before the member list changes', () => {
     },
   };
   const joining = () =>
-    new ChartRun(own).done('prepare', prepared({ store: 'unread' })).send(surveyed);
+    new ChartRun(nodeSettings).done('prepare', prepared({ store: 'unread' })).send(surveyed);
 
   test('a joining node takes a snapshot of the cluster', () => {
     expect(joining().input('takeSnapshot', 'secureBeforeAdmission')).toMatchObject({
@@ -383,12 +394,12 @@ describe('before the member list changes', () => {
     ['are about to serve', { status: 'starting', plan: { id: 'l2', stage: 'launched' } }],
   ])(
     'S5: the snapshot has the lineage that members %s, not that of an old cluster record',
-    (_, of) => {
-      const restored = peer('b', { status: 'running', data: 'readable', ...of });
-      const left = peer('d', { status: 'running', data: 'readable', lineage: 'l1' });
-      const run = new ChartRun(own)
+    (_, overrides) => {
+      const restored = peer('b', { status: 'running', data: 'readable', ...overrides });
+      const oldLineagePeer = peer('d', { status: 'running', data: 'readable', lineage: 'l1' });
+      const run = new ChartRun(nodeSettings)
         .done('prepare', prepared({ store: 'unread' }))
-        .send(known(left, restored))
+        .send(gossip(oldLineagePeer, restored))
         .send(surveyed);
       expect(run.input('takeSnapshot', 'secureBeforeAdmission').lineage).toBe('l2');
     },
@@ -398,8 +409,8 @@ describe('before the member list changes', () => {
     ['is there', (run) => run.done('takeSnapshot', taken, 'secureBeforeAdmission')],
     ['failed', (run) => run.fails('secureBeforeAdmission', 'E2D_STORE_FULL')],
     ['takes too long', (run) => run.elapse('securingDeadline')],
-  ])('the node joins when the snapshot %s', (_, then) => {
-    const run = then(joining());
+  ])('the node joins when the snapshot %s', (_, finishSnapshot) => {
+    const run = finishSnapshot(joining());
     expect(run.input('addLearner').peerUrl).toBe('http://a:2380');
     expect(run.running).not.toContain('secureBeforeAdmission');
   });
@@ -417,10 +428,10 @@ describe('before the member list changes', () => {
     expect(run.running).toContain('addLearner');
   });
 
-  const gone = (atMs: number): NodeEvent => observed(atMs, evidence());
-  const suspects = () => {
+  const memberDown = (atMs: number): NodeEvent => observed(atMs, evidence());
+  const suspectingRun = () => {
     const run = leader().send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
-    for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(gone(atMs));
+    for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(memberDown(atMs));
     return run;
   };
 
@@ -428,24 +439,26 @@ describe('before the member list changes', () => {
     ['is there', (run) => run.done('takeSnapshot', taken, 'secureBeforeRemoval')],
     ['failed', (run) => run.fails('secureBeforeRemoval', 'E2D_STORE_FULL')],
     ['takes too long', (run) => run.elapse('securingDeadline')],
-  ])('a member is removed when the snapshot %s', (_, then) => {
-    const run = suspects();
+  ])('a member is removed when the snapshot %s', (_, finishSnapshot) => {
+    const run = suspectingRun();
     expect(run.state).toContain('membership.securing');
     expect(run.running).not.toContain('remove');
-    expect(then(run).input('changeMembership', 'remove').change).toMatchObject({ memberId: 'mc' });
+    expect(finishSnapshot(run).input('changeMembership', 'remove').change).toMatchObject({
+      memberId: 'mc',
+    });
   });
 
   test('a member that returns during the snapshot is not removed', () => {
-    const run = suspects();
-    const back = [peer('b', { status: 'running' }), peer('c', { status: 'running' })];
-    run.send({ type: 'gossip.changed', atMs: 60_100, peers: back });
+    const run = suspectingRun();
+    const returnedPeers = [peer('b', { status: 'running' }), peer('c', { status: 'running' })];
+    run.send({ type: 'gossip.changed', atMs: 60_100, peers: returnedPeers });
     run.send(observed(60_200, { members: evidence().members, statuses: statuses('a', 'b', 'c') }));
     expect(run.state).toContain('membership.watching');
     expect(run.running).not.toContain('secureBeforeRemoval');
   });
 
   test('no member is removed when a different one has only just become suspect', () => {
-    const run = suspects();
+    const run = suspectingRun();
     const peers = [
       peer('b', { status: 'running', liveness: 'failed' }),
       peer('c', { status: 'running', unreachable: ['mb'] }),

@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
-import { buildEntry, buildProof } from '../../backup/catalogue/build-entries.ts';
+import { buildEntry, buildRestoreTest } from '../../backup/catalogue/build-entries.ts';
 
 const entry = buildEntry({ revision: 100 }) as E2dEntry;
 const { revision, raftTerm, raftIndex, members, encryptionKeyId } = entry.record;
-const then = { revision, raftTerm, raftIndex, members, encryptionKeyId };
+const unchanged = { revision, raftTerm, raftIndex, members, encryptionKeyId };
 
 describe('the newest snapshot', () => {
   test('is current while nothing has changed', () => {
-    expect(newestIfCurrent({ newest: entry }, then)).toBe(entry.record);
+    expect(newestIfCurrent({ newest: entry }, unchanged)).toBe(entry.record);
   });
 
   test.each([
@@ -22,30 +22,30 @@ describe('the newest snapshot', () => {
       { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
     ],
   ])('is not current after %s', (_, changes) => {
-    expect(newestIfCurrent({ newest: entry }, { ...then, ...changes })).toBeNull();
+    expect(newestIfCurrent({ newest: entry }, { ...unchanged, ...changes })).toBeNull();
   });
 
   test.each([
     ['is truncated in the backup store', { storedBytes: 1 }],
-    ['failed its restore test', { proof: buildProof('failed') }],
+    ['failed its restore test', { proof: buildRestoreTest('failed') }],
   ])('is not current if it %s', (_, given) => {
     const newest = buildEntry({ revision: 100, ...given }) as E2dEntry;
-    expect(newestIfCurrent({ newest }, then)).toBeNull();
+    expect(newestIfCurrent({ newest }, unchanged)).toBeNull();
   });
 });
 
 describe('the change log continues from the newest snapshot', () => {
-  const past = { newest: entry, isInDoubt: false };
+  const storedState = { newest: entry, isInDoubt: false };
   const nowMs = Date.parse(entry.takenAt) + 1_000;
   const within = { nowMs, withinMs: 2_000 };
-  const later = { ...then, revision: revision + 5, raftIndex: raftIndex + 9 };
+  const later = { ...unchanged, revision: revision + 5, raftIndex: raftIndex + 9 };
 
   test('only if that snapshot is recent, intact and not in doubt', () => {
-    expect(newestToContinue(past, later, within)).toBe(entry.record);
-    expect(newestToContinue(past, later, { ...within, withinMs: 500 })).toBeNull();
-    expect(newestToContinue({ ...past, isInDoubt: true }, later, within)).toBeNull();
-    const cut = buildEntry({ revision: 100, storedBytes: 1 }) as E2dEntry;
-    expect(newestToContinue({ ...past, newest: cut }, later, within)).toBeNull();
+    expect(newestToContinue(storedState, later, within)).toBe(entry.record);
+    expect(newestToContinue(storedState, later, { ...within, withinMs: 500 })).toBeNull();
+    expect(newestToContinue({ ...storedState, isInDoubt: true }, later, within)).toBeNull();
+    const truncated = buildEntry({ revision: 100, storedBytes: 1 }) as E2dEntry;
+    expect(newestToContinue({ ...storedState, newest: truncated }, later, within)).toBeNull();
   });
 
   test.each([
@@ -56,6 +56,6 @@ describe('the change log continues from the newest snapshot', () => {
       { members: [{ id: 'x', name: 'x', peerUrls: [], clientUrls: [], learner: false }] },
     ],
   ])('but not after %s', (_, changes) => {
-    expect(newestToContinue(past, { ...later, ...changes }, within)).toBeNull();
+    expect(newestToContinue(storedState, { ...later, ...changes }, within)).toBeNull();
   });
 });

@@ -5,7 +5,7 @@ import { byHistory, type E2dEntry } from '../../../../machines/backup/snapshot-o
 import type { RetentionPolicy } from '../../../../machines/backup/snapshot-record.ts';
 import {
   buildEntry,
-  buildProof,
+  buildRestoreTest,
   DAY_MS,
   etcdManagerEntry,
   HOUR_MS,
@@ -47,7 +47,7 @@ const anyEntries: fc.Arbitrary<E2dEntry[]> = fc
     all.map(({ outcome, ...given }, n) =>
       buildEntry({
         ...given,
-        ...(outcome === null ? {} : { proof: buildProof(outcome) }),
+        ...(outcome === null ? {} : { proof: buildRestoreTest(outcome) }),
         suffix: n.toString(16).padStart(6, '0'),
       }),
     ),
@@ -71,8 +71,8 @@ test('never prunes the newest snapshot or the newest restore-tested one', () => 
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
     const newestFirst = [...entries].sort(byHistory);
-    const proven = newestFirst.find(({ proof }) => proof?.outcome === 'proven');
-    for (const entry of [newestFirst[0], proven]) {
+    const restoreTested = newestFirst.find(({ proof }) => proof?.outcome === 'proven');
+    for (const entry of [newestFirst[0], restoreTested]) {
       if (entry !== undefined) expect(kept).toContain(entry.id);
     }
   });
@@ -82,8 +82,8 @@ test('never prunes the newest snapshot or the newest restore-tested one', () => 
 test('pruning is idempotent', () => {
   const property = fc.property(anyEntries, counted, (entries, policy) => {
     const kept = keptOf(entries, policy);
-    const left = entries.filter(({ id }) => kept.has(id));
-    expect(keptOf(left, policy)).toEqual(kept);
+    const remaining = entries.filter(({ id }) => kept.has(id));
+    expect(keptOf(remaining, policy)).toEqual(kept);
   });
   fc.assert(property, RUNS);
 });

@@ -2,36 +2,39 @@ import { describe, expect, test } from 'vitest';
 import { planRetention, type RetentionRequest } from '../../../../machines/backup/retention.ts';
 import {
   buildEntry,
-  buildProof,
+  buildRestoreTest,
   DAY_MS,
-  type EntryGiven,
+  defaultPolicy,
+  type EntryOverrides,
   etcdManagerEntry,
   HOUR_MS,
   NOW_MS,
   singleEntry,
-  usualPolicy,
 } from '../../backup/catalogue/build-entries.ts';
 
 const MINUTE_MS = 60_000;
 
-function at(time: string, given: EntryGiven = {}) {
+function at(time: string, given: EntryOverrides = {}) {
   const takenAtMs = Date.parse(time);
   return buildEntry({ takenAtMs, revision: Math.floor(takenAtMs / 1000), ...given });
 }
 
 /** Returns snapshots taken `stepMs` apart, newest first. */
-function every(stepMs: number, count: number, { untilMs = NOW_MS, revision = 900 } = {}) {
+function snapshotsEvery(stepMs: number, count: number, { untilMs = NOW_MS, revision = 900 } = {}) {
   return Array.from({ length: count }, (_, n) =>
     buildEntry({ takenAtMs: untilMs - n * stepMs, revision: revision - n }),
   );
 }
 
 function plan(entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) {
-  return planRetention({ entries, lineage: 'oak', policy: usualPolicy, nowMs: NOW_MS, ...given });
+  return planRetention({ entries, lineage: 'oak', policy: defaultPolicy, nowMs: NOW_MS, ...given });
 }
 
 /** Maps the timestamp of each snapshot to its retention verdict. */
-function fates(entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) {
+function verdictsByTime(
+  entries: RetentionRequest['entries'],
+  given: Partial<RetentionRequest> = {},
+) {
   const { verdicts, refusal } = plan(entries, given);
   expect(refusal).toBeNull();
   return Object.fromEntries(
@@ -43,9 +46,9 @@ function fates(entries: RetentionRequest['entries'], given: Partial<RetentionReq
 }
 
 test('keeps the base snapshot of the change log, even when newer snapshots exist', () => {
-  const entries = every(MINUTE_MS, 6);
+  const entries = snapshotsEvery(MINUTE_MS, 6);
   const [, , , since] = entries;
-  const given = { policy: { ...usualPolicy, hourlyMs: 0, count: 2 }, force: true };
+  const given = { policy: { ...defaultPolicy, hourlyMs: 0, count: 2 }, force: true };
   const chained = new Set([since?.id ?? '']);
   const { verdicts, unchained } = plan(entries, { ...given, chained });
   const kept = verdicts.filter(({ keep }) => keep).map(({ id }) => id);
@@ -57,7 +60,7 @@ test('the tiers keep everything, then the first of each hour, then the first of 
   const daily = Array.from({ length: 367 }, (_, n) => NOW_MS - n * DAY_MS)
     .map((timeMs) => `${new Date(timeMs).toISOString().slice(0, 11)}00:10:00Z`)
     .map((time) => at(time));
-  const lastHour = every(10 * MINUTE_MS, 8).map(({ takenAt }) => at(takenAt));
+  const lastHour = snapshotsEvery(10 * MINUTE_MS, 8).map(({ takenAt }) => at(takenAt));
   const entries = [
     ...daily,
     ...lastHour,
@@ -66,7 +69,7 @@ test('the tiers keep everything, then the first of each hour, then the first of 
     at('2026-11-13T10:40:00Z'),
     at('2026-11-13T10:10:00Z'),
   ];
-  expect(fates(entries)).toMatchObject({
+  expect(verdictsByTime(entries)).toMatchObject({
     '2026-11-21T10:30:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T09:30:00Z': 'keep: All snapshots of the last 1 h are kept.',
     '2026-11-21T09:20:00Z':
@@ -89,7 +92,7 @@ test('a count keeps the newest of those that the tiers keep', () => {
     at('2026-11-21T09:10:00Z'),
     at('2026-11-21T08:10:00Z'),
   ];
-  expect(fates(entries, { policy: { ...usualPolicy, allMs: 0, count: 2 } })).toEqual({
+  expect(verdictsByTime(entries, { policy: { ...defaultPolicy, allMs: 0, count: 2 } })).toEqual({
     '2026-11-21T10:25:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T09:20:00Z': 'drop: Not the first snapshot of its hour (2026-11-21 09:00 UTC).',
     '2026-11-21T09:10:00Z':
@@ -98,19 +101,19 @@ test('a count keeps the newest of those that the tiers keep', () => {
   });
 });
 
-const nothing = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
+const minimalPolicy = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: 1 };
 
 test('always keeps the newest, and the newest intact, restore-tested and verified ones', () => {
   const entries = [
     at('2026-11-21T05:00:00Z', { storedBytes: 0 }),
     at('2026-11-21T04:00:00Z'),
-    at('2026-11-21T03:00:00Z', { proof: buildProof('failed') }),
-    at('2026-11-21T02:00:00Z', { proof: buildProof('proven') }),
-    at('2026-11-21T01:00:00Z', { proof: buildProof('proven') }),
+    at('2026-11-21T03:00:00Z', { proof: buildRestoreTest('failed') }),
+    at('2026-11-21T02:00:00Z', { proof: buildRestoreTest('proven') }),
+    at('2026-11-21T01:00:00Z', { proof: buildRestoreTest('proven') }),
     at('2026-11-21T00:00:00Z'),
   ];
-  const given = { policy: nothing, newestVerifiedId: entries[5]?.id ?? null, force: true };
-  expect(fates(entries, given)).toEqual({
+  const given = { policy: minimalPolicy, newestVerifiedId: entries[5]?.id ?? null, force: true };
+  expect(verdictsByTime(entries, given)).toEqual({
     '2026-11-21T05:00:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T04:00:00Z': 'keep: Newest snapshot of its lineage without a known defect.',
     '2026-11-21T03:00:00Z': 'drop: Older than 0 s.',
@@ -122,7 +125,7 @@ test('always keeps the newest, and the newest intact, restore-tested and verifie
 
 test('the newest snapshot is the one written last, not the one with the latest timestamp', () => {
   const entries = [at('2026-11-21T05:00:00Z', { revision: 1 }), at('2026-11-20T05:00:00Z')];
-  expect(fates(entries, { policy: nothing })).toMatchObject({
+  expect(verdictsByTime(entries, { policy: minimalPolicy })).toMatchObject({
     '2026-11-20T05:00:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T05:00:00Z': 'drop: Older than 0 s.',
   });
@@ -130,14 +133,16 @@ test('the newest snapshot is the one written last, not the one with the latest t
 
 describe('one wrong clock', () => {
   const threeDays = { allMs: 3 * DAY_MS, hourlyMs: 0, dailyMs: 0, count: null };
-  const gone = (entries: RetentionRequest['entries'], given: Partial<RetentionRequest> = {}) =>
-    plan(entries, { force: true, ...given }).verdicts.filter(({ keep }) => !keep).length;
+  const prunedCount = (
+    entries: RetentionRequest['entries'],
+    given: Partial<RetentionRequest> = {},
+  ) => plan(entries, { force: true, ...given }).verdicts.filter(({ keep }) => !keep).length;
   /** Each policy keeps all of its entries. */
   const stores = [
-    { name: 'the usual policy', policy: usualPolicy, entries: every(7 * MINUTE_MS, 8) },
-    { name: 'three days', policy: threeDays, entries: every(HOUR_MS, 72) },
+    { name: 'the usual policy', policy: defaultPolicy, entries: snapshotsEvery(7 * MINUTE_MS, 8) },
+    { name: 'three days', policy: threeDays, entries: snapshotsEvery(HOUR_MS, 72) },
   ];
-  const offs = [
+  const clockSkews = [
     ['some hours ahead', 5 * HOUR_MS],
     ['ahead', 400 * DAY_MS],
     ['ahead by decades', 9_000 * DAY_MS],
@@ -145,35 +150,35 @@ describe('one wrong clock', () => {
   ] as const;
 
   describe.each(stores)('causes no extra pruning under $name', ({ policy, entries }) => {
-    test.each(offs)('on the node that prunes, %s', (_, offMs) => {
-      expect(gone(entries, { policy, nowMs: NOW_MS + offMs })).toBe(0);
+    test.each(clockSkews)('on the node that prunes, %s', (_, skewMs) => {
+      expect(prunedCount(entries, { policy, nowMs: NOW_MS + skewMs })).toBe(0);
     });
 
-    test.each(offs)('on a node that takes a snapshot, %s, and then prunes', (_, offMs) => {
-      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
-      expect(gone([off, ...entries], { policy, nowMs: NOW_MS + offMs })).toBe(0);
+    test.each(clockSkews)('on a node that takes a snapshot, %s, and then prunes', (_, skewMs) => {
+      const skewed = buildEntry({ takenAtMs: NOW_MS + skewMs, revision: 901 });
+      expect(prunedCount([skewed, ...entries], { policy, nowMs: NOW_MS + skewMs })).toBe(0);
     });
 
-    test.each(offs)('that was corrected after one snapshot, %s', (_, offMs) => {
-      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
+    test.each(clockSkews)('that was corrected after one snapshot, %s', (_, skewMs) => {
+      const skewed = buildEntry({ takenAtMs: NOW_MS + skewMs, revision: 901 });
       const newest = buildEntry({ takenAtMs: NOW_MS, revision: 902 });
-      expect(gone([newest, off, ...entries], { policy })).toBe(0);
+      expect(prunedCount([newest, skewed, ...entries], { policy })).toBe(0);
     });
 
-    test.each(offs)('on a node that takes every second snapshot, %s', (_, offMs) => {
-      const turns = entries.map(({ takenAt, record: { revision } }, n) =>
-        buildEntry({ takenAtMs: Date.parse(takenAt) + (n % 2 === 0 ? offMs : 0), revision }),
+    test.each(clockSkews)('on a node that takes every second snapshot, %s', (_, skewMs) => {
+      const alternating = entries.map(({ takenAt, record: { revision } }, n) =>
+        buildEntry({ takenAtMs: Date.parse(takenAt) + (n % 2 === 0 ? skewMs : 0), revision }),
       );
-      expect(gone(turns, { policy })).toBe(0);
-      expect(gone(turns, { policy, nowMs: NOW_MS + offMs })).toBe(0);
+      expect(prunedCount(alternating, { policy })).toBe(0);
+      expect(prunedCount(alternating, { policy, nowMs: NOW_MS + skewMs })).toBe(0);
     });
   });
 
   test('together with a second wrong clock costs one day at most', () => {
-    const off = buildEntry({ takenAtMs: NOW_MS + 400 * DAY_MS, revision: 901 });
-    const entries = [off, ...every(HOUR_MS, 72)];
+    const skewed = buildEntry({ takenAtMs: NOW_MS + 400 * DAY_MS, revision: 901 });
+    const entries = [skewed, ...snapshotsEvery(HOUR_MS, 72)];
     const nowMs = NOW_MS + 900 * DAY_MS;
-    expect(gone(entries, { policy: threeDays, nowMs })).toBeLessThanOrEqual(24);
+    expect(prunedCount(entries, { policy: threeDays, nowMs })).toBeLessThanOrEqual(24);
   });
 
   test.each([
@@ -182,9 +187,9 @@ describe('one wrong clock', () => {
   ])(
     'that was a year ahead for a day has its snapshots pruned like others, %s',
     (_, hours, kept) => {
-      const ahead = every(5 * MINUTE_MS, 288, { untilMs: NOW_MS + 365 * DAY_MS });
+      const ahead = snapshotsEvery(5 * MINUTE_MS, 288, { untilMs: NOW_MS + 365 * DAY_MS });
       const nowMs = NOW_MS + hours * HOUR_MS;
-      const newer = every(HOUR_MS, hours, { untilMs: nowMs, revision: 2_000 });
+      const newer = snapshotsEvery(HOUR_MS, hours, { untilMs: nowMs, revision: 2_000 });
       const { verdicts, refusal } = plan([...newer, ...ahead], { nowMs });
       expect(refusal).toBeNull();
       expect(verdicts.filter(({ keep }) => keep)).toHaveLength(kept + newer.length);
@@ -193,15 +198,15 @@ describe('one wrong clock', () => {
 
   test.each([-400 * DAY_MS, 400 * DAY_MS])(
     'does not stop earlier snapshots from being pruned on time (%i ms)',
-    (offMs) => {
-      const before = every(7 * MINUTE_MS, 8);
-      const off = buildEntry({ takenAtMs: NOW_MS + offMs, revision: 901 });
+    (skewMs) => {
+      const before = snapshotsEvery(7 * MINUTE_MS, 8);
+      const skewed = buildEntry({ takenAtMs: NOW_MS + skewMs, revision: 901 });
       const nowMs = NOW_MS + 2 * HOUR_MS;
-      const since = every(7 * MINUTE_MS, 16, { untilMs: nowMs, revision: 1_000 });
-      const { verdicts } = plan([...since, off, ...before], { nowMs });
+      const since = snapshotsEvery(7 * MINUTE_MS, 16, { untilMs: nowMs, revision: 1_000 });
+      const { verdicts } = plan([...since, skewed, ...before], { nowMs });
       const ids = before.map(({ id }) => id);
-      const left = verdicts.filter(({ id, keep }) => keep && ids.includes(id));
-      expect(left.map(({ id }) => id.slice(11, 16))).toEqual(['10:02', '09:41']);
+      const remaining = verdicts.filter(({ id, keep }) => keep && ids.includes(id));
+      expect(remaining.map(({ id }) => id.slice(11, 16))).toEqual(['10:02', '09:41']);
     },
   );
 });
@@ -209,15 +214,17 @@ describe('one wrong clock', () => {
 test('a long period without writes does not age snapshots', () => {
   const nowMs = NOW_MS + 30 * DAY_MS;
   const newest = buildEntry({ takenAtMs: nowMs, revision: 901 });
-  const { verdicts } = plan([newest, ...every(7 * MINUTE_MS, 8)], { nowMs });
+  const { verdicts } = plan([newest, ...snapshotsEvery(7 * MINUTE_MS, 8)], { nowMs });
   expect(verdicts.filter(({ keep }) => !keep)).toEqual([]);
 });
 
 test('a rolled-back cluster keeps the newest snapshot and the last one from before', () => {
   const earlier = at('2026-11-21T04:00:00Z', { revision: 800, raftTerm: 7 });
   const abandoned = at('2026-11-21T05:00:00Z', { revision: 900, raftTerm: 7 });
-  const goesOn = at('2026-11-21T06:00:00Z', { revision: 500, raftTerm: 3, ordinal: 1 });
-  expect(fates([earlier, abandoned, goesOn], { policy: nothing })).toMatchObject({
+  const afterRollback = at('2026-11-21T06:00:00Z', { revision: 500, raftTerm: 3, ordinal: 1 });
+  expect(
+    verdictsByTime([earlier, abandoned, afterRollback], { policy: minimalPolicy }),
+  ).toMatchObject({
     '2026-11-21T06:00:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T05:00:00Z': 'keep: Last snapshot before a rollback.',
     '2026-11-21T04:00:00Z': 'drop: Older than 0 s.',
@@ -229,9 +236,9 @@ test('a snapshot known to be bad does not displace a good one', () => {
     at('2026-11-21T10:25:00Z'),
     at('2026-11-20T05:20:00Z'),
     at('2026-11-20T05:10:00Z'),
-    at('2026-11-20T05:00:00Z', { proof: buildProof('failed') }),
+    at('2026-11-20T05:00:00Z', { proof: buildRestoreTest('failed') }),
   ];
-  const policy = { ...usualPolicy, allMs: 0 };
+  const policy = { ...defaultPolicy, allMs: 0 };
   const kept = plan(entries, { policy }).verdicts.filter(({ keep }) => keep);
   expect(kept.map(({ id }) => id.slice(11, 16))).toEqual(['10:25', '05:10', '05:00']);
 });
@@ -239,7 +246,7 @@ test('a snapshot known to be bad does not displace a good one', () => {
 test('ignores other lineages, etcd-manager backups and the single-object snapshot', () => {
   const other = at('2020-11-21T10:29:00Z', { lineage: 'fir' });
   const own = at('2026-11-21T10:25:00Z');
-  const { verdicts } = plan([own, other, etcdManagerEntry, singleEntry], { policy: nothing });
+  const { verdicts } = plan([own, other, etcdManagerEntry, singleEntry], { policy: minimalPolicy });
   expect(verdicts.map(({ id }) => id)).toEqual([own.id]);
 });
 
@@ -254,7 +261,7 @@ describe('a policy change that would prune most of the retained snapshots', () =
     );
 
   test('is refused, and all snapshots are kept', () => {
-    const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing });
+    const { verdicts, refusal } = plan(every10Minutes(6), { policy: minimalPolicy });
     expect(refusal).toBe(
       'Nothing is pruned (S6). The current policy would delete 5 of the 6 snapshots of ' +
         'lineage oak earlier than the policy under which they were taken.',
@@ -264,29 +271,34 @@ describe('a policy change that would prune most of the retained snapshots', () =
   });
 
   test('is applied when an operator forces it', () => {
-    const { verdicts, refusal } = plan(every10Minutes(6), { policy: nothing, force: true });
+    const { verdicts, refusal } = plan(every10Minutes(6), { policy: minimalPolicy, force: true });
     expect(refusal).toBeNull();
     expect(verdicts.filter(({ keep }) => keep)).toHaveLength(1);
   });
 
   test('is allowed if it prunes fewer than five', () => {
-    expect(plan(every10Minutes(5), { policy: nothing }).refusal).toBeNull();
+    expect(plan(every10Minutes(5), { policy: minimalPolicy }).refusal).toBeNull();
   });
 
   test('is allowed if it prunes at most half', () => {
     const entries = every10Minutes(12);
-    const keeps = (count: number) => plan(entries, { policy: { ...policyOf(entries), count } });
-    expect(keeps(6).refusal).toBeNull();
-    expect(keeps(5).refusal).not.toBeNull();
+    const planWithCount = (count: number) =>
+      plan(entries, { policy: { ...policyOf(entries), count } });
+    expect(planWithCount(6).refusal).toBeNull();
+    expect(planWithCount(5).refusal).not.toBeNull();
   });
 
   test('is not confused with normal expiry under the original policy', () => {
     const nowMs = NOW_MS + 30 * DAY_MS;
     const since = [0, 1, 2].map((days) =>
-      buildEntry({ takenAtMs: nowMs - days * DAY_MS, revision: 2000 - days, retention: nothing }),
+      buildEntry({
+        takenAtMs: nowMs - days * DAY_MS,
+        revision: 2000 - days,
+        retention: minimalPolicy,
+      }),
     );
     const { verdicts, refusal } = plan([...since, ...every10Minutes(12)], {
-      policy: nothing,
+      policy: minimalPolicy,
       nowMs,
     });
     expect(refusal).toBeNull();
@@ -300,11 +312,11 @@ describe('a policy change that would prune most of the retained snapshots', () =
 });
 
 function policyOf(entries: readonly ReturnType<typeof buildEntry>[]) {
-  return entries[0]?.record.retention ?? usualPolicy;
+  return entries[0]?.record.retention ?? defaultPolicy;
 }
 
 test('prunes a day of per-minute snapshots to all of the last hour plus one per hour', () => {
-  const entries = every(MINUTE_MS, 1440, { revision: 5000 });
+  const entries = snapshotsEvery(MINUTE_MS, 1440, { revision: 5000 });
   const { verdicts, refusal } = plan(entries);
   expect(refusal).toBeNull();
   const kept = verdicts.filter(({ keep }) => keep).map(({ id }) => Date.parse(id.slice(0, 20)));

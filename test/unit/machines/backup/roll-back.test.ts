@@ -4,7 +4,7 @@ import { planRetention } from '../../../../machines/backup/retention.ts';
 import { recentRollBack } from '../../../../machines/backup/roll-back.ts';
 import {
   buildEntry,
-  buildProof,
+  buildRestoreTest,
   DAY_MS,
   HOUR_MS,
   NOW_MS,
@@ -29,9 +29,9 @@ test('still reports the rollback after a later restore', () => {
 });
 
 test('a cluster that diverges from its stored changes also starts a new history', () => {
-  const past = { newest: abandoned, isInDoubt: false };
+  const storedState = { newest: abandoned, isInDoubt: false };
   const ordinalAt = (revision: number, changes: StoredLineageState['changes']) =>
-    ordinalAfter(changes === undefined ? past : { ...past, changes }, {
+    ordinalAfter(changes === undefined ? storedState : { ...storedState, changes }, {
       revision,
       raftTerm: 2,
       raftIndex: 900,
@@ -44,8 +44,13 @@ test('a cluster that diverges from its stored changes also starts a new history'
 
 test('reports no rollback once the abandoned history has been restored', () => {
   const from = { lineage: 'oak', snapshotId: abandoned.id, revision: 900 };
-  const regained = buildEntry({ takenAtMs: NOW_MS, revision: 990, lineage: 'fir', parent: from });
-  const entries = [abandoned, first, latest, regained];
+  const restoredAbandoned = buildEntry({
+    takenAtMs: NOW_MS,
+    revision: 990,
+    lineage: 'fir',
+    parent: from,
+  });
+  const entries = [abandoned, first, latest, restoredAbandoned];
   expect(recentRollBack(entries, { ...oak, lineage: 'fir' })).toBeNull();
 });
 
@@ -66,7 +71,7 @@ test('skips a damaged snapshot of the abandoned history, and keeps the previous 
   const damaged = buildEntry({
     takenAtMs: NOW_MS - 90 * 60_000,
     revision: 950,
-    proof: buildProof('failed'),
+    proof: buildRestoreTest('failed'),
   });
   const entries = [abandoned, damaged, first, latest];
   expect(recentRollBack(entries, oak)).toMatchObject({ abandoned });
@@ -76,8 +81,8 @@ test('skips a damaged snapshot of the abandoned history, and keeps the previous 
 });
 
 test('renumbering after an unreadable snapshot is a rollback only if the revision fell', () => {
-  const doubtful = buildEntry({ revision: 950, ordinal: 1_000 });
-  expect(recentRollBack([abandoned, doubtful], oak)).toBeNull();
-  const behind = buildEntry({ revision: 500, ordinal: 1_000 });
-  expect(recentRollBack([abandoned, behind], oak)).toMatchObject({ abandoned });
+  const renumbered = buildEntry({ revision: 950, ordinal: 1_000 });
+  expect(recentRollBack([abandoned, renumbered], oak)).toBeNull();
+  const lowerRevision = buildEntry({ revision: 500, ordinal: 1_000 });
+  expect(recentRollBack([abandoned, lowerRevision], oak)).toMatchObject({ abandoned });
 });

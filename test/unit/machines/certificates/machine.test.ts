@@ -5,12 +5,12 @@ import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { identity, status } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
-const silent = { code: 'unavailable', message: 'nobody answers' } as const;
-const nothing: CertificateReading = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
+const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
+const upToDate: CertificateReading = { due: [], rotation: null, inFiles: 'x', inEtcd: 'x' };
 const granted = { kind: 'granted', leaseId: '7', untilMs: 15_000 } as const;
 
 function read(changes: Partial<CertificateReading> = {}): NodeEvent {
-  return { type: 'certificates.read', atMs: 0, reading: { ...nothing, ...changes } };
+  return { type: 'certificates.read', atMs: 0, reading: { ...upToDate, ...changes } };
 }
 
 const changed = read({ inFiles: 'y' });
@@ -21,13 +21,13 @@ function stateOf(run: ChartRun, region: 'certificates' | 'etcd'): unknown {
 }
 
 /** A node that holds the restart lock and is transferring leadership. */
-function itsTurn(voter = settledVoter()): ChartRun {
+function holdingLock(voter = settledVoter()): ChartRun {
   return voter.send(changed).done('takeTurn', granted);
 }
 
 /** A node that has stopped etcd under the restart lock and started it again. */
-function startedAnew(voter = settledVoter()): ChartRun {
-  return itsTurn(voter)
+function restarted(voter = settledVoter()): ChartRun {
+  return holdingLock(voter)
     .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
     .done('stopEtcd', null, 'endBeforeRestart')
     .done('launchEtcd', { pid: 8 });
@@ -61,8 +61,8 @@ describe('renewal', () => {
 });
 
 describe('an etcd whose loaded CAs differ from its files', () => {
-  const alone = probed({ linearizable: silent });
-  const cutOff = () => settledVoter().send(alone).send(changed);
+  const noQuorumProbe = probed({ linearizable: unavailableError });
+  const cutOff = () => settledVoter().send(noQuorumProbe).send(changed);
 
   test('S14: is restarted without the restart lock if it has no quorum to grant one', () => {
     const run = cutOff();
@@ -78,7 +78,7 @@ describe('an etcd whose loaded CAs differ from its files', () => {
 
   test('is still due for a restart when a certificate renewal fails', () => {
     const reading = read({ inFiles: 'y', due: ['peer'] });
-    const run = settledVoter().send(alone).send(reading).fails('renewCertificates');
+    const run = settledVoter().send(noQuorumProbe).send(reading).fails('renewCertificates');
     expect(stateOf(run, 'certificates')).toBe('cutOff');
     expect(stateOf(run.send(reading), 'certificates')).toBe('cutOff');
   });
@@ -133,7 +133,7 @@ describe('a restart to load new CAs', () => {
       'there is no quorum',
       () =>
         settledVoter()
-          .send(probed({ linearizable: silent }))
+          .send(probed({ linearizable: unavailableError }))
           .send(changed),
     ],
     [
@@ -160,7 +160,7 @@ describe('a restart to load new CAs', () => {
   test.each([
     { kind: 'busy', holder: 'b' },
     { kind: 'refused', refusal: { rule: 'S14', sentence: 'member b is away' } },
-    { kind: 'failed', fault: silent },
+    { kind: 'failed', fault: unavailableError },
   ] as const)('waits and requests the lock again: $kind', (outcome) => {
     const run = settledVoter().send(changed).done('takeTurn', outcome);
     expect(stateOf(run, 'certificates')).toBe('pausing');
@@ -169,24 +169,24 @@ describe('a restart to load new CAs', () => {
   });
 
   test('continues even if the leadership transfer fails', () => {
-    const failed = itsTurn().fails('handOverBeforeRestart');
+    const failed = holdingLock().fails('handOverBeforeRestart');
     expect(stateOf(failed, 'etcd')).toEqual({ restarting: 'ending' });
-    const late = itsTurn().elapse('handOverDeadline');
+    const late = holdingLock().elapse('handOverDeadline');
     expect(stateOf(late, 'etcd')).toEqual({ restarting: 'ending' });
   });
 
   test('is cancelled if the restart lock expires before etcd is stopped', () => {
-    const run = itsTurn().elapse('handOverDeadline').fails('endBeforeRestart', 'deadline');
+    const run = holdingLock().elapse('handOverDeadline').fails('endBeforeRestart', 'deadline');
     expect(stateOf(run, 'etcd')).toEqual({ up: 'healthy' });
     expect(stateOf(run, 'certificates')).toBe('pausing');
     expect(run.context.restart.turn).toBeNull();
   });
 
   test('ends only after a probe shows that etcd has quorum again', () => {
-    const run = startedAnew();
+    const run = restarted();
     expect(run.context.pid).toBe(8);
     expect(stateOf(run, 'certificates')).toBe('restarting');
-    run.send(probed({ linearizable: silent }));
+    run.send(probed({ linearizable: unavailableError }));
     expect(stateOf(run, 'certificates')).toBe('restarting');
     run.send(probed());
     expect(run.input('yieldTurn').leaseId).toBe('7');
@@ -202,40 +202,40 @@ describe('a restart to load new CAs', () => {
       .done('prepare', prepared({ identity: known, data }))
       .done('launchEtcd', { pid: 7 });
     expect(announcementOf(voter.snapshot).log).toMatchObject(logEnd);
-    const run = startedAnew(voter.send(probed()));
+    const run = restarted(voter.send(probed()));
     expect(announcementOf(run.snapshot)).not.toHaveProperty('log');
-    run.send(probed({ linearizable: silent }));
+    run.send(probed({ linearizable: unavailableError }));
     expect(announcementOf(run.snapshot).log).toMatchObject({ index: 1_000, revision: 900 });
   });
 
   test('S16: does not treat the stopped etcd as running', () => {
-    const run = itsTurn().elapse('handOverDeadline').done('stopEtcd', null, 'endBeforeRestart');
+    const run = holdingLock().elapse('handOverDeadline').done('stopEtcd', null, 'endBeforeRestart');
     run.fails('launchEtcd').elapse('restartBackoff');
     expect(run.running).toContain('launchEtcd');
   });
 
   test('stops waiting for quorum at the deadline, and drops a lock it cannot release', () => {
-    const run = startedAnew().elapse('turnDeadline');
+    const run = restarted().elapse('turnDeadline');
     expect(stateOf(run, 'certificates')).toBe('pausing');
-    expect(startedAnew().send(probed()).fails('yieldTurn').context.restart.turn).toBeNull();
+    expect(restarted().send(probed()).fails('yieldTurn').context.restart.turn).toBeNull();
   });
 
   test('releases the lock even if etcd was killed during startup', () => {
     const reason = { kind: 'killed', sentence: 'it was killed' } as const;
-    const run = startedAnew().send({ type: 'etcd.exited', atMs: 0, reason });
+    const run = restarted().send({ type: 'etcd.exited', atMs: 0, reason });
     run.elapse('restartBackoff').done('launchEtcd', { pid: 9 }).send(probed());
     expect(run.input('yieldTurn').leaseId).toBe('7');
   });
 
   test('is not repeated because of a reading from the previous etcd process', () => {
-    const run = startedAnew().send(probed()).done('yieldTurn', null);
+    const run = restarted().send(probed()).done('yieldTurn', null);
     expect(run.running).not.toContain('takeTurn');
     expect(run.send(read({ inFiles: 'y', inEtcd: 'y' })).running).not.toContain('takeTurn');
     expect(run.send(changed).running).toContain('takeTurn');
   });
 
   test('does not stop etcd for the restart once the operator has requested a shutdown', () => {
-    const run = itsTurn();
+    const run = holdingLock();
     run.send({ type: 'operator.stop.requested' });
     expect(run.running).not.toContain('endBeforeRestart');
   });

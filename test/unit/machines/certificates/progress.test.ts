@@ -45,8 +45,8 @@ describe('a node’s next rotation step', () => {
     ['abort', progress('both', 'both', 'old'), 'drop-new'],
     ['abort', progress('old', 'both', 'old'), null],
     ['abort', progress('both', 'both', 'new'), null],
-  ] as const)('in phase %s, with progress %j, is %s', (phase, mine, work) => {
-    expect(rotationWork(phase, mine)).toBe(work);
+  ] as const)('in phase %s, with progress %j, is %s', (phase, ownProgress, work) => {
+    expect(rotationWork(phase, ownProgress)).toBe(work);
   });
 });
 
@@ -56,8 +56,8 @@ describe('the rotation work required of a node', () => {
   test('includes installing certificates only after they have been reissued', () => {
     const ready = progress('both', 'both', 'old');
     expect(rotationDemand('reissue', ready, isNew)).toEqual({ work: null });
-    const given = { ...isNew, isReissued: true };
-    expect(rotationDemand('reissue', ready, given)).toEqual({ work: 'take-certificates' });
+    const reissued = { ...isNew, isReissued: true };
+    expect(rotationDemand('reissue', ready, reissued)).toEqual({ work: 'take-certificates' });
   });
 
   test('after the rotation applies only to a node that never dropped the old CA', () => {

@@ -11,11 +11,11 @@ import { ChartRun, observed, prepared, settledVoter } from '../../../support/cha
 
 const members = [member('a'), member('b'), member('c')];
 const store = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
-const heeding = settings('a', { snapshots: { ...store, controlStore: true } });
+const withControlStore = settings('a', { snapshots: { ...store, controlStore: true } });
 const spec = { memberCount: 3, etcdVersion: '3.6.14' };
 
 /** A settled voter that is the leader, with both peers running. */
-function leader(own = heeding): ChartRun {
+function leader(own = withControlStore): ChartRun {
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' }),
   );
@@ -76,7 +76,7 @@ test('runs a restore after deleting its command file, if it is still allowed', (
 });
 
 describe('a cluster that lost all data', () => {
-  const manual = { ...heeding, restorePolicy: 'manual' } as const;
+  const manual = { ...withControlStore, restorePolicy: 'manual' } as const;
   const command = (lineage: string | null = null) => ({
     key: 'control/2/_command.json',
     backup: 's1',
@@ -84,7 +84,7 @@ describe('a cluster that lost all data', () => {
     clusterSpec: null,
     lineage,
   });
-  const lost = (lineage: string | null = null) =>
+  const afterDataLoss = (lineage: string | null = null) =>
     new ChartRun(manual)
       .done('prepare', prepared({ store: 'unread', identity: identity('a', { lineage }) }))
       .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] });
@@ -100,7 +100,7 @@ describe('a cluster that lost all data', () => {
   };
 
   test('is restored from the snapshot named by a command that arrives while it waits', () => {
-    const run = lost().send(reading([]));
+    const run = afterDataLoss().send(reading([]));
     expect(run.state).toContain('awaitingOperator');
     run.send(reading([command()]));
     expect(run.state).toContain('restoringFromSnapshot');
@@ -108,7 +108,7 @@ describe('a cluster that lost all data', () => {
   });
 
   test('ignores a command that was already in the backup store', () => {
-    const run = lost()
+    const run = afterDataLoss()
       .send(reading([command()]))
       .send(reading([command()]));
     expect(run.state).toContain('awaitingOperator');
@@ -116,7 +116,7 @@ describe('a cluster that lost all data', () => {
 
   test('ignores a command older than a snapshot, even if the command appears late', () => {
     const since = { newestTakenAt: '2026-11-21T10:00:00Z' };
-    const run = lost()
+    const run = afterDataLoss()
       .send(reading([]))
       .send(reading([command()], undefined, since));
     expect(run.state).toContain('awaitingOperator');
@@ -128,18 +128,18 @@ describe('a cluster that lost all data', () => {
     ['l1', 'restoringFromSnapshot'],
     ['l2', 'awaitingOperator'],
   ])('and had lineage l1 accepts a command for %s only if the lineages match', (lineage, state) => {
-    const run = lost('l1').send(reading([]));
+    const run = afterDataLoss('l1').send(reading([]));
     run.send(reading([command('l1')], undefined, { commandsFor: lineage }));
     expect(run.state).toContain(state);
   });
 
   test('requires the command to name the lineage if an absent machine may have data (S2)', () => {
-    const away = ['a', 'b', 'x'];
-    const run = lost()
-      .send(reading([], away))
-      .send(reading([command()], away));
+    const withAbsentVoter = ['a', 'b', 'x'];
+    const run = afterDataLoss()
+      .send(reading([], withAbsentVoter))
+      .send(reading([command()], withAbsentVoter));
     expect(run.state).toContain('awaitingOperator');
-    run.send(reading([], away)).send(reading([command('l1')], away));
+    run.send(reading([], withAbsentVoter)).send(reading([command('l1')], withAbsentVoter));
     expect(run.state).toContain('restoringFromSnapshot');
   });
 });

@@ -12,7 +12,7 @@ const spec = (memberCount = 3, etcdVersion = '3.5.7'): ClusterSpec => ({
   etcdVersion,
 });
 
-function judged(
+function nextStepFor(
   files: Partial<ControlFiles>,
   { agreed = spec() as ClusterSpec | null, ordered = spec(3, ''), more = {} } = {},
 ) {
@@ -72,7 +72,10 @@ describe('a cluster spec', () => {
     ],
   ])('%s', (_, file, agreed, ordered, step) => {
     const expected = step === null ? null : expect.objectContaining(step);
-    expect(judged({ spec: file }, { agreed, ordered })).toEqual({ step: expected, problem: null });
+    expect(nextStepFor({ spec: file }, { agreed, ordered })).toEqual({
+      step: expected,
+      problem: null,
+    });
   });
 
   test.each<[string, ClusterSpec | 'unreadable', ClusterSpec | null, RegExp]>([
@@ -97,20 +100,20 @@ describe('a cluster spec', () => {
     ],
     ['that is damaged is refused', 'unreadable', spec(), /damaged/],
   ])('%s', (_, file, agreed, problem) => {
-    expect(judged({ spec: file }, { agreed })).toEqual({
+    expect(nextStepFor({ spec: file }, { agreed })).toEqual({
       step: null,
       problem: expect.stringMatching(problem),
     });
   });
 
   test('is not written until the running etcd version is known', () => {
-    const verdict = judged({ spec: null }, { more: { version: '' } });
+    const verdict = nextStepFor({ spec: null }, { more: { version: '' } });
     expect(verdict).toEqual({ step: null, problem: null });
   });
 });
 
 test('only rewrites a missing cluster-created marker while the cluster is running', () => {
-  expect(judged({ isMarkedCreated: false, spec: null }).step).toEqual({ kind: 'mark' });
+  expect(nextStepFor({ isMarkedCreated: false, spec: null }).step).toEqual({ kind: 'mark' });
 });
 
 test.each<[string | null | undefined, object | null]>([
@@ -120,14 +123,14 @@ test.each<[string | null | undefined, object | null]>([
   ['seed', { kind: 'claim' }],
 ])('control files owned by %s belong to this cluster', (owner, step) => {
   const given = owner === undefined ? {} : { owner };
-  expect(judged(given)).toEqual({ step, problem: null });
+  expect(nextStepFor(given)).toEqual({ step, problem: null });
 });
 
 test.each([
   ['elm', /another cluster \(lineage elm\)\. Give this cluster its own backup store/],
   ['unreadable', /does not name a valid cluster/],
 ])('control files owned by %s are ignored and left unchanged (S25)', (owner, problem) => {
-  const others = judged({ owner, spec: spec(1), isMarkedCreated: false, commands: [command] });
+  const others = nextStepFor({ owner, spec: spec(1), isMarkedCreated: false, commands: [command] });
   expect(others).toEqual({ step: null, problem: expect.stringMatching(problem) });
 });
 
@@ -155,7 +158,7 @@ describe('a restore command', () => {
   const order = { kind: 'goBack', snapshotId: 's1', lineage: 'oak' };
 
   test('is refused unless it names the running lineage that it discards (S2)', () => {
-    const { step } = judged({ commands: [command, given] });
+    const { step } = nextStepFor({ commands: [command, given] });
     const why = expect.stringContaining(
       'would discard the writes of lineage oak since that backup',
     );
@@ -163,11 +166,18 @@ describe('a restore command', () => {
   });
 
   test('that names the lineage becomes the same request as "e2d restore"', () => {
-    expect(judged({ commands: [given] }).step).toEqual({ kind: 'restore', command: given, order });
+    expect(nextStepFor({ commands: [given] }).step).toEqual({
+      kind: 'restore',
+      command: given,
+      order,
+    });
   });
 
   test('that the node refuses is answered with the reason', () => {
-    const { step } = judged({ commands: [given] }, { more: { refuse: () => 'a node is away' } });
+    const { step } = nextStepFor(
+      { commands: [given] },
+      { more: { refuse: () => 'a node is away' } },
+    );
     expect(step).toEqual({ kind: 'refuse', command: given, why: 'a node is away' });
   });
 });

@@ -17,30 +17,33 @@ test.each([
   ['most of a small database is free', 100, 1, false],
   ['the free space equals the minimum gain', 101, 1, false],
   ['the free space just exceeds the minimum gain', 102, 1, true],
-])('decides whether a database is fragmented: %s', (_, size, inUse, isIt) => {
-  const use = { sizeBytes: size * megabyte, inUseBytes: inUse * megabyte };
-  expect(isFragmented(use)).toBe(isIt);
+])('decides whether a database is fragmented: %s', (_, size, inUse, expected) => {
+  const usage = { sizeBytes: size * megabyte, inUseBytes: inUse * megabyte };
+  expect(isFragmented(usage)).toBe(expected);
 });
 
 describe('the databases of a cluster', () => {
   const members = ['b', 'a', 'c'].map((name) => member(name));
-  const use = { dbSizeBytes: 900 * megabyte, dbSizeInUseBytes: 200 * megabyte };
-  const never = () => ({ bytesPerSecond: null, formerSizeBytes: null });
+  const usage = { dbSizeBytes: 900 * megabyte, dbSizeInUseBytes: 200 * megabyte };
+  const noHistory = () => ({ bytesPerSecond: null, formerSizeBytes: null });
 
   test('are ordered by name, with the leader last', () => {
     const statuses = Object.fromEntries(
-      ['a', 'b', 'c'].map((name) => [`m${name}`, status(name, { ...use, leaderId: 'mb' })]),
+      ['a', 'b', 'c'].map((name) => [`m${name}`, status(name, { ...usage, leaderId: 'mb' })]),
     );
-    const names = databasesOf({ members, statuses }, never).map(({ name }) => name);
+    const names = databasesOf({ members, statuses }, noHistory).map(({ name }) => name);
     expect(names).toEqual(['a', 'c', 'b']);
   });
 
   test('are not defragmented if they grow back within a day', () => {
-    const statuses = { ma: status('a', use), mb: status('b', use) };
-    const formerly: Readonly<Record<string, number>> = { ma: 850 * megabyte, mb: 500 * megabyte };
+    const statuses = { ma: status('a', usage), mb: status('b', usage) };
+    const previousSizes: Readonly<Record<string, number>> = {
+      ma: 850 * megabyte,
+      mb: 500 * megabyte,
+    };
     const latestOf = (id: string) => ({
       bytesPerSecond: id === 'ma' ? 10 * megabyte : null,
-      formerSizeBytes: formerly[id] ?? null,
+      formerSizeBytes: previousSizes[id] ?? null,
     });
     const [b, a] = databasesOf({ members, statuses }, latestOf);
     expect([a, b].map((one) => one && shouldDefragmentAutomatically(one))).toEqual([false, true]);
@@ -50,8 +53,8 @@ describe('the databases of a cluster', () => {
 
   test('exclude learners and members that report no size', () => {
     const learner = member('d', { learner: true });
-    const statuses = { ma: status('a', use), mc: status('c'), md: status('d', use) };
-    const found = databasesOf({ members: [...members, learner], statuses }, never);
+    const statuses = { ma: status('a', usage), mc: status('c'), md: status('d', usage) };
+    const found = databasesOf({ members: [...members, learner], statuses }, noHistory);
     expect(found.map(({ name }) => name)).toEqual(['a']);
   });
 });
@@ -59,8 +62,8 @@ describe('the databases of a cluster', () => {
 test('estimates a stall from the bytes in use, at a low speed until one is measured', () => {
   const inUseBytes = 400 * megabyte;
   expect(expectedStallMs({ inUseBytes }, null)).toBe(10_500);
-  const pace = measuredDefragSpeed({ inUseBytes, stallMs: 2_000 });
-  expect(expectedStallMs({ inUseBytes: 2 * inUseBytes }, pace)).toBe(4_500);
+  const speed = measuredDefragSpeed({ inUseBytes, stallMs: 2_000 });
+  expect(expectedStallMs({ inUseBytes: 2 * inUseBytes }, speed)).toBe(4_500);
 });
 
 test('does not measure the speed on a small database', () => {

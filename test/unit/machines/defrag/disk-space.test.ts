@@ -13,7 +13,7 @@ import {
 import { member, peer } from '../../../support/builders.ts';
 
 const mebibyte = 2 ** 20;
-const roomy = peer('a', { diskFreeBytes: 10_000 * mebibyte });
+const peerWithSpace = peer('a', { diskFreeBytes: 10_000 * mebibyte });
 
 test.each<readonly [string, number, Partial<Peer>, readonly string[]]>([
   ['the live data does not fit', 130, { diskFreeBytes: 100 * mebibyte }, ['blocker']],
@@ -23,8 +23,8 @@ test.each<readonly [string, number, Partial<Peer>, readonly string[]]>([
   ['the disk is full', 2, { diskFreeBytes: 0 }, ['blocker']],
   ['its e2d is too old to report', 130, {}, ['warning']],
   ['its e2d is down', 130, { liveness: 'failed', diskFreeBytes: 0 }, ['warning']],
-])("S27: only the member's own disk counts: %s", (_, liveMiB, own, severities) => {
-  const given = [member('b'), liveMiB * mebibyte, [roomy, peer('b', own)]] as const;
+])("S27: only the member's own disk counts: %s", (_, liveMiB, overrides, severities) => {
+  const given = [member('b'), liveMiB * mebibyte, [peerWithSpace, peer('b', overrides)]] as const;
   expect(checkDefragmentationSpace(...given).map(({ severity }) => severity)).toEqual(severities);
   expect(refuseWithoutDiskSpace(...given) !== null).toBe(severities.includes('blocker'));
 });

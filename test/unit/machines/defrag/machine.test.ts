@@ -6,26 +6,26 @@ import { member, peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const members = [member('a'), member('b'), member('c')];
-const free = { dbSizeBytes: 900_000_000, dbSizeInUseBytes: 100_000_000 };
+const mostlyFree = { dbSizeBytes: 900_000_000, dbSizeInUseBytes: 100_000_000 };
 const database: MemberDatabase = {
   memberId: 'mb',
   name: 'b',
   expectedMs: 3_000,
-  sizeBytes: free.dbSizeBytes,
-  inUseBytes: free.dbSizeInUseBytes,
+  sizeBytes: mostlyFree.dbSizeBytes,
+  inUseBytes: mostlyFree.dbSizeInUseBytes,
 };
 
-interface Given {
+interface Options {
   readonly maxStallMs?: number;
   readonly leaderId?: string;
-  readonly size?: typeof free;
+  readonly size?: typeof mostlyFree;
   readonly of?: typeof members;
 }
 
 /** A settled voter that sees a member whose database is mostly free space. */
 function fragmented(
-  { maxStallMs = 30_000, leaderId = 'ma', size = free, of = members }: Given = {},
-  ordered: Partial<Identity> = {},
+  { maxStallMs = 30_000, leaderId = 'ma', size = mostlyFree, of = members }: Options = {},
+  desired: Partial<Identity> = {},
 ) {
   const statuses = {
     ma: status('a', { leaderId }),
@@ -33,7 +33,7 @@ function fragmented(
     mc: status('c', { leaderId }),
   };
   const peers = [peer('b', { status: 'running' }), peer('c', { status: 'running' })];
-  return settledVoter(settings('a', { defragMaxStallMs: maxStallMs }), ordered)
+  return settledVoter(settings('a', { defragMaxStallMs: maxStallMs }), desired)
     .send({ type: 'gossip.changed', atMs: 0, peers })
     .send(probed({ status: status('a', { leaderId }) }))
     .send(observed(1_000, { members: of, statuses }));
@@ -52,7 +52,10 @@ test('the steward measures free space and then defragments', () => {
 describe('defragmentation is not considered', () => {
   const paused = { by: 'ann', why: 'racks', untilMs: null };
   test.each<[string, () => ChartRun]>([
-    ['while little space is free', () => fragmented({ size: { ...free, dbSizeInUseBytes: 8e8 } })],
+    [
+      'while little space is free',
+      () => fragmented({ size: { ...mostlyFree, dbSizeInUseBytes: 8e8 } }),
+    ],
     ['if it is disabled', () => fragmented({ maxStallMs: 0 })],
     ['while another node is responsible for the cluster', () => fragmented({ leaderId: 'mb' })],
     [
@@ -84,14 +87,18 @@ test('leaves defragmentation to an operator if the expected stall is too long', 
 });
 
 describe('defragmentation backs off', () => {
-  const vain = { ...database, laterBytes: database.sizeBytes, stallMs: 900 };
+  const nothingFreed = { ...database, laterBytes: database.sizeBytes, stallMs: 900 };
   const failed = { kind: 'failed', fault: { code: 'deadline', message: 'too late' } } as const;
   const refusal = { rule: 'S14', sentence: 'not now' } as const;
   test.each<[string, DefragmentationOutcome, number]>([
-    ['no space was freed', { members: [vain] }, 3_600_000],
+    ['no space was freed', { members: [nothingFreed] }, 3_600_000],
     ['no member needed it', { members: [] }, 3_600_000],
     ['a request timed out', { members: [], obstacle: failed }, 300_000],
-    ['no space was freed before a timeout', { members: [vain], obstacle: failed }, 3_600_000],
+    [
+      'no space was freed before a timeout',
+      { members: [nothingFreed], obstacle: failed },
+      3_600_000,
+    ],
     ['etcd failed midway', { members: [], obstacle: { ...failed, wasUnderWay: true } }, 3_600_000],
     [
       'another node held the lock',

@@ -49,20 +49,20 @@ test.each([
 ])('stops waiting for a member %s', (_, others) => {
   const b = peer('b', { status: 'running', unreachable: ['mc'] });
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [b, ...others] });
-  const look = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b') });
-  run.send(look(0)).send(probed({ alarms: ['nospace'] }));
+  const observeAt = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b') });
+  run.send(observeAt(0)).send(probed({ alarms: ['nospace'] }));
   expect(run.input('freeSpace')).toMatchObject({ absentIds: [] });
-  for (let atMs = 1_000; atMs <= 60_000; atMs += 1_000) run.send(look(atMs));
+  for (let atMs = 1_000; atMs <= 60_000; atMs += 1_000) run.send(observeAt(atMs));
   run.done('freeSpace', { kind: 'busy', holder: 'b' }).elapse('spaceRetry');
   expect(run.input('freeSpace')).toMatchObject({ absentIds: ['mc'] });
 });
 
 test('waits for a member that only this node cannot reach, whose database is also full', () => {
-  const mate = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
-  const peers = [peer('b', mate), peer('c', mate)];
+  const runningPeer = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
+  const peers = [peer('b', runningPeer), peer('c', runningPeer)];
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
-  const look = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b') });
-  for (let atMs = 0; atMs <= 60_000; atMs += 1_000) run.send(look(atMs));
+  const observeAt = (atMs: number) => observed(atMs, { members, statuses: statuses('a', 'b') });
+  for (let atMs = 0; atMs <= 60_000; atMs += 1_000) run.send(observeAt(atMs));
   run.send(probed({ alarms: ['nospace'] }));
   expect(run.input('freeSpace')).toMatchObject({ absentIds: [] });
 });
@@ -79,15 +79,23 @@ test('frees space even before the node has settled or knows its cluster record',
 });
 
 describe('S2: clients blocked by a restore', () => {
-  const mate = { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' } as const;
-  const shutOut = (...peers: readonly Peer[]) =>
+  const runningPeer = {
+    status: 'running',
+    data: 'readable',
+    clusterId: 'c1',
+    lineage: 'l1',
+  } as const;
+  const clientsBlocked = (...peers: readonly Peer[]) =>
     settledVoter()
       .send({ type: 'gossip.changed', atMs: 0, peers })
       .send(observed(1_000, { members, statuses: statuses('a', 'b', 'c') }))
       .send(probed({ alarms: ['shut-out'] }));
 
   test('are unblocked when no node is working on the restore', () => {
-    const run = shutOut(peer('b', mate), peer('c', { ...mate, liveness: 'failed' }));
+    const run = clientsBlocked(
+      peer('b', runningPeer),
+      peer('c', { ...runningPeer, liveness: 'failed' }),
+    );
     expect(run.running).not.toContain('readmitClients');
     run.elapse('defragHearsay');
     expect(run.input('readmitClients')).toMatchObject({ reason: { rule: 'S18' } });
@@ -96,7 +104,10 @@ describe('S2: clients blocked by a restore', () => {
   });
 
   test('stay blocked when the database is full, because freeing space would unblock them', () => {
-    const run = shutOut(peer('b', { ...mate, status: 'restoring' }), peer('c', mate));
+    const run = clientsBlocked(
+      peer('b', { ...runningPeer, status: 'restoring' }),
+      peer('c', runningPeer),
+    );
     run.send(probed({ alarms: ['shut-out', 'nospace'] }));
     expect(run.running).not.toContain('freeSpace');
     expect(run.send(probed({ alarms: ['nospace'] })).running).toContain('freeSpace');
@@ -108,11 +119,15 @@ describe('S2: clients blocked by a restore', () => {
     ['is restoring and suspected in gossip', { status: 'restoring', liveness: 'suspect' }],
     ['is bound by a plan', { plan }],
   ])('stay blocked while another node %s', (_, change) => {
-    const run = shutOut(peer('b', { ...mate, ...change }), peer('c', mate));
+    const run = clientsBlocked(peer('b', { ...runningPeer, ...change }), peer('c', runningPeer));
     expect(run.state).toContain('space.enough');
-    run.send({ type: 'gossip.changed', atMs: 1, peers: [peer('b', mate), peer('c', mate)] });
+    run.send({
+      type: 'gossip.changed',
+      atMs: 1,
+      peers: [peer('b', runningPeer), peer('c', runningPeer)],
+    });
     expect(run.state).toContain('space.shutOut');
-    const again = [peer('b', { ...mate, ...change }), peer('c', mate)];
+    const again = [peer('b', { ...runningPeer, ...change }), peer('c', runningPeer)];
     run.send({ type: 'gossip.changed', atMs: 2, peers: again }).elapse('defragHearsay');
     expect(run.running).not.toContain('readmitClients');
   });

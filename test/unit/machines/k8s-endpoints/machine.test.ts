@@ -4,10 +4,10 @@ import { type ChartRun, observed, probed, settledVoter } from '../../../support/
 
 const members = [member('a'), member('b'), member('c')];
 const service = { namespace: 'kube-system', name: 'etcd' };
-const wanted = settings('a', { kubernetesService: service });
+const withService = settings('a', { kubernetesService: service });
 
 /** A settled voter that is the leader. All three members respond. */
-function leader(own = wanted): ChartRun {
+function leader(own = withService): ChartRun {
   return settledVoter(own).send(observed(1_000, { members, statuses: statuses('a', 'b', 'c') }));
 }
 
@@ -46,7 +46,7 @@ test('leaves the endpoints unchanged while a second cluster of the same origin i
 
 test('a restored cluster takes over the endpoints published by its ancestors', () => {
   const parent = { lineage: 'l0', snapshotId: 's1', revision: 9 };
-  const run = settledVoter(wanted, { parent }).send(
+  const run = settledVoter(withService, { parent }).send(
     observed(1_000, { members, statuses: statuses('a', 'b', 'c') }),
   );
   expect(run.input('publishEndpoints').ancestors).toEqual(['l0']);

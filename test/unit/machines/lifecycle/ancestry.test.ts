@@ -29,7 +29,7 @@ const second = restored('l2', { from: first, replaces: 'l1' });
 const third = restored('l3', { from: second });
 const fourth = restored('l4', { from: third, replaces: 'l3' });
 
-const isHome = (lineage: string, record: ClusterRecord) =>
+const isSuccessorOf = (lineage: string, record: ClusterRecord) =>
   isRebuiltFrom({ lineage, clusterId: `of-${lineage}` }, { clusterId: 'now', record });
 
 describe('S15: a cluster that was restored repeatedly', () => {
@@ -42,15 +42,15 @@ describe('S15: a cluster that was restored repeatedly', () => {
   });
 
   test('is recognised as the successor by a node that missed every restore', () => {
-    for (const lineage of ['l1', 'l2', 'l3']) expect(isHome(lineage, fourth)).toBe(true);
-    expect(isHome('l9', fourth)).toBe(false);
+    for (const lineage of ['l1', 'l2', 'l3']) expect(isSuccessorOf(lineage, fourth)).toBe(true);
+    expect(isSuccessorOf('l9', fourth)).toBe(false);
   });
 
   test('knows ancestors that are newer than the restored snapshot', () => {
-    const back = restored('l5', { from: first, beside: second, replaces: 'l2' });
-    expect(isHome('l2', back)).toBe(true);
-    const again = restored('l6', { from: first, beside: back, replaces: 'l5' });
-    expect(isHome('l2', again)).toBe(true);
+    const rolledBack = restored('l5', { from: first, beside: second, replaces: 'l2' });
+    expect(isSuccessorOf('l2', rolledBack)).toBe(true);
+    const again = restored('l6', { from: first, beside: rolledBack, replaces: 'l5' });
+    expect(isSuccessorOf('l2', again)).toBe(true);
   });
 
   test('is related to each ancestor in gossip, in both directions', () => {
@@ -75,19 +75,19 @@ describe('S15: a cluster that was restored repeatedly', () => {
   test('has no ancestors if it is a manually restored copy', () => {
     const copy = restored('drill', { from: second, isByHand: true });
     expect(ancestorsOf(copy)).toEqual([]);
-    for (const lineage of ['l1', 'l2']) expect(isHome(lineage, copy)).toBe(false);
+    for (const lineage of ['l1', 'l2']) expect(isSuccessorOf(lineage, copy)).toBe(false);
   });
 });
 
 describe('S15: two clusters that replaced the same cluster', () => {
   const one = restored('l2', { from: first, replaces: 'l1' });
   const two = restored('l5', { from: first, replaces: 'l1' });
-  const hears = (own: ClusterRecord, lineage: string | null, record: ClusterRecord) =>
+  const seesAsSuccessor = (own: ClusterRecord, lineage: string | null, record: ClusterRecord) =>
     isRebuiltFrom({ ...own, lineage, clusterId: null }, { clusterId: 'now', record });
 
   test('each see the other as a rival', () => {
-    expect(hears(one, 'l2', two)).toBe(true);
-    expect(hears(two, 'l5', one)).toBe(true);
+    expect(seesAsSuccessor(one, 'l2', two)).toBe(true);
+    expect(seesAsSuccessor(two, 'l5', one)).toBe(true);
     const [a, b] = [descentOf(one), descentOf(two)];
     expect(areRelatedLineages(a, b)).toBe(false);
     expect(mayContend(a, b)).toBe(true);
@@ -100,6 +100,6 @@ describe('S15: two clusters that replaced the same cluster', () => {
   });
 
   test('do not include a just-restored cluster that still has the old record', () => {
-    expect(hears(one, null, one)).toBe(false);
+    expect(seesAsSuccessor(one, null, one)).toBe(false);
   });
 });

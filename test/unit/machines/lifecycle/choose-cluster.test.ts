@@ -15,7 +15,7 @@ const large = cluster('c5', 'uvwxy', { lineage: 'l5', requiredSize: 5 });
 const other = cluster('c3', 'rst', { lineage: 'l3', requiredSize: 3 });
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
 const rebuilt = cluster('c2', 'b', { lineage: 'l2', requiredSize: 3, parent });
-const nameless = cluster('c4', 'jkl', null);
+const withoutRecord = cluster('c4', 'jkl', null);
 const known = { clusterId: 'c1', lineage: 'l1' };
 
 test.each<[string, Partial<ClusterQuery>, readonly SeenCluster[], string]>([
@@ -43,7 +43,12 @@ test.each<[string, Partial<ClusterQuery>, readonly SeenCluster[], string]>([
     [ours, other],
     'c1 c3',
   ],
-  ['a cluster without a record may be of any size', { peerUrl: '' }, [ours, nameless], 'c1 c4'],
+  [
+    'a cluster without a record may be of any size',
+    { peerUrl: '' },
+    [ours, withoutRecord],
+    'c1 c4',
+  ],
   [
     'a new node cannot choose between two clusters that list its address',
     {},

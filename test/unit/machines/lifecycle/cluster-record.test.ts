@@ -8,7 +8,7 @@ import type { ClusterAffiliation } from '../../../../machines/lifecycle/stranger
 import { peer } from '../../../support/builders.ts';
 
 const ours: ClusterAffiliation = { clusterId: 'c1', lineage: 'l1' };
-const like = (name: string, lineage: string, clusterId = 'c1') =>
+const peerOfLineage = (name: string, lineage: string, clusterId = 'c1') =>
   peer(name, { clusterId, lineage });
 const isForeign = (lineage: string, peers: Parameters<typeof isForeignRecord>[2], own = ours) =>
   isForeignRecord({ lineage, requiredSize: 3 }, own, peers);
@@ -16,25 +16,29 @@ const isForeign = (lineage: string, peers: Parameters<typeof isForeignRecord>[2]
 describe('S22: whether a cluster record is foreign', () => {
   test('it is foreign if no member remembers it', () => {
     expect(isForeign('l9', [])).toBe(true);
-    expect(isForeign('l9', [like('b', 'l1'), like('c', 'l1')])).toBe(true);
-    expect(isForeign('l1', [like('b', 'l1')])).toBe(false);
+    expect(isForeign('l9', [peerOfLineage('b', 'l1'), peerOfLineage('c', 'l1')])).toBe(true);
+    expect(isForeign('l1', [peerOfLineage('b', 'l1')])).toBe(false);
   });
 
   test('it still is if one member joined under that record', () => {
-    expect(isForeign('l9', [like('b', 'l1'), like('c', 'l9')])).toBe(true);
+    expect(isForeign('l9', [peerOfLineage('b', 'l1'), peerOfLineage('c', 'l9')])).toBe(true);
   });
 
   test('it is not if enough peers remember it, so members do not overwrite each other', () => {
-    expect(isForeign('l9', [like('b', 'l9')])).toBe(false);
-    expect(isForeign('l9', [like('b', 'l9'), like('c', 'l9')])).toBe(false);
+    expect(isForeign('l9', [peerOfLineage('b', 'l9')])).toBe(false);
+    expect(isForeign('l9', [peerOfLineage('b', 'l9'), peerOfLineage('c', 'l9')])).toBe(false);
   });
 
   test('nodes of other clusters are not counted', () => {
-    expect(isForeign('l9', [like('x', 'l9', 'c9'), like('y', 'l9', 'c9')])).toBe(true);
+    expect(isForeign('l9', [peerOfLineage('x', 'l9', 'c9'), peerOfLineage('y', 'l9', 'c9')])).toBe(
+      true,
+    );
   });
 
   test('a node that remembers no lineage accepts the current record', () => {
-    expect(isForeign('l9', [like('x', 'l9')], { clusterId: null, lineage: null })).toBe(false);
+    expect(isForeign('l9', [peerOfLineage('x', 'l9')], { clusterId: null, lineage: null })).toBe(
+      false,
+    );
   });
 });
 

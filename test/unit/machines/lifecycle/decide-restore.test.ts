@@ -23,23 +23,26 @@ import { identity, lifecycleFacts, member, peer } from '../../../support/builder
 const readable = { kind: 'readable', member: null } as const;
 const unreadable = { kind: 'unreadable', problem: 'no log' } as const;
 const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
-const givenUp = {
+const replacementRecord = {
   lineage: 'l2',
   requiredSize: 3,
   parent: { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' },
 };
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
 const standsBy = { clusterId: 'c1', names: ['d', 'e', 'f'] };
-const alone = identity('a', { requiredSize: 1 });
-const founders = [peer('b'), peer('c')];
-const losers = [peer('b', { data: 'lost' }), peer('c', { data: 'lost' })];
-const doubters = [peer('b', { data: 'lost' }), peer('c', { data: 'lost', storeIsInDoubt: true })];
-const mates = ['b', 'c'].map((name) =>
+const singleNode = identity('a', { requiredSize: 1 });
+const newPeers = [peer('b'), peer('c')];
+const lostDiskPeers = [peer('b', { data: 'lost' }), peer('c', { data: 'lost' })];
+const inDoubtPeers = [
+  peer('b', { data: 'lost' }),
+  peer('c', { data: 'lost', storeIsInDoubt: true }),
+];
+const runningPeers = ['b', 'c'].map((name) =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1' }),
 );
 
 const snapshot: PinnedSnapshot = { id: 's1', sha256: '0'.repeat(64), revision: 9 };
-const goBack: OperatorRestoreRequest = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' };
+const rollbackRequest: OperatorRestoreRequest = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' };
 const rebuild: OperatorRestoreRequest = { kind: 'rebuild', snapshotId: null, lineage: 'l1' };
 const approve: OperatorRestoreRequest = { kind: 'approve', snapshotId: null, lineage: null };
 
@@ -58,7 +61,7 @@ function proposer(name: string, pinned: PinnedSnapshot, nodeIds = ['id-a', 'id-b
   return peer(name, { status: 'restoring', plan: plan as Peer['plan'] });
 }
 
-function answers(
+function clusterAnswer(
   changes: Partial<Extract<ClusterAnswer, { kind: 'answers' }>> = {},
 ): ClusterAnswer {
   return {
@@ -75,7 +78,7 @@ function answers(
   };
 }
 
-const byHand = {
+const manualRestoreRecord = {
   lineage: 'l2',
   requiredSize: 3,
   parent: { lineage: 'l1', snapshotId: 's1', revision: 9, isByHand: true },
@@ -92,22 +95,22 @@ const restoredOnceMore = {
 const replacing = { ...snapshot, replaces: 'l1' };
 
 /** The plan by which `b` rolls back the three-node cluster. */
-const planBack = planOf(
+const rollbackPlan = planOf(
   planStep({
     identity: { ...known, nodeId: 'id-b', name: 'b', peerUrl: 'http://b:2380' },
     peers: [
-      { ...mates[0], nodeId: 'id-a', name: 'a', peerUrl: known.peerUrl } as Peer,
-      mates[1] as Peer,
+      { ...runningPeers[0], nodeId: 'id-a', name: 'a', peerUrl: known.peerUrl } as Peer,
+      runningPeers[1] as Peer,
     ],
     nonce: 'n',
-    restore: { choice: replacing, hasFetched: true, order: goBack },
+    restore: { choice: replacing, hasFetched: true, order: rollbackRequest },
   }),
 );
 const coordinator = {
-  ...(mates[0] as Peer),
-  plan: { id: planBack.id, stage: 'acknowledged', proposal: proposalOf(planBack) },
+  ...(runningPeers[0] as Peer),
+  plan: { id: rollbackPlan.id, stage: 'acknowledged', proposal: proposalOf(rollbackPlan) },
 } as const;
-const planOfLost = planOf(
+const lostClusterPlan = planOf(
   planStep({
     identity: identity('b'),
     peers: [peer('a'), peer('c')],
@@ -115,32 +118,38 @@ const planOfLost = planOf(
     restore: { choice: snapshot, hasFetched: true, order: approve },
   }),
 );
-const inviting = [
+const proposingPeers = [
   peer('b', {
-    plan: { id: planOfLost.id, stage: 'acknowledged', proposal: proposalOf(planOfLost) },
+    plan: { id: lostClusterPlan.id, stage: 'acknowledged', proposal: proposalOf(lostClusterPlan) },
   }),
   peer('c'),
 ];
-const calledBack = { peers: [coordinator, ...mates.slice(1)] };
-const boundBack: Identity = { ...known, plan: { stage: 'acknowledged', plan: planBack } };
+const rollbackProposed = { peers: [coordinator, ...runningPeers.slice(1)] };
+const boundToRollback: Identity = { ...known, plan: { stage: 'acknowledged', plan: rollbackPlan } };
 
 /** A node whose restored data is in place, but whose new cluster has not served yet. */
-const gone: Identity = {
+const rolledBack: Identity = {
   ...known,
   memberId: null,
   clusterId: null,
   lineage: null,
-  plan: { stage: 'launched', plan: planBack },
+  plan: { stage: 'launched', plan: rollbackPlan },
 };
-const fiveBack = { ...planBack, members: [...planBack.members, ...planBack.members.slice(1)] };
-const goneOfFive: Identity = { ...gone, plan: { stage: 'launched', plan: fiveBack } };
-const serving = answers({
+const rollbackPlanOfFive = {
+  ...rollbackPlan,
+  members: [...rollbackPlan.members, ...rollbackPlan.members.slice(1)],
+};
+const rolledBackOfFive: Identity = {
+  ...rolledBack,
+  plan: { stage: 'launched', plan: rollbackPlanOfFive },
+};
+const serving = clusterAnswer({
   clusterId: 'c1',
   members: [member('a'), member('b'), member('c')],
   record: { lineage: 'l1', requiredSize: 3 },
 });
 
-const rebuiltByOthers = answers({
+const rebuiltByOthers = clusterAnswer({
   clusterId: 'c3',
   members: [member('a'), member('b'), member('c')],
   record: {
@@ -156,23 +165,26 @@ function planOf(step: PlanStep): BootstrapPlan {
 }
 
 /** All voters of `elsewhere`, as the decision's reason lists them. */
-const missed = ['x', 'y', 'z'].map((name) => `${name} at http://${name}:2380`).join(', ');
+const missingVoters = ['x', 'y', 'z'].map((name) => `${name} at http://${name}:2380`).join(', ');
 
 const origin = {
   requiredSize: 3,
   voters: ['a', 'b', 'x'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] })),
 };
 
-const elsewhere = {
+const absentOrigin = {
   requiredSize: 3,
   voters: ['x', 'y', 'z'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] })),
 };
 
-const home = 'http://127.0.0.1:2380';
-const atHome = identity('fresh', { requiredSize: 1, peerUrl: home });
-const ofHome = { requiredSize: 1, voters: [{ id: 'ma', name: 'a', peerUrls: [home] }] };
+const loopbackUrl = 'http://127.0.0.1:2380';
+const loopbackIdentity = identity('fresh', { requiredSize: 1, peerUrl: loopbackUrl });
+const loopbackOrigin = {
+  requiredSize: 1,
+  voters: [{ id: 'ma', name: 'a', peerUrls: [loopbackUrl] }],
+};
 
-const isMemberMetadataField = { requiredSize: 3, voters: [member('a'), member('b'), member('c')] };
+const originWithMemberIds = { requiredSize: 3, voters: [member('a'), member('b'), member('c')] };
 
 /** A member without a configured name that has lost its disk, including the state directory. */
 function formerMember(name: string): OwnData {
@@ -201,7 +213,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'acknowledged a restore, and that cluster runs by now',
-    { identity: bound('acknowledged'), answer: answers() },
+    { identity: bound('acknowledged'), answer: clusterAnswer() },
     `${restores} S4`,
   ],
   [
@@ -211,19 +223,23 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'launched a restore, and its data is gone',
-    { identity: bound('launched'), store: 'snapshot', peers: losers },
+    { identity: bound('launched'), store: 'snapshot', peers: lostDiskPeers },
     `${restores} S4`,
   ],
   [
     'launched a restore, its data is gone, the store is empty',
-    { identity: bound('launched'), store: 'empty', peers: losers },
+    { identity: bound('launched'), store: 'empty', peers: lostDiskPeers },
     'wait S8',
   ],
   // An operator has made a request (S2, S15).
-  ['told to go back', { data: readable, identity: known, order: goBack }, `${restores} S2`],
+  [
+    'told to go back',
+    { data: readable, identity: known, order: rollbackRequest },
+    `${restores} S2`,
+  ],
   [
     'told to go back, etcd runs',
-    { data: readable, identity: known, order: goBack, adoptedPid: 7 },
+    { data: readable, identity: known, order: rollbackRequest, adoptedPid: 7 },
     `${restores} S2`,
   ],
   ['told to rebuild', { data: readable, identity: known, order: rebuild }, `${restores} S15`],
@@ -234,61 +250,61 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'a peer was told to have our lineage go back, and our cluster says so too',
-    { data: readable, identity: known, ...calledBack, vouchedPlan: planBack.id },
+    { data: readable, identity: known, ...rollbackProposed, vouchedPlan: rollbackPlan.id },
     `${restores} S2`,
   ],
   [
     'a peer says that our lineage goes back',
-    { data: readable, identity: known, ...calledBack },
+    { data: readable, identity: known, ...rollbackProposed },
     'act restart-existing S9',
   ],
   [
     'a peer proposes to restore a lost cluster, but this node has data',
-    { data: readable, identity: known, peers: inviting },
+    { data: readable, identity: known, peers: proposingPeers },
     'act restart-existing S9',
   ],
   [
     'bound to go back, and the coordinator has not committed it',
-    { data: readable, identity: boundBack, ...calledBack },
+    { data: readable, identity: boundToRollback, ...rollbackProposed },
     'act restart-existing S9',
   ],
   [
     'bound by a rollback plan, and the coordinator is gone',
-    { data: readable, identity: boundBack, peers: [{ ...coordinator, liveness: 'failed' }] },
+    { data: readable, identity: boundToRollback, peers: [{ ...coordinator, liveness: 'failed' }] },
     'act restart-existing S9',
   ],
   [
     'bound to go back, and the coordinator has called it off',
-    { data: readable, identity: boundBack, peers: mates },
+    { data: readable, identity: boundToRollback, peers: runningPeers },
     `${restores} S4`,
   ],
   [
     'bound to go back, and the plan is committed',
     {
       data: readable,
-      identity: boundBack,
-      peers: [{ ...coordinator, plan: { id: planBack.id, stage: 'committed' } }],
+      identity: boundToRollback,
+      peers: [{ ...coordinator, plan: { id: rollbackPlan.id, stage: 'committed' } }],
     },
     `${restores} S4`,
   ],
   [
     'gone back alone, and the cluster that was to go back serves on',
-    { data: readable, identity: gone, answer: serving },
+    { data: readable, identity: rolledBack, answer: serving },
     'act remove-dead-then-rejoin S2',
   ],
   [
     'the same, and the others rebuilt the cluster in the meantime',
-    { data: readable, identity: gone, answer: rebuiltByOthers },
+    { data: readable, identity: rolledBack, answer: rebuiltByOthers },
     'act remove-dead-then-rejoin S2',
   ],
   [
     'the same, while another node still follows the plan',
-    { data: readable, identity: gone, answer: serving, peers: [coordinator] },
+    { data: readable, identity: rolledBack, answer: serving, peers: [coordinator] },
     'act restart-existing S2',
   ],
   [
     'gone back with one other of five, and the cluster that was to go back serves on',
-    { data: readable, identity: goneOfFive, answer: serving, peers: [coordinator] },
+    { data: readable, identity: rolledBackOfFive, answer: serving, peers: [coordinator] },
     'act remove-dead-then-rejoin S2',
   ],
   [
@@ -322,27 +338,31 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   // A cluster was rebuilt from our lineage (S15).
   [
     'data of the lineage that the cluster was rebuilt from, which was given up for it',
-    { data: readable, identity: known, answer: answers({ record: givenUp }) },
+    { data: readable, identity: known, answer: clusterAnswer({ record: replacementRecord }) },
     'act join S15',
   ],
   [
     'the same, and a cluster with a seat at our address',
-    { data: readable, identity: known, answer: answers({ members: [member('a'), member('b')] }) },
+    {
+      data: readable,
+      identity: known,
+      answer: clusterAnswer({ members: [member('a'), member('b')] }),
+    },
     'act remove-dead-then-rejoin S15',
   ],
   [
     'the same, and a cluster on other machines, which may be a copy',
-    { data: readable, identity: known, answer: answers() },
+    { data: readable, identity: known, answer: clusterAnswer() },
     'ask S15',
   ],
   [
     'the same, while nodes of our lineage have quorum',
-    { data: readable, identity: known, answer: answers(), peers: mates },
+    { data: readable, identity: known, answer: clusterAnswer(), peers: runningPeers },
     'act restart-existing S9',
   ],
   [
     'the same, and the other cluster was built while ours had quorum',
-    { data: readable, identity: { ...known, withstood: ['l2'] }, answer: answers() },
+    { data: readable, identity: { ...known, withstood: ['l2'] }, answer: clusterAnswer() },
     'act restart-existing S9',
   ],
   [
@@ -350,13 +370,13 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: readable,
       identity: { ...known, withstood: ['l2'] },
-      answer: answers({ clusterId: 'c3', record: restoredOnceMore }),
+      answer: clusterAnswer({ clusterId: 'c3', record: restoredOnceMore }),
     },
     'act restart-existing S9',
   ],
   [
     'data of the lineage that a copy was restored from by hand',
-    { data: readable, identity: known, answer: answers({ record: byHand }) },
+    { data: readable, identity: known, answer: clusterAnswer({ record: manualRestoreRecord }) },
     'act restart-existing S9',
   ],
   [
@@ -364,20 +384,25 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: readable,
       identity: known,
-      answer: answers({ record: { ...byHand, parent: { ...byHand.parent, replaces: 'l1' } } }),
+      answer: clusterAnswer({
+        record: {
+          ...manualRestoreRecord,
+          parent: { ...manualRestoreRecord.parent, replaces: 'l1' },
+        },
+      }),
     },
     'act join S15',
   ],
   [
     'a lost disk beside such a copy, and nobody has data of ours',
-    { identity: known, answer: answers({ record: byHand }) },
+    { identity: known, answer: clusterAnswer({ record: manualRestoreRecord }) },
     'act join S13',
   ],
   [
     'the same, and another node has data of ours',
     {
       identity: known,
-      answer: answers({ record: byHand }),
+      answer: clusterAnswer({ record: manualRestoreRecord }),
       peers: [peer('b', { data: 'readable', lineage: 'l1', clusterId: 'c1' })],
     },
     'wait S2',
@@ -387,22 +412,22 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: readable,
       identity: known,
-      answer: answers({ members: [member('a'), member('b'), member('c')] }),
+      answer: clusterAnswer({ members: [member('a'), member('b'), member('c')] }),
     },
     'act remove-dead-then-rejoin S15',
   ],
   [
     'a lost disk of the lineage that the cluster was rebuilt from',
-    { identity: known, answer: answers() },
+    { identity: known, answer: clusterAnswer() },
     'act join S15',
   ],
   [
     'data of a lineage that the cluster has nothing to do with',
-    { data: readable, identity: { ...known, lineage: 'l9' }, answer: answers() },
+    { data: readable, identity: { ...known, lineage: 'l9' }, answer: clusterAnswer() },
     'act restart-existing S9',
   ],
   // All disks are lost.
-  ['1 of 1, new, snapshot', { identity: alone, store: 'snapshot' }, `${restores} S4`],
+  ['1 of 1, new, snapshot', { identity: singleNode, store: 'snapshot' }, `${restores} S4`],
   [
     '1 of 1, lost, snapshot',
     { identity: { ...known, requiredSize: 1 }, store: 'snapshot' },
@@ -415,29 +440,33 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     '1 of 1, snapshot, manual',
-    { identity: alone, store: 'snapshot', restorePolicy: 'manual' },
+    { identity: singleNode, store: 'snapshot', restorePolicy: 'manual' },
     'ask S4',
   ],
   [
     '3 of 3 lost, snapshot',
-    { identity: known, peers: losers, store: 'snapshot' },
+    { identity: known, peers: lostDiskPeers, store: 'snapshot' },
     `${restores} S4`,
   ],
-  ['3 of 3 lost, unread', { identity: known, peers: losers, store: 'unread' }, 'wait S1'],
-  ['3 of 3 lost, unreadable', { identity: known, peers: losers, store: 'unreadable' }, 'wait S1'],
-  ['3 of 3 lost, empty', { identity: known, peers: losers, store: 'empty' }, 'wait S8'],
-  ['3 of 3 lost, no store', { identity: known, peers: losers, store: 'none' }, 'wait S8'],
-  ['3 of 3 lost, in doubt', { identity: known, peers: losers, store: 'inDoubt' }, 'ask S1'],
+  ['3 of 3 lost, unread', { identity: known, peers: lostDiskPeers, store: 'unread' }, 'wait S1'],
+  [
+    '3 of 3 lost, unreadable',
+    { identity: known, peers: lostDiskPeers, store: 'unreadable' },
+    'wait S1',
+  ],
+  ['3 of 3 lost, empty', { identity: known, peers: lostDiskPeers, store: 'empty' }, 'wait S8'],
+  ['3 of 3 lost, no store', { identity: known, peers: lostDiskPeers, store: 'none' }, 'wait S8'],
+  ['3 of 3 lost, in doubt', { identity: known, peers: lostDiskPeers, store: 'inDoubt' }, 'ask S1'],
   [
     '3 of 3 lost, in doubt for another',
-    { identity: known, peers: doubters, store: 'snapshot' },
+    { identity: known, peers: inDoubtPeers, store: 'snapshot' },
     'ask S1',
   ],
   [
     '3 of 3 lost, in doubt for another that is gone',
     {
       identity: known,
-      peers: [...losers, peer('d', { storeIsInDoubt: true, liveness: 'left' })],
+      peers: [...lostDiskPeers, peer('d', { storeIsInDoubt: true, liveness: 'left' })],
       store: 'snapshot',
     },
     `${restores} S4`,
@@ -454,23 +483,27 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ]),
   [
     '3 of 3 lost, in doubt, approved',
-    { identity: known, peers: doubters, store: 'inDoubt', order: approve },
+    { identity: known, peers: inDoubtPeers, store: 'inDoubt', order: approve },
     `${restores} S4`,
   ],
-  ['3 of 3 lost, ambiguous', { identity: known, peers: losers, store: 'ambiguous' }, 'ask S6'],
+  [
+    '3 of 3 lost, ambiguous',
+    { identity: known, peers: lostDiskPeers, store: 'ambiguous' },
+    'ask S6',
+  ],
   [
     '3 of 3 lost, ambiguous, approved',
-    { identity: known, peers: losers, store: 'ambiguous', order: approve },
+    { identity: known, peers: lostDiskPeers, store: 'ambiguous', order: approve },
     `${restores} S4`,
   ],
   [
     '3 of 3 lost, unreadable, approved',
-    { identity: known, peers: losers, store: 'unreadable', order: approve },
+    { identity: known, peers: lostDiskPeers, store: 'unreadable', order: approve },
     `${restores} S4`,
   ],
   [
     '3 of 3, manual, approved',
-    { peers: founders, store: 'snapshot', restorePolicy: 'manual', order: approve },
+    { peers: newPeers, store: 'snapshot', restorePolicy: 'manual', order: approve },
     `${restores} S4`,
   ],
   [
@@ -495,7 +528,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   [
     'approved, but a node that failed had data',
     {
-      peers: [...founders, peer('d', { data: 'readable', liveness: 'failed' })],
+      peers: [...newPeers, peer('d', { data: 'readable', liveness: 'failed' })],
       store: 'snapshot',
       order: approve,
     },
@@ -503,38 +536,43 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'a voter of the snapshot is not among the present nodes',
-    { identity: known, peers: losers, store: 'snapshot', origin },
+    { identity: known, peers: lostDiskPeers, store: 'snapshot', origin },
     'ask S2',
   ],
   [
     'the same, approved',
-    { identity: known, peers: losers, store: 'snapshot', origin, order: approve },
+    { identity: known, peers: lostDiskPeers, store: 'snapshot', origin, order: approve },
     `${restores} S4`,
   ],
   [
     'new machines, and no voter of the snapshot is present',
-    { peers: founders, store: 'snapshot', origin: elsewhere },
+    { peers: newPeers, store: 'snapshot', origin: absentOrigin },
     'ask S2',
   ],
   [
     'the same, and the operator gave them no more time',
-    { peers: founders, store: 'snapshot', origin: elsewhere, membersPresumedLost: missed },
+    {
+      peers: newPeers,
+      store: 'snapshot',
+      origin: absentOrigin,
+      membersPresumedLost: missingVoters,
+    },
     `${restores} S4`,
   ],
   [
     'the same, and the missing members differ from those presumed lost',
-    { peers: founders, store: 'snapshot', origin: elsewhere, membersPresumedLost: 'x' },
+    { peers: newPeers, store: 'snapshot', origin: absentOrigin, membersPresumedLost: 'x' },
     'ask S2',
   ],
   [
     'a new machine of one, and the voters of a cluster of three are not here',
-    { identity: alone, store: 'snapshot', origin: elsewhere },
+    { identity: singleNode, store: 'snapshot', origin: absentOrigin },
     'ask S2',
   ],
   [
     'the addresses of all voters, and disks on which nothing is',
     {
-      peers: founders,
+      peers: newPeers,
       store: 'snapshot',
       origin: {
         requiredSize: 3,
@@ -547,7 +585,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'a voter that lost its disk and has another address now',
     {
       identity: known,
-      peers: losers,
+      peers: lostDiskPeers,
       store: 'snapshot',
       origin: {
         requiredSize: 3,
@@ -668,7 +706,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'new names at the addresses of all voters, and each machine remembers that it was the member',
-    { data: formerMember('a'), peers: renamed, store: 'snapshot', origin: isMemberMetadataField },
+    { data: formerMember('a'), peers: renamed, store: 'snapshot', origin: originWithMemberIds },
     `${restores} S4`,
   ],
   [
@@ -677,7 +715,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       data: formerMember('a'),
       peers: [...renamed.slice(1), peer('new', { peerUrl: 'http://b:2380' })],
       store: 'snapshot',
-      origin: isMemberMetadataField,
+      origin: originWithMemberIds,
     },
     'ask S2',
   ],
@@ -687,28 +725,28 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       data: formerMember('a'),
       peers: [...renamed.slice(1), formerPeer('x', 'http://b:2380')],
       store: 'snapshot',
-      origin: isMemberMetadataField,
+      origin: originWithMemberIds,
     },
     'ask S2',
   ],
   [
     'a new machine at an address that every machine has',
-    { identity: atHome, store: 'snapshot', origin: ofHome },
+    { identity: loopbackIdentity, store: 'snapshot', origin: loopbackOrigin },
     'ask S2',
   ],
   [
     'the same, and the machine remembers that it was the member',
     {
-      identity: atHome,
+      identity: loopbackIdentity,
       data: { kind: 'none', lost: { memberId: 'ma', clusterId: 'c1', requiredSize: 1 } },
       store: 'snapshot',
-      origin: ofHome,
+      origin: loopbackOrigin,
     },
     `${restores} S4`,
   ],
 ];
 
-function shortly(facts: LifecycleFacts): string {
+function summarize(facts: LifecycleFacts): string {
   const decision = decide(facts);
   const path = decision.kind === 'act' ? ` ${decision.path}` : '';
   return `${decision.kind}${path} ${decision.rule}`;
@@ -716,7 +754,7 @@ function shortly(facts: LifecycleFacts): string {
 
 describe('the restore decision', () => {
   test.each(rows)('%s', (_, facts, expected) => {
-    expect(shortly(lifecycleFacts(facts))).toBe(expected);
+    expect(summarize(lifecycleFacts(facts))).toBe(expected);
   });
 
   test.each([
@@ -735,8 +773,14 @@ describe('the restore decision', () => {
     }));
     const lost = { memberId: 'ma', clusterId: 'c1', index, voters };
     const data: OwnData = { kind: 'none', lost };
-    const facts = { identity: known, data, peers: losers, store: 'snapshot', origin } as const;
-    expect(shortly(lifecycleFacts(facts))).toBe(expected);
+    const facts = {
+      identity: known,
+      data,
+      peers: lostDiskPeers,
+      store: 'snapshot',
+      origin,
+    } as const;
+    expect(summarize(lifecycleFacts(facts))).toBe(expected);
   });
 
   test.each([
@@ -752,11 +796,11 @@ describe('the restore decision', () => {
     const facts = {
       identity: { ...known, ...more },
       data: { kind: 'none', lost },
-      peers: losers,
+      peers: lostDiskPeers,
       store: 'snapshot',
       origin: { requiredSize: 3, lineage: 'l1', raftIndex: 50, voters },
     } as const;
-    expect(shortly(lifecycleFacts(facts))).toBe(expected);
+    expect(summarize(lifecycleFacts(facts))).toBe(expected);
   });
 
   test.each([
@@ -779,7 +823,7 @@ describe('the restore decision', () => {
       const peers = [peer('b', { data: 'lost' }), proposer('c', proposed)];
       const data: OwnData = { kind: 'none', lost };
       const facts = { identity: known, data, peers, store: 'snapshot', origin } as const;
-      expect(shortly(lifecycleFacts(facts))).toBe(expected);
+      expect(summarize(lifecycleFacts(facts))).toBe(expected);
     },
   );
 
@@ -797,7 +841,7 @@ describe('the restore decision', () => {
       memberMarks: [memberHash(`m${name}`, '')],
       log: { term: 2, index, isOlder: false },
     });
-    const peers = [...losers, holder];
+    const peers = [...lostDiskPeers, holder];
     const facts = { identity: known, peers, store: 'snapshot', origin } as const;
     const { kind, rule } = decide(lifecycleFacts(facts));
     expect(`${kind} ${rule}`).toBe(expected);
@@ -814,18 +858,18 @@ describe('the restore decision', () => {
   });
 
   test.each<[string, number, number, readonly Peer[], OperatorRestoreRequest | null, string]>([
-    ['a cluster that had grown', 3, 5, founders, null, 'ask S4'],
+    ['a cluster that had grown', 3, 5, newPeers, null, 'ask S4'],
     [
       'a cluster that had grown, with an operator’s confirmation',
       3,
       5,
-      founders,
+      newPeers,
       approve,
       'act S4',
     ],
-    ['a cluster that had shrunk', 5, 3, founders, null, 'ask S4'],
-    ['a cluster that had shrunk, with a node missing', 5, 3, founders.slice(0, 1), null, 'wait S7'],
-    ['a cluster that was restored in order to grow', 3, 1, founders, null, 'act S4'],
+    ['a cluster that had shrunk', 5, 3, newPeers, null, 'ask S4'],
+    ['a cluster that had shrunk, with a node missing', 5, 3, newPeers.slice(0, 1), null, 'wait S7'],
+    ['a cluster that was restored in order to grow', 3, 1, newPeers, null, 'act S4'],
   ])(
     'S4: new nodes compare their size setting with the snapshot of %s',
     (_, own, reached, nodes, order, expected) => {
@@ -851,9 +895,14 @@ describe('the restore decision', () => {
     ['has the data that the rival replaced', {}, 'act S15'],
   ])(
     'S15: a node with a lost disk decides whether to join a rival when a peer %s',
-    (_, mate, expected) => {
-      const holder = peer('b', { data: 'readable', clusterId: 'c1', lineage: 'l1', ...mate });
-      const facts = { identity: known, peers: [holder], answer: answers() };
+    (_, peerOverrides, expected) => {
+      const holder = peer('b', {
+        data: 'readable',
+        clusterId: 'c1',
+        lineage: 'l1',
+        ...peerOverrides,
+      });
+      const facts = { identity: known, peers: [holder], answer: clusterAnswer() };
       const { kind, rule } = decide(lifecycleFacts(facts));
       expect(`${kind} ${rule}`).toBe(expected);
     },
@@ -863,14 +912,17 @@ describe('the restore decision', () => {
     const plan = { id: 'p1', coordinator: 'a', members: [] };
     const own = identity('a', { plan: { stage: 'launched', plan } });
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'p1' };
-    const heir = { clusterId: 'c2', record: { lineage: 'l2', requiredSize: 1, parent } };
-    expect(isRebuiltFrom(own, heir)).toBe(true);
-    expect(isRebuiltFrom(identity('a'), heir)).toBe(false);
+    const successorCluster = {
+      clusterId: 'c2',
+      record: { lineage: 'l2', requiredSize: 1, parent },
+    };
+    expect(isRebuiltFrom(own, successorCluster)).toBe(true);
+    expect(isRebuiltFrom(identity('a'), successorCluster)).toBe(false);
   });
 
   describe('S2: nodes have the names and addresses of all voters', () => {
     const voters = ['a', 'b', 'c'].map((name) => ({ ...member(name), machine: `i-${name}` }));
-    const seeking = (own: Identity, peers: readonly Peer[], before = '') =>
+    const factsWithMachines = (own: Identity, peers: readonly Peer[], before = '') =>
       lifecycleFacts({
         identity: own,
         machine: `i-${before}a`,
@@ -880,42 +932,48 @@ describe('the restore decision', () => {
       });
 
     test.each([
-      ['new ones', identity('a'), founders],
-      ['ones that received the disks with the identity files', known, losers],
+      ['new ones', identity('a'), newPeers],
+      ['ones that received the disks with the identity files', known, lostDiskPeers],
     ])(
       'but are different machines (%s), so the cloud is asked about the old ones',
       (_, own, peers) => {
-        const facts = seeking(own, peers, 'new-');
-        expect(shortly(facts)).toBe('ask S2');
+        const facts = factsWithMachines(own, peers, 'new-');
+        expect(summarize(facts)).toBe('ask S2');
         const { machinesMissed, membersMissed } = decide(facts).facts;
         expect(machinesMissed).toBe('i-a i-b i-c');
         const membersPresumedLost = String(membersMissed);
-        expect(shortly({ ...facts, membersPresumedLost })).toBe(`${restores} S4`);
+        expect(summarize({ ...facts, membersPresumedLost })).toBe(`${restores} S4`);
       },
     );
 
     test('and are the same machines, so they restore', () => {
-      expect(shortly(seeking(identity('a'), founders))).toBe(`${restores} S4`);
+      expect(summarize(factsWithMachines(identity('a'), newPeers))).toBe(`${restores} S4`);
     });
 
     test('but the cloud has not identified one machine yet, so they ask the operator', () => {
-      const facts = seeking(identity('a'), founders);
+      const facts = factsWithMachines(identity('a'), newPeers);
       const own = { ...facts, machine: null, machineIsUnknown: true };
       const [{ machine: _, ...first }, ...others] = facts.peers as [Peer, ...Peer[]];
       const peers = [{ ...first, machineIsUnknown: true } as const, ...others];
-      expect([own, { ...facts, peers }].map(shortly)).toEqual(['ask S2', 'ask S2']);
+      expect([own, { ...facts, peers }].map(summarize)).toEqual(['ask S2', 'ask S2']);
       expect(decide(own).facts).toMatchObject({ machinesMissed: 'i-a' });
     });
   });
 
   test('S2: a missing member is listed by address, because its name may be reused', () => {
-    const facts = { peers: founders, store: 'snapshot', origin: elsewhere } as const;
-    expect(decide(lifecycleFacts(facts)).reason).toContain(`may still have data: ${missed}`);
+    const facts = { peers: newPeers, store: 'snapshot', origin: absentOrigin } as const;
+    expect(decide(lifecycleFacts(facts)).reason).toContain(`may still have data: ${missingVoters}`);
   });
 
   test('moves data of the old lineage aside only if there is any', () => {
     const moved = (data: OwnData) =>
-      decide(lifecycleFacts({ data, identity: known, answer: answers({ record: givenUp }) }));
+      decide(
+        lifecycleFacts({
+          data,
+          identity: known,
+          answer: clusterAnswer({ record: replacementRecord }),
+        }),
+      );
     expect(moved(readable)).toHaveProperty('moveAside', 'superseded');
     expect(moved(unreadable)).toHaveProperty('moveAside', 'superseded');
     expect(moved({ kind: 'none' })).not.toHaveProperty('moveAside');
@@ -932,21 +990,30 @@ describe('the restore decision', () => {
     const logEnd = { term: 2, index: 100, revision };
     const servedWithout = [member(absentee)];
     const data: OwnData = { kind: 'readable', member: null, logEnd, servedWithout };
-    const record = { ...givenUp, parent: { ...givenUp.parent, revision: 90, snapshotId } };
-    const answer = answers({ record, members: [member('c'), member('a')] });
-    expect(shortly(lifecycleFacts({ data, identity: known, answer }))).toBe(decision);
+    const record = {
+      ...replacementRecord,
+      parent: { ...replacementRecord.parent, revision: 90, snapshotId },
+    };
+    const answer = clusterAnswer({ record, members: [member('c'), member('a')] });
+    expect(summarize(lifecycleFacts({ data, identity: known, answer }))).toBe(decision);
   });
 
   test('S15: a cluster rebuilt from a member that had left ours is not a successor', () => {
     const members = ['a', 'b'].map((name) => member(name));
     const logEnd = { term: 2, index: 100, revision: 95 };
     const data: OwnData = { kind: 'readable', member: null, logEnd, members };
-    const parent = { ...givenUp.parent, revision: 90, snapshotId: ownDataId('mc') };
-    const answer = answers({ record: { ...givenUp, parent }, members: [member('c')] });
-    expect(shortly(lifecycleFacts({ data, identity: known, answer }))).toBe('ask S15');
+    const parent = { ...replacementRecord.parent, revision: 90, snapshotId: ownDataId('mc') };
+    const answer = clusterAnswer({
+      record: { ...replacementRecord, parent },
+      members: [member('c')],
+    });
+    expect(summarize(lifecycleFacts({ data, identity: known, answer }))).toBe('ask S15');
     const listed = { ...data, members: [...members, member('c')] };
-    const others = answers({ record: { ...givenUp, parent }, members: [member('c'), member('a')] });
-    expect(shortly(lifecycleFacts({ data: listed, identity: known, answer: others }))).toContain(
+    const others = clusterAnswer({
+      record: { ...replacementRecord, parent },
+      members: [member('c'), member('a')],
+    });
+    expect(summarize(lifecycleFacts({ data: listed, identity: known, answer: others }))).toContain(
       'act ',
     );
   });
@@ -956,8 +1023,8 @@ describe('the restore decision', () => {
     const data: OwnData = { kind: 'readable', member: null, logEnd, servedWithout: [member('c')] };
     const parent = { lineage: 'l2', snapshotId: 's2', revision: 1_000_000_000 };
     const record = { lineage: 'l3', requiredSize: 3, parent, ancestors: [{ lineage: 'l1' }] };
-    const answer = answers({ record, members: [member('c'), member('a')] });
-    expect(shortly(lifecycleFacts({ data, identity: known, answer }))).toBe('ask S15');
+    const answer = clusterAnswer({ record, members: [member('c'), member('a')] });
+    expect(summarize(lifecycleFacts({ data, identity: known, answer }))).toBe('ask S15');
   });
 });
 
@@ -987,7 +1054,7 @@ const anyFacts: fc.Arbitrary<LifecycleFacts> = fc
     identity: fc.constantFrom<Identity>(
       identity('a'),
       known,
-      alone,
+      singleNode,
       { ...known, requiredSize: 1 },
       ...stages.flatMap((stage) => [
         bound(stage),
@@ -997,7 +1064,7 @@ const anyFacts: fc.Arbitrary<LifecycleFacts> = fc
     ),
     adoptedPid: fc.constantFrom(null, null, 7),
     removedByCluster: fc.boolean(),
-    answer: fc.constantFrom<ClusterAnswer>({ kind: 'silent' }, { kind: 'silent' }, answers()),
+    answer: fc.constantFrom<ClusterAnswer>({ kind: 'silent' }, { kind: 'silent' }, clusterAnswer()),
     peers: fc.tuple(anyPeer('b'), anyPeer('c'), anyPeer('d')),
     count: fc.nat(3),
     store: fc.constantFrom<StoreFact>(
@@ -1009,7 +1076,7 @@ const anyFacts: fc.Arbitrary<LifecycleFacts> = fc
       'ambiguous',
     ),
     restorePolicy: fc.constantFrom('auto', 'manual'),
-    order: fc.constantFrom(null, null, approve, goBack, rebuild),
+    order: fc.constantFrom(null, null, approve, rollbackRequest, rebuild),
     origin: fc.constantFrom(null, origin),
   })
   .map(({ peers, count, ...rest }) =>
@@ -1019,7 +1086,7 @@ const anyFacts: fc.Arbitrary<LifecycleFacts> = fc
 const hasData = ({ data, status }: Peer) =>
   data === 'readable' || data === 'unreadable' || status === 'running';
 
-const isOrdered = ({ order, peers, identity: own }: LifecycleFacts) =>
+const isRequested = ({ order, peers, identity: own }: LifecycleFacts) =>
   order?.kind === 'goBack' ||
   order?.kind === 'rebuild' ||
   peers.some(
@@ -1028,7 +1095,7 @@ const isOrdered = ({ order, peers, identity: own }: LifecycleFacts) =>
 
 const isBound = ({ plan }: Identity) => plan !== null && plan.stage !== 'launched';
 
-function always(holds: (facts: LifecycleFacts, path: string | null) => boolean): void {
+function assertAlways(holds: (facts: LifecycleFacts, path: string | null) => boolean): void {
   fc.assert(
     fc.property(anyFacts, (facts) => {
       const decision = decide(facts);
@@ -1040,7 +1107,7 @@ function always(holds: (facts: LifecycleFacts, path: string | null) => boolean):
 
 describe('for any facts', () => {
   test('S7: never bootstraps unless the backup store is known to be empty', () => {
-    always(
+    assertAlways(
       (facts, path) =>
         path !== 'bootstrap-new' ||
         isBound(facts.identity) ||
@@ -1050,27 +1117,27 @@ describe('for any facts', () => {
   });
 
   test('S2: never restores without an operator’s request while a peer has data', () => {
-    always(
+    assertAlways(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
         isBound(facts.identity) ||
-        isOrdered(facts) ||
+        isRequested(facts) ||
         !facts.peers.some(hasData),
     );
   });
 
   test('S2: never restores over local data without a request or a plan', () => {
-    always(
+    assertAlways(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
         isBound(facts.identity) ||
-        isOrdered(facts) ||
+        isRequested(facts) ||
         facts.data.kind === 'none',
     );
   });
 
   test('S4: never restores under the manual policy without an operator’s approval', () => {
-    always(
+    assertAlways(
       (facts, path) =>
         path !== 'restore-from-snapshot' ||
         facts.restorePolicy === 'auto' ||
@@ -1081,7 +1148,7 @@ describe('for any facts', () => {
   });
 
   test('S8: a node that lost its disk never bootstraps a new cluster', () => {
-    always(
+    assertAlways(
       ({ data, identity: own }, path) =>
         path !== 'bootstrap-new' ||
         isBound(own) ||

@@ -8,19 +8,19 @@ import { identity, lifecycleFacts, member, peer } from '../../../support/builder
 
 type Answering = Extract<ClusterAnswer, { kind: 'answers' }>;
 
-const founders = [peer('b'), peer('c')];
+const newPeers = [peer('b'), peer('c')];
 const readable = { kind: 'readable', member: null } as const;
 const older = { ...readable, logEnd: { term: 2, index: 5 }, reached: 9 } as const;
-const whole = (name: string, index: number, term = 2) =>
+const currentCopyAt = (name: string, index: number, term = 2) =>
   peer(name, { data: 'readable', clusterId: 'c1', log: { term, index, isOlder: false } });
-const olderAt = (name: string, index: number, term = 2) =>
+const olderCopyAt = (name: string, index: number, term = 2) =>
   peer(name, { data: 'readable', clusterId: 'c1', log: { term, index, isOlder: true } });
-const lostAt = (name: string) => peer(name, { data: 'lost', clusterId: 'c1' });
+const lostDiskPeer = (name: string) => peer(name, { data: 'lost', clusterId: 'c1' });
 const unreadable = { kind: 'unreadable', problem: 'no log' } as const;
 const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
-const alone = identity('a', { requiredSize: 1 });
+const singleNode = identity('a', { requiredSize: 1 });
 
-function answers(changes: Partial<Answering> = {}): Answering {
+function clusterAnswer(changes: Partial<Answering> = {}): Answering {
   return {
     kind: 'answers',
     clusterId: 'c1',
@@ -44,12 +44,12 @@ function planned(stage: 'acknowledged' | 'committed' | 'launched'): Identity {
 
 const secure = (name: string) => member(name, { peerUrls: [`https://${name}:2380`] });
 const threeOthers = (size: ClusterDesiredState) =>
-  answers({
+  clusterAnswer({
     members: [member('b'), member('c'), member('d')],
     answering: ['mb', 'mc', 'md'],
     record: { lineage: 'l1', ...size },
   });
-const withoutA = answers({ members: [member('b'), member('c')] });
+const withoutA = clusterAnswer({ members: [member('b'), member('c')] });
 
 const several: ClusterAnswer = {
   kind: 'several',
@@ -68,14 +68,14 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   // The node has its own data.
   [
     'data, and the cluster lists this member',
-    { data: readable, identity: known, answer: answers() },
+    { data: readable, identity: known, answer: clusterAnswer() },
     'act restart-existing S2',
   ],
   ['data, no cluster answers', { data: readable, identity: known }, 'act restart-existing S9'],
   ['data, unknown identity, no answer', { data: readable }, 'act restart-existing S9'],
   [
     'data, and the backup store has a snapshot',
-    { data: readable, store: 'snapshot', peers: founders },
+    { data: readable, store: 'snapshot', peers: newPeers },
     'act restart-existing S9',
   ],
   [
@@ -83,7 +83,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { data: readable, store: 'unreadable' },
     'act restart-existing S9',
   ],
-  ['data, all peers without data', { data: readable, peers: founders }, 'act restart-existing S9'],
+  ['data, all peers without data', { data: readable, peers: newPeers }, 'act restart-existing S9'],
   [
     'this node’s etcd is already running',
     { data: readable, identity: known, adoptedPid: 7, answer: withoutA },
@@ -99,7 +99,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: readable,
       identity: known,
-      answer: answers({ members: [member('b'), member('c'), member('d')] }),
+      answer: clusterAnswer({ members: [member('b'), member('c'), member('d')] }),
     },
     'wait S11',
   ],
@@ -108,13 +108,13 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: readable,
       identity: known,
-      answer: answers({ members: [member('b'), member('d', { learner: true })] }),
+      answer: clusterAnswer({ members: [member('b'), member('d', { learner: true })] }),
     },
     'wait S13',
   ],
   [
     'data, own member was removed, its address is listed',
-    { data: readable, identity: { ...known, memberId: 'old' }, answer: answers() },
+    { data: readable, identity: { ...known, memberId: 'old' }, answer: clusterAnswer() },
     'act remove-dead-then-rejoin S12 removed',
   ],
   [
@@ -129,12 +129,12 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'data, etcd said it was removed, the cluster lists it',
-    { data: readable, identity: known, removedByCluster: true, answer: answers() },
+    { data: readable, identity: known, removedByCluster: true, answer: clusterAnswer() },
     'act restart-existing S2',
   ],
   [
     'S22: data, and only a stranger’s cluster answers',
-    { data: readable, identity: known, answer: answers({ clusterId: 'c2' }) },
+    { data: readable, identity: known, answer: clusterAnswer({ clusterId: 'c2' }) },
     'act restart-existing S9',
   ],
   [
@@ -168,84 +168,84 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     {
       data: { ...older, members: [{ id: 'mc', name: 'c', peerUrls: [] }] },
       identity: known,
-      peers: [whole('b', 9), peer('c', { wasMember: true, lostMember: 'mc' })],
+      peers: [currentCopyAt('b', 9), peer('c', { wasMember: true, lostMember: 'mc' })],
     },
     'act restart-existing S9',
   ],
   [
     'an older copy beside a whole one, and a new machine in the place of the third',
-    { data: older, identity: known, peers: [whole('b', 9), peer('c')] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9), peer('c')] },
     'ask S2',
   ],
   ['an older copy, nobody answers', { data: older, identity: known }, 'wait S2'],
   [
     'an older copy, the third log is not known',
-    { data: older, identity: known, peers: [whole('b', 9)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9)] },
     'wait S2',
   ],
   [
     'an older copy beside whole ones, who have a quorum',
-    { data: older, identity: known, peers: [whole('b', 9), whole('c', 4)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9), currentCopyAt('c', 4)] },
     'wait S2',
   ],
   [
     'an older copy that has the most beside whole ones who could do without it',
-    { data: older, identity: known, peers: [whole('b', 4), whole('c', 4)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 4), currentCopyAt('c', 4)] },
     'wait S2',
   ],
   [
     'an older copy beside one that has more, and a lesser one',
-    { data: older, identity: known, peers: [whole('b', 9), olderAt('c', 4)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9), olderCopyAt('c', 4)] },
     'act restart-existing S9',
   ],
   [
     'an older copy, a peer with more data, and a better copy',
-    { data: older, identity: known, peers: [whole('b', 9), olderAt('c', 6)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9), olderCopyAt('c', 6)] },
     'wait S2',
   ],
   [
     'an older copy beside one of a later term, and a longer log',
-    { data: older, identity: known, peers: [whole('b', 1, 3), olderAt('c', 9, 1)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 1, 3), olderCopyAt('c', 9, 1)] },
     'act restart-existing S9',
   ],
   [
     'an older copy that has the most, beside a whole one that lacks some',
-    { data: older, identity: known, peers: [whole('b', 4), olderAt('c', 4)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 4), olderCopyAt('c', 4)] },
     'act restart-existing S9',
   ],
   [
     'an older copy beside a whole one that lacks some, and the most complete one',
-    { data: older, identity: known, peers: [whole('b', 4), olderAt('c', 6)] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 4), olderCopyAt('c', 6)] },
     'wait S2',
   ],
   [
     'an older copy beside the like, the others ahead',
-    { data: older, identity: known, peers: [olderAt('b', 6), olderAt('c', 6)] },
+    { data: older, identity: known, peers: [olderCopyAt('b', 6), olderCopyAt('c', 6)] },
     'wait S2',
   ],
   [
     'an older copy beside the like, one of them ahead',
-    { data: older, identity: known, peers: [olderAt('b', 6), olderAt('c', 4)] },
+    { data: older, identity: known, peers: [olderCopyAt('b', 6), olderCopyAt('c', 4)] },
     'act restart-existing S9',
   ],
   [
     'an older copy beside the like, all the same: the first two by id',
-    { data: older, identity: known, peers: [olderAt('b', 5), olderAt('c', 5)] },
+    { data: older, identity: known, peers: [olderCopyAt('b', 5), olderCopyAt('c', 5)] },
     'act restart-existing S9',
   ],
   [
     'an older copy beside the like and a lost disk',
-    { data: older, identity: known, peers: [olderAt('b', 6), lostAt('c')] },
+    { data: older, identity: known, peers: [olderCopyAt('b', 6), lostDiskPeer('c')] },
     'ask S2',
   ],
   [
     'an older copy, a lagging peer, and a lost disk that had the later writes',
-    { data: older, identity: known, peers: [whole('b', 7), lostAt('c')] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 7), lostDiskPeer('c')] },
     'ask S2',
   ],
   [
     'the same, and the other one has it too',
-    { data: older, identity: known, peers: [whole('b', 9), lostAt('c')] },
+    { data: older, identity: known, peers: [currentCopyAt('b', 9), lostDiskPeer('c')] },
     'act restart-existing S9',
   ],
   [
@@ -254,16 +254,20 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
       data: older,
       identity: known,
       peers: [
-        { ...whole('b', 1), clusterId: 'c0' },
-        { ...lostAt('c'), clusterId: 'c0' },
+        { ...currentCopyAt('b', 1), clusterId: 'c0' },
+        { ...lostDiskPeer('c'), clusterId: 'c0' },
       ],
     },
     'wait S2',
   ],
-  ['an older copy, alone by design', { data: older, identity: alone }, 'act restart-existing S9'],
+  [
+    'an older copy, alone by design',
+    { data: older, identity: singleNode },
+    'act restart-existing S9',
+  ],
   [
     'an older copy, the cluster answers without it',
-    { data: older, identity: known, answer: answers() },
+    { data: older, identity: known, answer: clusterAnswer() },
     'act remove-dead-then-rejoin S2 removed',
   ],
   [
@@ -276,7 +280,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'all nodes present, but this node was a standby for a cluster',
     {
       identity: identity('a', { standsBy: { clusterId: 'c1', names: ['x', 'y', 'z'] } }),
-      peers: founders,
+      peers: newPeers,
     },
     'ask S2',
   ],
@@ -287,7 +291,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     const outcome = store === 'none' ? 'ask S1' : 'act bootstrap-new S7';
     return [
       `all are here, snapshots are remembered, store: ${store}`,
-      { data, store, peers: founders },
+      { data, store, peers: newPeers },
       outcome,
     ];
   }),
@@ -304,14 +308,14 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'all members of the former cluster have lost their data',
-    { data: formerMember, peers: founders.map((one) => ({ ...one, wasMember: true })) },
+    { data: formerMember, peers: newPeers.map((one) => ({ ...one, wasMember: true })) },
     'act bootstrap-new S7',
   ],
   // Data that cannot be read.
   ['unreadable data, nobody answers', { data: unreadable }, 'wait S2'],
   [
     'unreadable data, no cluster responds, all peers empty',
-    { data: unreadable, peers: founders },
+    { data: unreadable, peers: newPeers },
     'ask S2',
   ],
   [
@@ -319,10 +323,10 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { data: unreadable, peers: [peer('b', { data: 'readable' })] },
     'wait S2',
   ],
-  ['unreadable data, alone by design', { data: unreadable, identity: alone }, 'ask S2'],
+  ['unreadable data, alone by design', { data: unreadable, identity: singleNode }, 'ask S2'],
   [
     'unreadable data, own dead member listed',
-    { data: unreadable, identity: known, answer: answers() },
+    { data: unreadable, identity: known, answer: clusterAnswer() },
     'act remove-dead-then-rejoin S12 unreadable',
   ],
   [
@@ -333,28 +337,31 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   // No data, a cluster answers.
   [
     'no data, an entry has our address, and its machine has moved with its data',
-    { answer: answers(), peers: [peer('a', { data: 'readable', peerUrl: 'http://moved:2380' })] },
+    {
+      answer: clusterAnswer(),
+      peers: [peer('a', { data: 'readable', peerUrl: 'http://moved:2380' })],
+    },
     'wait S12',
   ],
   [
     'no data, an entry has our address and is silent',
-    { answer: answers() },
+    { answer: clusterAnswer() },
     'act remove-dead-then-rejoin S12',
   ],
   [
     'no data, and a reachable member has our address',
-    { answer: answers({ answering: ['ma', 'mb'] }) },
+    { answer: clusterAnswer({ answering: ['ma', 'mb'] }) },
     'ask S12',
   ],
   ['no data, no entry, fewer than required', { answer: withoutA }, 'act join S13'],
   [
     'no data, no entry, a member elsewhere has our name',
-    { answer: answers({ members: [member('b'), { ...member('c'), name: 'a' }] }) },
+    { answer: clusterAnswer({ members: [member('b'), { ...member('c'), name: 'a' }] }) },
     'ask S7',
   ],
   [
     'no data, no entry, all members present',
-    { answer: answers({ members: [member('b'), member('c'), member('d')] }) },
+    { answer: clusterAnswer({ members: [member('b'), member('c'), member('d')] }) },
     'wait S11',
   ],
   [
@@ -377,22 +384,22 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'no data, no entry, another learner is being added',
-    { answer: answers({ members: [member('b'), member('d', { learner: true })] }) },
+    { answer: clusterAnswer({ members: [member('b'), member('d', { learner: true })] }) },
     'wait S13',
   ],
   [
     'S22: lost disk, and only an unrelated cluster responds',
-    { identity: known, answer: answers({ clusterId: 'c2' }) },
+    { identity: known, answer: clusterAnswer({ clusterId: 'c2' }) },
     'wait S8',
   ],
   [
     'lost disk, cluster answers',
-    { identity: known, answer: answers() },
+    { identity: known, answer: clusterAnswer() },
     'act remove-dead-then-rejoin S12',
   ],
   [
     'no data, all nodes here, a cluster answers: it is joined',
-    { peers: founders, answer: withoutA },
+    { peers: newPeers, answer: withoutA },
     'act join S13',
   ],
   // The cluster has a different size. Its own record is authoritative.
@@ -487,10 +494,10 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'wait S7',
   ],
   // The node has no data, and no cluster answers.
-  ['lost disk, nobody answers', { identity: known, peers: founders }, 'wait S8'],
+  ['lost disk, nobody answers', { identity: known, peers: newPeers }, 'wait S8'],
   [
     'lost disk after the plan was launched',
-    { identity: planned('launched'), peers: founders },
+    { identity: planned('launched'), peers: newPeers },
     'wait S8',
   ],
   ['lost disk, alone by design', { identity: { ...known, requiredSize: 1 } }, 'ask S8'],
@@ -536,23 +543,23 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { peers: [peer('b'), peer('c', { status: 'stopping' })] },
     'wait S7',
   ],
-  ['all nodes here, no store', { peers: founders }, 'act bootstrap-new S7'],
-  ['all nodes here, empty store', { peers: founders, store: 'empty' }, 'act bootstrap-new S7'],
-  ['more nodes than required', { peers: [...founders, peer('d')] }, 'act bootstrap-new S7'],
+  ['all nodes here, no store', { peers: newPeers }, 'act bootstrap-new S7'],
+  ['all nodes here, empty store', { peers: newPeers, store: 'empty' }, 'act bootstrap-new S7'],
+  ['more nodes than required', { peers: [...newPeers, peer('d')] }, 'act bootstrap-new S7'],
   [
     'S1: all nodes here, and a source of discovery that does not answer',
-    { peers: founders, undiscovered },
+    { peers: newPeers, undiscovered },
     'wait S1',
   ],
   [
     'S1: the same, and the store holds a snapshot',
-    { peers: founders, store: 'snapshot', undiscovered },
+    { peers: newPeers, store: 'snapshot', undiscovered },
     'wait S1',
   ],
   [
     'the same, and an operator approved the restore',
     {
-      peers: founders,
+      peers: newPeers,
       store: 'snapshot',
       undiscovered,
       order: { kind: 'approve', snapshotId: null, lineage: null },
@@ -564,17 +571,17 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     { data: readable, identity: known, undiscovered },
     'act restart-existing S9',
   ],
-  ['alone by design', { identity: alone }, 'act bootstrap-new S7'],
-  ['all nodes here, store not read yet', { peers: founders, store: 'unread' }, 'wait S1'],
-  ['all nodes here, store cannot be read', { peers: founders, store: 'unreadable' }, 'wait S1'],
+  ['alone by design', { identity: singleNode }, 'act bootstrap-new S7'],
+  ['all nodes here, store not read yet', { peers: newPeers, store: 'unread' }, 'wait S1'],
+  ['all nodes here, store cannot be read', { peers: newPeers, store: 'unreadable' }, 'wait S1'],
   [
     'all nodes here, store holds a snapshot',
-    { peers: founders, store: 'snapshot' },
+    { peers: newPeers, store: 'snapshot' },
     'act restore-from-snapshot S4',
   ],
   [
     'all nodes present, a snapshot, manual policy',
-    { peers: founders, store: 'snapshot', restorePolicy: 'manual' },
+    { peers: newPeers, store: 'snapshot', restorePolicy: 'manual' },
     'ask S4',
   ],
   [
@@ -614,7 +621,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   [
     'a plan that was not launched yields to a cluster that answers',
-    { identity: planned('committed'), answer: answers() },
+    { identity: planned('committed'), answer: clusterAnswer() },
     'act remove-dead-then-rejoin S12',
   ],
 ];
@@ -640,11 +647,11 @@ describe('the decision table', () => {
 
 describe('invariants over all combinations of facts', () => {
   const data = [{ kind: 'none' } as const, readable, unreadable];
-  const identities = [identity(), known, planned('acknowledged'), planned('launched'), alone];
-  const answered: ClusterAnswer[] = [{ kind: 'silent' }, answers(), withoutA, several];
+  const identities = [identity(), known, planned('acknowledged'), planned('launched'), singleNode];
+  const answered: ClusterAnswer[] = [{ kind: 'silent' }, clusterAnswer(), withoutA, several];
   const peerSets = [
     [],
-    founders,
+    newPeers,
     [peer('b', { data: 'readable' }), peer('c')],
     [peer('b', { data: 'lost' }), peer('c')],
     [peer('b', { status: 'running', data: 'readable' }), peer('c')],
@@ -652,12 +659,19 @@ describe('invariants over all combinations of facts', () => {
   ];
   const stores = ['none', 'unread', 'unreadable', 'empty', 'snapshot'] as const;
   const all = data.flatMap((own) =>
-    identities.flatMap((who) =>
+    identities.flatMap((nodeIdentity) =>
       answered.flatMap((answer) =>
         peerSets.flatMap((peers) =>
           stores.flatMap((store) =>
             [false, true].map((removedByCluster) =>
-              lifecycleFacts({ data: own, identity: who, answer, peers, store, removedByCluster }),
+              lifecycleFacts({
+                data: own,
+                identity: nodeIdentity,
+                answer,
+                peers,
+                store,
+                removedByCluster,
+              }),
             ),
           ),
         ),
@@ -732,23 +746,23 @@ test('S23: data from another etcd version waits for a compatible version', () =>
   expect(decide(lifecycleFacts({ ...own, lastEtcdVersion: '3.5.30' }))).toMatchObject({
     path: 'restart-existing',
   });
-  const held = { kind: 'ask', rule: 'S23' };
-  expect(decide(lifecycleFacts({ ...own, lastEtcdVersion: '3.5.16' }))).toMatchObject(held);
+  const blocked = { kind: 'ask', rule: 'S23' };
+  expect(decide(lifecycleFacts({ ...own, lastEtcdVersion: '3.5.16' }))).toMatchObject(blocked);
   const beside = peer('b', { status: 'running', clusterId: 'c1', etcdVersion: '3.5.16' });
-  expect(decide(lifecycleFacts({ ...own, peers: [beside] }))).toMatchObject(held);
+  expect(decide(lifecycleFacts({ ...own, peers: [beside] }))).toMatchObject(blocked);
 });
 
 test('the reason for replacing a member distinguishes damaged data from missing data', () => {
-  const reasonOn = (data: LifecycleFacts['data']) =>
-    decide(lifecycleFacts({ data, identity: known, answer: answers() })).reason;
-  expect(reasonOn(unreadable)).toContain('is unreachable, and its data is unusable (no log)');
-  expect(reasonOn({ kind: 'none' })).toContain('is unreachable, and its data is missing');
+  const reasonFor = (data: LifecycleFacts['data']) =>
+    decide(lifecycleFacts({ data, identity: known, answer: clusterAnswer() })).reason;
+  expect(reasonFor(unreadable)).toContain('is unreachable, and its data is unusable (no log)');
+  expect(reasonFor({ kind: 'none' })).toContain('is unreachable, and its data is missing');
 });
 
 test('S12: a new node that inherits a member’s address does not replace it immediately', () => {
   const newcomer = identity('x', { peerUrl: 'http://a:2380' });
   const at = (data: LifecycleFacts['data'], own = newcomer) =>
-    outcomeOf({ data, identity: own, answer: answers() });
+    outcomeOf({ data, identity: own, answer: clusterAnswer() });
   expect(at({ kind: 'none' })).toBe('wait S12');
   const replaces = 'act remove-dead-then-rejoin S12';
   expect(at({ kind: 'none', lost: { memberId: 'ma', clusterId: 'c1' } })).toBe(replaces);
@@ -780,19 +794,22 @@ test.each([
 
 test('S12: a node replaces a never-started member that is listed at its address', () => {
   const own = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
-  const seat = { ...member('a'), id: 'mz', name: '' };
+  const unstartedMember = { ...member('a'), id: 'mz', name: '' };
   const at = (entry: Member) => {
     const { kind, ...one } = decide(
       lifecycleFacts({
         identity: own,
-        answer: answers({ members: [entry, member('b'), member('c')], answering: ['mb', 'mc'] }),
+        answer: clusterAnswer({
+          members: [entry, member('b'), member('c')],
+          answering: ['mb', 'mc'],
+        }),
       }),
     );
     return `${kind} ${'path' in one ? one.path : ''}`;
   };
-  expect(at(seat)).toBe('act remove-dead-then-rejoin');
+  expect(at(unstartedMember)).toBe('act remove-dead-then-rejoin');
   // The cluster added this node, but its e2d exited before learning that.
-  expect(at({ ...seat, learner: true })).toBe('act remove-dead-then-rejoin');
+  expect(at({ ...unstartedMember, learner: true })).toBe('act remove-dead-then-rejoin');
 });
 
 describe('S12: a member listed at this node’s host and port with a different scheme', () => {
@@ -801,7 +818,7 @@ describe('S12: a member listed at this node’s host and port with a different s
 
   test('belongs to this node and is replaced immediately', () => {
     const members = [member('a'), ...others];
-    expect(outcomeOf({ identity: own, answer: answers({ members }) })).toBe(
+    expect(outcomeOf({ identity: own, answer: clusterAnswer({ members }) })).toBe(
       'act remove-dead-then-rejoin S12',
     );
   });
@@ -809,7 +826,7 @@ describe('S12: a member listed at this node’s host and port with a different s
   test('is replaced even if it is this node’s unstarted learner', () => {
     const members = [member('a', { learner: true, name: '' }), ...others];
     const admitted = { ...own, memberId: 'ma', clusterId: 'c1' };
-    expect(outcomeOf({ identity: admitted, answer: answers({ members }) })).toBe(
+    expect(outcomeOf({ identity: admitted, answer: clusterAnswer({ members }) })).toBe(
       'act remove-dead-then-rejoin S12',
     );
   });
@@ -854,17 +871,19 @@ describe('nodes that mix TLS and plain HTTP', () => {
       own,
       [['http://b:2380', 'https://b:2380'], ['http://c:2380']],
     ],
-  ])('S13: a %s members does not join, nor replace its own entry', (_, who, [b, c]) => {
+  ])('S13: a %s members does not join, nor replace its own entry', (_, nodeIdentity, [b, c]) => {
     const members = [member('b', { peerUrls: b ?? [] }), member('c', { peerUrls: c ?? [] })];
-    expect(outcomeOf({ identity: who, answer: answers({ members }) })).toBe('ask S13');
-    const listed = answers({ members: [member('a'), ...members] });
-    expect(outcomeOf({ identity: who, answer: listed })).toBe('ask S13');
+    expect(outcomeOf({ identity: nodeIdentity, answer: clusterAnswer({ members }) })).toBe(
+      'ask S13',
+    );
+    const listed = clusterAnswer({ members: [member('a'), ...members] });
+    expect(outcomeOf({ identity: nodeIdentity, answer: listed })).toBe('ask S13');
   });
 
   test('S13: can join while the TLS migration lists members with both schemes', () => {
     const both = (name: string) =>
       member(name, { peerUrls: [`http://${name}:2380`, `https://${name}:2380`] });
-    const answer = answers({ members: [both('b'), both('c')] });
+    const answer = clusterAnswer({ members: [both('b'), both('c')] });
     expect(outcomeOf({ answer })).toBe('act join S13');
     expect(outcomeOf({ identity: own, answer })).toBe('act join S13');
   });
@@ -872,7 +891,7 @@ describe('nodes that mix TLS and plain HTTP', () => {
   test('S13: can join a permanently mixed cluster only with the majority’s scheme', () => {
     const members = [secure('b'), secure('c'), secure('d'), member('e')];
     const answering = members.map(({ id }) => id);
-    const answer = answers({ members, answering, record: null });
+    const answer = clusterAnswer({ members, answering, record: null });
     const of5 = { requiredSize: 5 };
     expect(outcomeOf({ identity: { ...own, ...of5 }, answer })).toBe('act join S13');
     expect(outcomeOf({ identity: identity('a', of5), answer })).toBe('ask S13');
@@ -887,8 +906,8 @@ test.each([
   const peers = [peer('b', running), peer('c', running)];
   const distrusted = peers.map(({ clientUrl }) => clientUrl);
   const facts = { identity: identity('a', { peerUrl }), peers };
-  const barred = lifecycleFacts({ ...facts, answer: { kind: 'silent', distrusted } });
-  expect(decide(barred)).toMatchObject({
+  const untrusted = lifecycleFacts({ ...facts, answer: { kind: 'silent', distrusted } });
+  expect(decide(untrusted)).toMatchObject({
     kind: 'ask',
     rule: 'S2',
     reason: `b, c run etcd over HTTPS, but ${why}`,

@@ -8,9 +8,9 @@ import { identity, lifecycleFacts, member, peer } from '../../../support/builder
 import { ChartRun, prepared } from '../../../support/chart-run.ts';
 
 const ours = { memberId: 'ma', clusterId: 'c1' };
-const since = { memberId: 'ma2', clusterId: 'c2' };
+const laterMember = { memberId: 'ma2', clusterId: 'c2' };
 const logEnd = { term: 2, index: 40 };
-const former: OwnData = { kind: 'readable', member: ours, logEnd, ranLast: since };
+const former: OwnData = { kind: 'readable', member: ours, logEnd, ranLast: laterMember };
 const known = identity('a', { ...ours, lineage: 'l1' });
 
 /** A peer of our cluster. Its disk is either outdated too (`isOlder`) or fully up to date. */
@@ -24,7 +24,7 @@ function mate(name: string, isOlder: boolean): Peer {
   });
 }
 
-function decided(changes: Partial<LifecycleFacts>): string {
+function decisionFor(changes: Partial<LifecycleFacts>): string {
   const { kind, rule } = decide(lifecycleFacts({ identity: known, data: former, ...changes }));
   return `${kind} ${rule}`;
 }
@@ -72,11 +72,11 @@ describe('S2: data from before the machine ran as another member', () => {
       'act S9',
     ],
   ])('%s', (_, changes, expected) => {
-    expect(decided(changes)).toBe(expected);
+    expect(decisionFor(changes)).toBe(expected);
   });
 
   test('names the machine that has this node’s disk', () => {
-    const data: OwnData = { ...former, ranLast: { ...since, name: 'b' } };
+    const data: OwnData = { ...former, ranLast: { ...laterMember, name: 'b' } };
     const decision = decide(
       lifecycleFacts({ identity: known, data, peers: [mate('b', true), mate('c', false)] }),
     );
@@ -85,9 +85,9 @@ describe('S2: data from before the machine ran as another member', () => {
 
   test('is detected from the last member that the machine remembers', () => {
     const data = { kind: 'readable', member: ours, logEnd } as const;
-    expect(withLastMember(data, since)).toEqual(former);
-    expect(withLastMember(data, { ...since, ...ours })).toBe(data);
-    expect(withLastMember({ ...data, member: null }, since)).not.toHaveProperty('ranLast');
+    expect(withLastMember(data, laterMember)).toEqual(former);
+    expect(withLastMember(data, { ...laterMember, ...ours })).toBe(data);
+    expect(withLastMember({ ...data, member: null }, laterMember)).not.toHaveProperty('ranLast');
   });
 });
 
@@ -100,13 +100,13 @@ test('a machine last used in another cluster joins, and warns about what may be 
     members: [member('b'), member('c')],
     answering: ['mb', 'mc'],
   };
-  const joins = (clusterId: string) =>
+  const joinReason = (clusterId: string) =>
     decide(lifecycleFacts({ answer, data: { kind: 'none', lost: { memberId: 'ma2', clusterId } } }))
       .reason;
-  expect(joins('c2')).toMatch(
+  expect(joinReason('c2')).toMatch(
     /was last a member of cluster c2, and writes made only there are not in cluster/,
   );
-  expect(joins('c1')).not.toContain('was last a member');
+  expect(joinReason('c1')).not.toContain('was last a member');
 });
 
 test.each<[string, Partial<Peer>, string]>([
@@ -119,12 +119,15 @@ test.each<[string, Partial<Peer>, string]>([
 ])(
   'S22: a machine that lost its disk decides whether to join another cluster when a former peer %s',
   (_, mate, expected) => {
-    const strangers = { data: 'readable', clusterId: 'c2', lineage: 'l2' } as const;
+    const formerCluster = { data: 'readable', clusterId: 'c2', lineage: 'l2' } as const;
     const run = new ChartRun().done(
       'prepare',
       prepared({
         data: { kind: 'none', lost: { memberId: 'ma2', clusterId: 'c2' } },
-        peers: [peer('r', { ...strangers, ...mate }), peer('s', { ...strangers, clusterId: 'c3' })],
+        peers: [
+          peer('r', { ...formerCluster, ...mate }),
+          peer('s', { ...formerCluster, clusterId: 'c3' }),
+        ],
       }),
     );
     const members = [member('b'), member('c')];
@@ -169,6 +172,6 @@ describe('S15: a cluster restored from ours that has no vacancy for this node', 
       answering: names.map((name) => `m${name}`),
     };
     const data: OwnData = { kind: 'readable', member: ours, ...(members && { members }) };
-    expect(decided({ answer, data })).toBe(expected);
+    expect(decisionFor({ answer, data })).toBe(expected);
   });
 });

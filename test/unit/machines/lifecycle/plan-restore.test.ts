@@ -18,21 +18,26 @@ import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
 import { identity, lifecycleFacts, peer } from '../../../support/builders.ts';
 
 const choice: PinnedSnapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
-const unasked: RestoreProgress = { choice: null, hasFetched: false, order: null };
-const chosen: RestoreProgress = { ...unasked, choice };
+const noRequest: RestoreProgress = { choice: null, hasFetched: false, order: null };
+const chosen: RestoreProgress = { ...noRequest, choice };
 const replacing: PinnedSnapshot = { ...choice, replaces: 'l1' };
-const toldToGoBack: RestoreProgress = {
-  ...unasked,
+const rollbackRequested: RestoreProgress = {
+  ...noRequest,
   choice: replacing,
   order: { kind: 'goBack', snapshotId: 's1', lineage: 'l1' },
 };
-const toldToRebuild: RestoreProgress = {
-  ...unasked,
+const rebuildRequested: RestoreProgress = {
+  ...noRequest,
   choice: replacing,
   order: { kind: 'rebuild', snapshotId: null, lineage: 'l1' },
 };
 
-function stepOf(own: Identity, peers: readonly Peer[], restore = unasked, nonce = 'n0'): PlanStep {
+function stepOf(
+  own: Identity,
+  peers: readonly Peer[],
+  restore = noRequest,
+  nonce = 'n0',
+): PlanStep {
   return planStep({ identity: own, peers, nonce, restore });
 }
 
@@ -45,7 +50,7 @@ const proposed = planOf(stepOf(identity('a'), [peer('b'), peer('c')], chosen));
 
 const settled = (name: string) =>
   identity(name, { memberId: `m${name}`, clusterId: 'c1', lineage: 'l1' });
-const mate = (name: string, changes: Partial<Peer> = {}) =>
+const runningPeer = (name: string, changes: Partial<Peer> = {}) =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1', ...changes });
 
 function bound(own: Identity, stage: PinnedPlan['stage'], plan = proposed): Identity {
@@ -68,9 +73,9 @@ describe('a plan to restore a lost cluster', () => {
   test('lets the other nodes prefetch once, unless the coordinator has already proposed', () => {
     const others = [peer('a'), peer('c')];
     expect(stepOf(identity('b'), others).kind).toBe('fetch');
-    expect(stepOf(identity('b'), others, { ...unasked, hasFetched: true }).kind).toBe('wait');
-    const told = [voting(peer('a'), 'acknowledged'), peer('c')];
-    expect(stepOf(identity('b'), told).kind).toBe('acknowledge');
+    expect(stepOf(identity('b'), others, { ...noRequest, hasFetched: true }).kind).toBe('wait');
+    const withProposal = [voting(peer('a'), 'acknowledged'), peer('c')];
+    expect(stepOf(identity('b'), withProposal).kind).toBe('acknowledge');
     expect(stepOf(identity('b'), [peer('a')]).kind).toBe('wait');
   });
 
@@ -110,17 +115,19 @@ describe('a plan to restore a lost cluster', () => {
 
   test('has a distinct ID for each content, revision and coordinator, and without a bump', () => {
     const peers = [peer('b'), peer('c')];
-    const with_ = (changes: Partial<PinnedSnapshot>) =>
+    const planIdWith = (changes: Partial<PinnedSnapshot>) =>
       planOf(stepOf(identity('a'), peers, { ...chosen, choice: { ...choice, ...changes } })).id;
-    const begun = planOf(planStep({ identity: identity('a'), peers, nonce: 'n0', restore: null }));
+    const bootstrapPlan = planOf(
+      planStep({ identity: identity('a'), peers, nonce: 'n0', restore: null }),
+    );
     const ids = [
       proposed.id,
-      begun.id,
-      with_({ id: 's2' }),
-      with_({ sha256: '2'.repeat(64) }),
-      with_({ revision: 10 }),
-      with_({ replaces: 'l1' }),
-      with_({ jumps: 0 }),
+      bootstrapPlan.id,
+      planIdWith({ id: 's2' }),
+      planIdWith({ sha256: '2'.repeat(64) }),
+      planIdWith({ revision: 10 }),
+      planIdWith({ replaces: 'l1' }),
+      planIdWith({ jumps: 0 }),
     ];
     expect(new Set(ids).size).toBe(ids.length);
   });
@@ -134,7 +141,7 @@ describe('a plan to restore a lost cluster', () => {
     const peers = [voting(peer('a'), 'acknowledged'), peer('c')];
     const facts = { identity: identity('b'), peers, nonce: 'n0' };
     expect(planStep({ ...facts, restore: null }).kind).toBe('wait');
-    const begun = planOf(
+    const bootstrapPlan = planOf(
       planStep({
         identity: identity('a'),
         peers: [peer('b'), peer('c')],
@@ -142,9 +149,11 @@ describe('a plan to restore a lost cluster', () => {
         restore: null,
       }),
     );
-    const beginning = [voting(peer('a'), 'acknowledged', begun), peer('c')];
-    expect(planStep({ ...facts, peers: beginning, restore: unasked }).kind).toBe('wait');
-    expect(planStep({ ...facts, peers: beginning, restore: null }).kind).toBe('acknowledge');
+    const bootstrappingPeers = [voting(peer('a'), 'acknowledged', bootstrapPlan), peer('c')];
+    expect(planStep({ ...facts, peers: bootstrappingPeers, restore: noRequest }).kind).toBe('wait');
+    expect(planStep({ ...facts, peers: bootstrappingPeers, restore: null }).kind).toBe(
+      'acknowledge',
+    );
   });
 
   test('is not acknowledged if its coordinator is not one of its members', () => {
@@ -163,8 +172,10 @@ describe('a plan to restore a lost cluster', () => {
   });
 
   test('is not acknowledged if it discards a lineage other than the node’s own', () => {
-    const plan = planOf(stepOf(settled('a'), [mate('b'), mate('c')], toldToGoBack));
-    const peers = [voting(mate('a'), 'acknowledged', plan), mate('c')];
+    const plan = planOf(
+      stepOf(settled('a'), [runningPeer('b'), runningPeer('c')], rollbackRequested),
+    );
+    const peers = [voting(runningPeer('a'), 'acknowledged', plan), runningPeer('c')];
     expect(stepOf(settled('b'), peers)).toEqual({ kind: 'acknowledge', plan });
     expect(stepOf({ ...settled('b'), lineage: 'l9' }, peers).kind).toBe('wait');
     expect(stepOf(identity('b'), peers).kind).toBe('wait');
@@ -199,13 +210,13 @@ describe('the coordinator of a restore', () => {
   ])(
     'S1: compares its view of the backup store with a peer that %s',
     (_, other, storeContent, expected) => {
-      const facts = { identity: own, nonce: 'n0', restore: unasked, storeContent: 'old' };
+      const facts = { identity: own, nonce: 'n0', restore: noRequest, storeContent: 'old' };
       expect(planStep({ ...facts, peers: [b, { ...other, storeContent }] }).kind).toBe(expected);
     },
   );
 
   test('is not blocked by a newer snapshot that an operator chose to skip', () => {
-    const wanted = { ...unasked, choice: { ...choice, isOrdered: true } } as const;
+    const wanted = { ...noRequest, choice: { ...choice, isOrdered: true } } as const;
     const plan = planOf(stepOf(identity('a'), [peer('b'), peer('c')], wanted));
     const peers = [b, c].map((one) =>
       voting({ ...one, storeIsInDoubt: true }, 'acknowledged', plan),
@@ -215,8 +226,10 @@ describe('the coordinator of a restore', () => {
 });
 
 describe('a cluster that is rolled back', () => {
-  const plan = planOf(stepOf(settled('a'), [mate('b'), mate('c')], toldToGoBack));
-  const others = ['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan));
+  const plan = planOf(
+    stepOf(settled('a'), [runningPeer('b'), runningPeer('c')], rollbackRequested),
+  );
+  const others = ['b', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan));
 
   test('includes its nodes in the plan although they have data', () => {
     expect(plan).toMatchObject({
@@ -224,52 +237,69 @@ describe('a cluster that is rolled back', () => {
       members: [{ name: 'a' }, { name: 'b' }, { name: 'c' }],
       snapshot: replacing,
     });
-    expect(stepOf(bound(settled('a'), 'acknowledged', plan), others, toldToGoBack).kind).toBe(
+    expect(stepOf(bound(settled('a'), 'acknowledged', plan), others, rollbackRequested).kind).toBe(
       'commit',
     );
   });
 
   test('excludes former members and nodes of another lineage', () => {
-    for (const stranger of [mate('b', { status: 'surveying' }), mate('b', { lineage: 'l2' })]) {
-      expect(stepOf(settled('a'), [stranger, mate('c')], toldToGoBack).kind).toBe('wait');
+    for (const unrelatedPeer of [
+      runningPeer('b', { status: 'surveying' }),
+      runningPeer('b', { lineage: 'l2' }),
+    ]) {
+      expect(stepOf(settled('a'), [unrelatedPeer, runningPeer('c')], rollbackRequested).kind).toBe(
+        'wait',
+      );
     }
   });
 
   test('is left unchanged once the request is withdrawn', () => {
     expect(stepOf(bound(settled('a'), 'acknowledged', plan), others).kind).toBe('release');
-    const called = voting(mate('a'), 'acknowledged', plan);
-    const free = { ...called, plan: null, status: 'running' } as const;
+    const coordinatorPeer = voting(runningPeer('a'), 'acknowledged', plan);
+    const free = { ...coordinatorPeer, plan: null, status: 'running' } as const;
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [free]).kind).toBe('release');
   });
 
   test('a participant stays bound while its coordinator is unreachable', () => {
-    const silent = { ...voting(mate('a'), 'acknowledged', plan), liveness: 'failed' } as const;
-    expect(stepOf(bound(settled('b'), 'acknowledged', plan), [silent]).kind).toBe('wait');
+    const failedCoordinator = {
+      ...voting(runningPeer('a'), 'acknowledged', plan),
+      liveness: 'failed',
+    } as const;
+    expect(stepOf(bound(settled('b'), 'acknowledged', plan), [failedCoordinator]).kind).toBe(
+      'wait',
+    );
   });
 
   test.each<[string, Peer]>([
-    ['the coordinator committed', voting(mate('a'), 'committed', plan)],
-    ['another participant launched', voting(mate('c'), 'launched', plan)],
+    ['the coordinator committed', voting(runningPeer('a'), 'committed', plan)],
+    ['another participant launched', voting(runningPeer('c'), 'launched', plan)],
     ['the new lineage exists', peer('a', { data: 'readable', lineage: plan.id })],
   ])('a participant launches when %s', (_, seen) => {
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), [seen]).kind).toBe('launch');
   });
 
   test.each<[string, Peer]>([
-    ['the plan was committed', voting(mate('x'), 'committed', plan)],
+    ['the plan was committed', voting(runningPeer('x'), 'committed', plan)],
     ['the new lineage exists', peer('x', { data: 'readable', lineage: plan.id })],
-  ])('S2: a participant ignores an unrelated node that says that %s', (_, stranger) => {
-    const known = [...['a', 'c'].map((name) => voting(mate(name), 'acknowledged', plan)), stranger];
+  ])('S2: a participant ignores an unrelated node that says that %s', (_, unrelatedPeer) => {
+    const known = [
+      ...['a', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan)),
+      unrelatedPeer,
+    ];
     expect(stepOf(bound(settled('b'), 'acknowledged', plan), known).kind).toBe('wait');
   });
 });
 
 describe('a cluster that is rebuilt', () => {
   test('has one member, regardless of other nodes', () => {
-    const plan = planOf(stepOf(settled('c'), [mate('a', { status: 'starting' })], toldToRebuild));
+    const plan = planOf(
+      stepOf(settled('c'), [runningPeer('a', { status: 'starting' })], rebuildRequested),
+    );
     expect(plan).toMatchObject({ coordinator: 'id-c', members: [{ name: 'c' }] });
     const alone = bound(settled('c'), 'acknowledged', plan);
-    expect(stepOf(alone, [mate('a', { status: 'starting' })], toldToRebuild).kind).toBe('commit');
+    expect(stepOf(alone, [runningPeer('a', { status: 'starting' })], rebuildRequested).kind).toBe(
+      'commit',
+    );
     expect(stepOf(alone, []).kind).toBe('release');
   });
 });
@@ -300,23 +330,23 @@ class Pool {
   readonly #random: SeededRandom;
   readonly #nodes = new Map<string, Node>();
   readonly #seen = new Map<string, Map<string, Peer>>();
-  readonly #order: RestoreProgress['order'];
+  readonly #request: RestoreProgress['order'];
   /** Maps each node to the plan that it restored. */
   readonly launched = new Map<string, string>();
   readonly plans = new Map<string, BootstrapPlan>();
   /** Maps each plan to the nodes that have staged it and are bound by it. */
   readonly ready = new Map<string, Set<string>>();
-  #cut = new Set<string>();
+  #partitioned = new Set<string>();
   /** The latest rollback request, as recorded in the cluster itself. */
-  #heldOrder: string | null = null;
+  #storedRequest: string | null = null;
 
   /** `order` is given to c. Without it, another node would coordinate. */
   constructor(size: number, random: SeededRandom, order: RestoreProgress['order']) {
     this.#random = random;
-    this.#order = order;
-    const goesBack = order?.kind === 'goBack';
+    this.#request = order;
+    const isRollback = order?.kind === 'goBack';
     for (const name of ['a', 'b', 'c', 'd', 'e'].slice(0, size)) {
-      const own = goesBack ? settled(name) : identity(name);
+      const own = isRollback ? settled(name) : identity(name);
       this.#nodes.set(name, { identity: own, ...blank });
       this.#seen.set(name, new Map());
     }
@@ -332,11 +362,11 @@ class Pool {
     if (chance < 0.6) this.#deliver(name, this.#pick());
     else if (chance < 0.97) this.#act(name);
     else if (chance < 0.985) this.#restart(name);
-    else this.#cut = new Set(this.#names.filter(() => this.#random.next() < 0.3));
+    else this.#partitioned = new Set(this.#names.filter(() => this.#random.next() < 0.3));
   }
 
   heal(): void {
-    this.#cut = new Set();
+    this.#partitioned = new Set();
     for (let round = 0; round < 60; round += 1) {
       for (const to of this.#names) {
         for (const from of this.#names) this.#deliver(from, to);
@@ -359,7 +389,8 @@ class Pool {
     if (from === to) return;
     const seen = this.#seen.get(to);
     const known = seen?.get(from);
-    if (this.#cut.has(from) === this.#cut.has(to)) seen?.set(from, this.#announced(from));
+    if (this.#partitioned.has(from) === this.#partitioned.has(to))
+      seen?.set(from, this.#announced(from));
     else if (known) seen?.set(from, { ...known, liveness: 'failed' });
   }
 
@@ -381,7 +412,7 @@ class Pool {
     if (this.launched.has(name)) return;
     const node = this.#node(name);
     const peers = [...(this.#seen.get(name)?.values() ?? [])];
-    const order = name === 'c' ? this.#order : null;
+    const order = name === 'c' ? this.#request : null;
     const { memberId } = node.identity;
     const data =
       memberId === null
@@ -389,15 +420,15 @@ class Pool {
         : ({ kind: 'readable', member: null } as const);
     const facts = { identity: node.identity, peers, order, data };
     const decision = decide(
-      lifecycleFacts({ ...facts, store: 'snapshot', vouchedPlan: this.#heldOrder }),
+      lifecycleFacts({ ...facts, store: 'snapshot', vouchedPlan: this.#storedRequest }),
     );
     if (decision.kind !== 'act' || decision.path !== 'restore-from-snapshot') return;
     const nonce = `${name}.${node.proposals}`;
     const restore = { choice: node.choice, hasFetched: node.hasFetched, order };
-    this.#take(name, planStep({ identity: node.identity, peers, nonce, restore }));
+    this.#applyStep(name, planStep({ identity: node.identity, peers, nonce, restore }));
   }
 
-  #take(name: string, step: PlanStep): void {
+  #applyStep(name: string, step: PlanStep): void {
     const node = this.#node(name);
     const pin = (plan: PinnedPlan | null) => {
       node.identity = { ...node.identity, plan };
@@ -407,8 +438,8 @@ class Pool {
         node.choice = {
           ...choice,
           id: `s-${name}`,
-          ...(this.#order?.kind === 'goBack' ? { replaces: 'l1' } : {}),
-          ...(this.#order && name === 'c' ? { isOrdered: true } : {}),
+          ...(this.#request?.kind === 'goBack' ? { replaces: 'l1' } : {}),
+          ...(this.#request && name === 'c' ? { isOrdered: true } : {}),
         };
         break;
       case 'fetch':
@@ -416,18 +447,18 @@ class Pool {
         break;
       case 'acknowledge':
         if (step.plan.coordinator !== node.identity.nodeId) {
-          if (this.#stages(node, step.plan)) break;
-          this.#noteReady(name, step.plan.id);
+          if (this.#stageIfNeeded(node, step.plan)) break;
+          this.#markReady(name, step.plan.id);
         } else {
-          this.#heldOrder = step.plan.id;
+          this.#storedRequest = step.plan.id;
         }
         node.proposals += 1;
         this.plans.set(step.plan.id, step.plan);
         pin({ stage: 'acknowledged', plan: step.plan });
         break;
       case 'commit':
-        if (this.#stages(node, step.plan)) break;
-        this.#noteReady(name, step.plan.id);
+        if (this.#stageIfNeeded(node, step.plan)) break;
+        this.#markReady(name, step.plan.id);
         pin({ stage: 'committed', plan: step.plan });
         break;
       case 'launch':
@@ -443,13 +474,13 @@ class Pool {
   }
 
   /** Stages the plan. Returns true if the node had not staged it before. */
-  #stages(node: Node, { id }: BootstrapPlan): boolean {
+  #stageIfNeeded(node: Node, { id }: BootstrapPlan): boolean {
     const isDone = node.staged === id;
     node.staged = id;
     return !isDone;
   }
 
-  #noteReady(name: string, id: string): void {
+  #markReady(name: string, id: string): void {
     const names = this.ready.get(id) ?? new Set();
     this.ready.set(id, names.add(name));
   }
@@ -481,7 +512,7 @@ describe('S4: at most one snapshot is restored, whatever gossip does', () => {
     ['a lost cluster with a spare node', 4, null],
     ['a lost cluster with two spare nodes', 5, null],
     ['a lost cluster, with a snapshot that an operator named', 3, approval],
-    ['a cluster that is rolled back', 3, toldToGoBack.order],
+    ['a cluster that is rolled back', 3, rollbackRequested.order],
   ] as const)('%s', (_, size, order) => {
     let launchedBeforeHealing = 0;
     for (let seed = 1; seed <= 150; seed += 1) {

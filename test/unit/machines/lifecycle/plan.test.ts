@@ -132,15 +132,15 @@ describe('the coordinator', () => {
   });
 
   test('yields to a coordinator with a smaller node ID, and waits for one with a larger', () => {
-    const rivalled = (name: string, changes: Partial<Peer> = {}) =>
+    const rivalCoordinator = (name: string, changes: Partial<Peer> = {}) =>
       peer(name, {
         plan: { id: 'rival', stage: 'acknowledged', proposal: { nonce: 'r', nodeIds: [] } },
         ...changes,
       });
     const own = bound('a', 'acknowledged');
-    expect(stepOf(own, [rivalled('0'), b, c]).kind).toBe('release');
-    expect(stepOf(own, [b, c, rivalled('d')]).kind).toBe('wait');
-    expect(stepOf(own, [rivalled('0', { liveness: 'failed' }), b, c]).kind).toBe('commit');
+    expect(stepOf(own, [rivalCoordinator('0'), b, c]).kind).toBe('release');
+    expect(stepOf(own, [b, c, rivalCoordinator('d')]).kind).toBe('wait');
+    expect(stepOf(own, [rivalCoordinator('0', { liveness: 'failed' }), b, c]).kind).toBe('commit');
   });
 });
 
@@ -185,10 +185,10 @@ describe('a participant', () => {
   });
 
   test('is released once the coordinator’s machine returns as a new node', () => {
-    const anew = { ...peer('a'), nodeId: 'id-of-today' };
-    expect(stepOf(own, [anew, c]).kind).toBe('release');
-    expect(stepOf(own, [{ ...anew, data: 'readable' }, c]).kind).toBe('wait');
-    expect(stepOf(own, [anew, voting('c', 'launched')]).kind).toBe('launch');
+    const reinstalled = { ...peer('a'), nodeId: 'id-of-today' };
+    expect(stepOf(own, [reinstalled, c]).kind).toBe('release');
+    expect(stepOf(own, [{ ...reinstalled, data: 'readable' }, c]).kind).toBe('wait');
+    expect(stepOf(own, [reinstalled, voting('c', 'launched')]).kind).toBe('launch');
   });
 
   test('is released once the coordinator announces that it dropped the plan', () => {
@@ -212,7 +212,7 @@ class Pool {
   readonly #seen = new Map<string, Map<string, Peer>>();
   readonly #proposals = new Map<string, number>();
   readonly launched = new Map<string, string>();
-  #cut = new Set<string>();
+  #partitioned = new Set<string>();
 
   constructor(size: number, random: SeededRandom) {
     this.#random = random;
@@ -229,11 +229,11 @@ class Pool {
     if (chance < 0.5) this.#deliver(name, this.#pick());
     else if (chance < 0.9) this.#act(name);
     else if (chance < 0.94) this.#restart(name);
-    else this.#cut = new Set(this.#names.filter(() => this.#random.next() < 0.3));
+    else this.#partitioned = new Set(this.#names.filter(() => this.#random.next() < 0.3));
   }
 
   heal(): void {
-    this.#cut = new Set();
+    this.#partitioned = new Set();
     for (let round = 0; round < 60; round += 1) {
       for (const to of this.#names) {
         for (const from of this.#names) this.#deliver(from, to);
@@ -246,13 +246,13 @@ class Pool {
     return this.#names[Math.floor(this.#random.next() * this.#names.length)] ?? 'a';
   }
 
-  #own(name: string): Identity {
+  #identityOf(name: string): Identity {
     return this.#identities.get(name) ?? identity(name);
   }
 
   #deliver(from: string, to: string): void {
     if (from === to) return;
-    if (this.#cut.has(from) !== this.#cut.has(to)) {
+    if (this.#partitioned.has(from) !== this.#partitioned.has(to)) {
       const known = this.#seen.get(to)?.get(from);
       if (known) this.#seen.get(to)?.set(from, { ...known, liveness: 'failed' });
       return;
@@ -261,7 +261,7 @@ class Pool {
   }
 
   #announced(name: string): Peer {
-    const { plan } = this.#own(name);
+    const { plan } = this.#identityOf(name);
     const isLaunched = this.launched.has(name);
     const vote = plan && { id: plan.plan.id, stage: plan.stage };
     const coordinates = plan?.plan.coordinator === `id-${name}`;
@@ -275,19 +275,19 @@ class Pool {
 
   #act(name: string): void {
     if (this.launched.has(name)) return;
-    const own = this.#own(name);
+    const own = this.#identityOf(name);
     const peers = [...(this.#seen.get(name)?.values() ?? [])];
     const decision = decide(lifecycleFacts({ identity: own, peers }));
     if (decision.kind !== 'act' || decision.path !== 'bootstrap-new') return;
     const proposals = this.#proposals.get(name) ?? 0;
-    this.#take(
+    this.#applyStep(
       name,
       planStep({ identity: own, peers, nonce: `${name}.${proposals}`, restore: null }),
     );
   }
 
-  #take(name: string, step: PlanStep): void {
-    const own = this.#own(name);
+  #applyStep(name: string, step: PlanStep): void {
+    const own = this.#identityOf(name);
     const pin = (plan: PinnedPlan | null) => this.#identities.set(name, { ...own, plan });
     switch (step.kind) {
       case 'acknowledge':

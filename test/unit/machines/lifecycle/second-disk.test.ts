@@ -8,7 +8,7 @@ import { identity, lifecycleFacts, member, peer, peerUrlOf } from '../../../supp
 const moved = 'http://new:2380';
 const before = [member('a'), member('b'), member('c')];
 /** The member list after the disk of `a` was copied to another machine. */
-const since = [member('a', { peerUrls: [moved] }), member('b'), member('c')];
+const afterMove = [member('a', { peerUrls: [moved] }), member('b'), member('c')];
 
 interface Disk {
   readonly members: readonly Member[];
@@ -16,7 +16,7 @@ interface Disk {
   readonly known?: Partial<Identity>;
 }
 
-function held(name: string, { members, index, known = {} }: Disk) {
+function factsWithDisk(name: string, { members, index, known = {} }: Disk) {
   const owner = { memberId: `m${name}`, clusterId: 'c1' };
   const data: OwnData = {
     kind: 'readable',
@@ -28,8 +28,8 @@ function held(name: string, { members, index, known = {} }: Disk) {
 }
 
 /** A node with this disk, as its peers see it. */
-function seen(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
-  const { data, identity: own } = held(name, disk);
+function peerWithDisk(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
+  const { data, identity: own } = factsWithDisk(name, disk);
   return peer(name, {
     data: 'readable',
     clusterId: 'c1',
@@ -42,41 +42,41 @@ function seen(name: string, disk: Disk, changes: Partial<Peer> = {}): Peer {
 }
 
 const old: Disk = { members: before, index: 10 };
-const later: Disk = { members: since, index: 20 };
-const atNew = { peerUrl: moved };
-const { log: _, ...serving } = seen('b', later, { status: 'running' });
+const later: Disk = { members: afterMove, index: 20 };
+const atNewAddress = { peerUrl: moved };
+const { log: _, ...serving } = peerWithDisk('b', later, { status: 'running' });
 
 describe('S22: the data of one member on two machines', () => {
   test.each<[string, Disk, Peer, string]>([
-    ['a node does not start while it sees the older copy', later, seen('a', old), 'ask'],
+    ['a node does not start while it sees the older copy', later, peerWithDisk('a', old), 'ask'],
     [
       'a node starts once the older copy is blocked from starting',
       later,
-      seen('a', old, { mayBeCopy: true }),
+      peerWithDisk('a', old, { mayBeCopy: true }),
       'act',
     ],
     [
       'a node starts once the older copy is down',
       later,
-      seen('a', old, { liveness: 'failed' }),
+      peerWithDisk('a', old, { liveness: 'failed' }),
       'act',
     ],
     [
       'a member that moved later is not an older copy',
       old,
-      seen('a', { ...old, index: 5 }, atNew),
+      peerWithDisk('a', { ...old, index: 5 }, atNewAddress),
       'act',
     ],
     [
       'a member whose new address only peers have recorded is not an older copy',
       later,
-      seen('a', { ...old, known: atNew }),
+      peerWithDisk('a', { ...old, known: atNewAddress }),
       'act',
     ],
     [
       'a member with newer data than ours is not an older copy',
       old,
-      seen('a', { ...later, known: atNew }),
+      peerWithDisk('a', { ...later, known: atNewAddress }),
       'act',
     ],
     [
@@ -86,17 +86,22 @@ describe('S22: the data of one member on two machines', () => {
       'act',
     ],
   ])('%s', (_, disk, other, expected) => {
-    const facts = lifecycleFacts({ ...held('b', disk), peers: [other] });
+    const facts = lifecycleFacts({ ...factsWithDisk('b', disk), peers: [other] });
     expect(decide(facts).kind).toBe(expected);
   });
 
   test.each<[string, Disk, Peer, string]>([
-    ['the older copy does not start while a peer has newer data', old, seen('b', later), 'ask'],
+    [
+      'the older copy does not start while a peer has newer data',
+      old,
+      peerWithDisk('b', later),
+      'ask',
+    ],
     ['the older copy does not start while the cluster is serving', old, serving, 'ask'],
     [
       'the original starts at its current address',
-      { ...old, known: atNew },
-      seen('b', later),
+      { ...old, known: atNewAddress },
+      peerWithDisk('b', later),
       'act',
     ],
     [
@@ -105,26 +110,33 @@ describe('S22: the data of one member on two machines', () => {
       serving,
       'wait',
     ],
-    ['a member starts if no peer has newer data', old, seen('b', { ...later, index: 9 }), 'act'],
+    [
+      'a member starts if no peer has newer data',
+      old,
+      peerWithDisk('b', { ...later, index: 9 }),
+      'act',
+    ],
     [
       'a member starts if no address has changed',
       old,
-      seen('b', { members: before, index: 20 }),
+      peerWithDisk('b', { members: before, index: 20 }),
       'act',
     ],
     [
       'a node starts if its member was removed',
       old,
-      seen('b', { ...later, members: since.slice(1) }),
+      peerWithDisk('b', { ...later, members: afterMove.slice(1) }),
       'act',
     ],
   ])('%s', (_, disk, other, expected) => {
-    const facts = lifecycleFacts({ ...held('a', disk), peers: [other] });
+    const facts = lifecycleFacts({ ...factsWithDisk('a', disk), peers: [other] });
     expect(decide(facts).kind).toBe(expected);
   });
 
   test('is reported with both addresses and a remedy', () => {
-    const decision = decide(lifecycleFacts({ ...held('b', later), peers: [seen('a', old)] }));
+    const decision = decide(
+      lifecycleFacts({ ...factsWithDisk('b', later), peers: [peerWithDisk('a', old)] }),
+    );
     expect(decision).toMatchObject({
       rule: 'S22',
       reason: expect.stringMatching(

@@ -13,7 +13,7 @@ const known = identity('a', { ...ours, memberId: 'ma' });
 const running = { status: 'running', data: 'readable' } as const;
 const heir = { ...running, clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' };
 
-const sights: readonly [string, Partial<Peer>, boolean][] = [
+const peerCases: readonly [string, Partial<Peer>, boolean][] = [
   ['runs what ours was restored as', heir, true],
   [
     'runs on with what ours was restored from',
@@ -39,7 +39,7 @@ const sights: readonly [string, Partial<Peer>, boolean][] = [
 ];
 
 describe('S15: two clusters with the same origin', () => {
-  test.each(sights)('decides whether a peer is a rival if it %s', (_, changes, expected) => {
+  test.each(peerCases)('decides whether a peer is a rival if it %s', (_, changes, expected) => {
     expect(rivalsOf({ identity: ours, peers: [peer('b', changes)] })).toHaveLength(
       Number(expected),
     );
@@ -54,7 +54,7 @@ describe('S15: two clusters with the same origin', () => {
 });
 
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9 };
-const givenUp = { ...parent, replaces: 'l1' };
+const replacedParent = { ...parent, replaces: 'l1' };
 
 function answer(changes: Partial<Answering> = {}): Answering {
   return {
@@ -62,7 +62,7 @@ function answer(changes: Partial<Answering> = {}): Answering {
     clusterId: 'c2',
     members: [member('b')],
     answering: ['mb'],
-    record: { lineage: 'l2', requiredSize: 3, parent: givenUp },
+    record: { lineage: 'l2', requiredSize: 3, parent: replacedParent },
     ...changes,
   };
 }
@@ -88,26 +88,26 @@ describe('S15: a node whose cluster is still running', () => {
 describe('S15: data of a discarded cluster whose successor currently has no quorum', () => {
   const { clusterId, members, record } = answer();
   const data = { kind: 'readable', member: null } as const;
-  const silent = { kind: 'silent', heir: { clusterId, members, record } } as const;
-  const facts = lifecycleFacts({ identity: known, data, answer: silent });
+  const noQuorumAnswer = { kind: 'silent', heir: { clusterId, members, record } } as const;
+  const facts = lifecycleFacts({ identity: known, data, answer: noQuorumAnswer });
   const supersededBy = { clusterId: 'c2', lineage: 'l2' };
   const copied = { clusterId, members, record: { lineage: 'l2', requiredSize: 3, parent } };
-  const from = { ...givenUp, snapshotId: ownDataId('mc') };
+  const from = { ...replacedParent, snapshotId: ownDataId('mc') };
   const lacking = { clusterId, members, record: { lineage: 'l2', requiredSize: 3, parent: from } };
-  const mate = peer('c', { ...running, ...ours });
+  const runningPeer = peer('c', { ...running, ...ours });
   const serves = 'act restart-existing';
   const asks = 'ask S15';
-  const there = peer('b', { ...heir, status: 'starting', isHeir: true });
+  const successorPeer = peer('b', { ...heir, status: 'starting', isHeir: true });
 
   test.each<readonly [string, Partial<LifecycleFacts>, string]>([
     ['is not served', {}, asks],
     [
       'is not served, and no operator is needed while the successor is present',
-      { peers: [there] },
+      { peers: [successorPeer] },
       'wait S15',
     ],
     ['is still served by a running etcd, which is probed first', { adoptedPid: 7 }, serves],
-    ['is served if other members of our cluster have quorum', { peers: [mate] }, serves],
+    ['is served if other members of our cluster have quorum', { peers: [runningPeer] }, serves],
     [
       'is served if our cluster resisted the successor',
       { identity: { ...known, withstood: ['l2'] } },
@@ -144,26 +144,30 @@ describe('S15: data of a discarded cluster whose successor currently has no quor
       {
         identity: { ...known, supersededBy },
         order: { kind: 'rebuild', snapshotId: null, lineage: 'l1' },
-        peers: [there],
+        peers: [successorPeer],
       },
       'act restore-from-snapshot',
     ],
   ])('%s', (_, changes, expected) => {
     const decision = decide({ ...facts, ...changes });
-    const told = decision.kind === 'act' ? decision.path : decision.rule;
-    expect(`${decision.kind} ${told}`).toBe(expected);
+    const pathOrRule = decision.kind === 'act' ? decision.path : decision.rule;
+    expect(`${decision.kind} ${pathOrRule}`).toBe(expected);
   });
 
   test('S28: only advises new certificates if the handshake with the successor fails', () => {
-    const waiting = { ...facts, identity: { ...known, supersededBy }, peers: [there, peer('x')] };
-    const distrusting = ({ clientUrl }: { readonly clientUrl: string }) =>
+    const waiting = {
+      ...facts,
+      identity: { ...known, supersededBy },
+      peers: [successorPeer, peer('x')],
+    };
+    const decideDistrusting = ({ clientUrl }: { readonly clientUrl: string }) =>
       decide({ ...waiting, answer: { kind: 'silent', distrusted: [clientUrl] } });
-    expect(distrusting(there)).toMatchObject({
+    expect(decideDistrusting(successorPeer)).toMatchObject({
       kind: 'wait',
       rule: 'S15',
       remedies: [{ action: 'replace-certificates', text: expect.stringContaining('--ca-cert') }],
     });
-    expect(distrusting(peer('x'))).toMatchObject({
+    expect(decideDistrusting(peer('x'))).toMatchObject({
       remedies: [{ action: 'start-members' }, { args: ['recover', '--source', 'this-node'] }],
     });
   });

@@ -15,15 +15,20 @@ import {
 } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
-const heirs = {
+const successorFields = {
   status: 'running',
   data: 'readable',
   clusterId: 'c2',
   lineage: 'l2',
   parentLineage: 'l1',
 } as const;
-const heir = peer('b', heirs);
-const mate = peer('c', { status: 'running', data: 'readable', clusterId: 'c1', lineage: 'l1' });
+const heir = peer('b', successorFields);
+const runningPeer = peer('c', {
+  status: 'running',
+  data: 'readable',
+  clusterId: 'c1',
+  lineage: 'l1',
+});
 const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' };
 const rebuilt: ClusterAnswer = {
   kind: 'answers',
@@ -33,18 +38,18 @@ const rebuilt: ClusterAnswer = {
   record: { lineage: 'l2', requiredSize: 3, parent },
 };
 
-function voterBesideHeir(): ChartRun {
+function voterWithSuccessor(): ChartRun {
   const members = ['a', 'b', 'c'].map((name) => member(name));
   return settledVoter()
     .send(observed(0, { members, statuses: statuses('a', 'c') }))
-    .send({ type: 'gossip.changed', atMs: 0, peers: [heir, mate] })
+    .send({ type: 'gossip.changed', atMs: 0, peers: [heir, runningPeer] })
     .elapse('hearsay');
 }
 
 function reportOf(run: ChartRun) {
   const clock = { nowMs: () => 0, wallTime: () => new Date(0) };
   const ages = { stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 0 };
-  const around = {
+  const inputs = {
     processId: 1,
     warnings: [],
     certificates: [],
@@ -53,26 +58,30 @@ function reportOf(run: ChartRun) {
     clock,
     ...ages,
   };
-  return statusReport(run.snapshot, around);
+  return statusReport(run.snapshot, inputs);
 }
 
 const warningsOf = (run: ChartRun) => reportOf(run).warnings.join('\n');
 
 describe('S15: a second cluster with the same origin', () => {
   test('is reported and probed while ours keeps running', () => {
-    const run = voterBesideHeir();
+    const run = voterWithSuccessor();
     expect(run.state).toContain('succession.disputed');
     expect(run.running).toContain('surveyRivals');
     expect(warningsOf(run)).toMatch(
       /another cluster of the same origin is running.*b \(cluster c2\)/,
     );
-    run.send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: [runningPeer] });
     expect(run.state).toContain('succession.recent');
     expect(warningsOf(run)).toBe('');
   });
 
   test('that appeared before our members were known is probed once they are', () => {
-    const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [heir, mate] });
+    const run = settledVoter().send({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [heir, runningPeer],
+    });
     expect(run.running).not.toContain('surveyRivals');
     const members = ['a', 'b', 'c'].map((name) => member(name));
     run.send(observed(0, { members, statuses: statuses('a', 'c') }));
@@ -83,17 +92,25 @@ describe('S15: a second cluster with the same origin', () => {
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const run = settledVoter()
       .send(observed(0, { members, statuses: statuses('a', 'c') }))
-      .send({ type: 'gossip.changed', atMs: 0, peers: [heir, mate] })
-      .send({ type: 'gossip.changed', atMs: 0, peers: [heir, { ...mate, withstands: true }] });
+      .send({ type: 'gossip.changed', atMs: 0, peers: [heir, runningPeer] })
+      .send({
+        type: 'gossip.changed',
+        atMs: 0,
+        peers: [heir, { ...runningPeer, withstands: true }],
+      });
     expect(run.input('writeIdentity', 'rememberRival').identity.withstood).toEqual(['l2']);
-    const late = voterBesideHeir();
+    const late = voterWithSuccessor();
     expect(late.state).toContain('succession.disputed');
-    late.send({ type: 'gossip.changed', atMs: 0, peers: [heir, { ...mate, withstands: true }] });
+    late.send({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [heir, { ...runningPeer, withstands: true }],
+    });
     expect(late.state).toContain('succession.withstanding');
   });
 
   test('stops our etcd if it confirms, at a member’s address, that it replaced ours', () => {
-    const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
+    const run = voterWithSuccessor().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     expect(run.state).toBe('active.yielding');
     expect(reportOf(run).next).toMatch(/^stop etcd on this node/);
     run.done('stopEtcd', null, 'endReplacedEtcd');
@@ -117,7 +134,7 @@ describe('S15: a second cluster with the same origin', () => {
   });
 
   test('is no longer awaited once we have joined it, because it may be replaced in turn', () => {
-    const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
+    const run = voterWithSuccessor().send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
     run.done('stopEtcd', null, 'endReplacedEtcd');
     const members = [member('a'), member('b')];
     run.done('addLearner', { kind: 'done', clusterId: 'c2', members, memberId: 'ma' });
@@ -150,10 +167,18 @@ describe('S15: a second cluster with the same origin', () => {
   });
 
   describe('that currently has no quorum', () => {
-    const silent = { kind: 'silent', heir: rebuilt } as const;
-    const surveyed: NodeEvent = { type: 'cluster.surveyed', atMs: 0, answer: silent };
-    const atRest = peer('x', { ...heirs, status: 'starting', isHeir: true });
-    const meeting: NodeEvent = { type: 'gossip.changed', atMs: 0, peers: [atRest] };
+    const noQuorumAnswer = { kind: 'silent', heir: rebuilt } as const;
+    const surveyed: NodeEvent = { type: 'cluster.surveyed', atMs: 0, answer: noQuorumAnswer };
+    const successorWithoutQuorum = peer('x', {
+      ...successorFields,
+      status: 'starting',
+      isHeir: true,
+    });
+    const successorAppears: NodeEvent = {
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [successorWithoutQuorum],
+    };
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const seen = observed(0, { members, statuses: statuses('a', 'c') });
     const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
@@ -183,7 +208,7 @@ describe('S15: a second cluster with the same origin', () => {
     });
 
     test('also stops our etcd if other old members have given it quorum', () => {
-      const run = settledVoter().send(seen).send(meeting).elapse('hearsay');
+      const run = settledVoter().send(seen).send(successorAppears).elapse('hearsay');
       expect(run.state).toContain('succession.disputed');
       expect(warningsOf(run)).toContain('will accept writes once it has quorum');
       expect(run.send(surveyed).state).toBe('active.yielding');
@@ -192,18 +217,21 @@ describe('S15: a second cluster with the same origin', () => {
     test('is still awaited after a restart, even if no peer announces it', () => {
       const run = restarted({ supersededBy });
       expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S15' });
-      expect(run.send(meeting).context.decision).toMatchObject({ kind: 'wait', rule: 'S15' });
+      expect(run.send(successorAppears).context.decision).toMatchObject({
+        kind: 'wait',
+        rule: 'S15',
+      });
     });
 
     test('is no longer awaited if an operator rebuilds our cluster', () => {
       const order = { kind: 'rebuild', snapshotId: null, lineage: 'l1' } as const;
-      const run = restarted({ supersededBy }).send(meeting);
+      const run = restarted({ supersededBy }).send(successorAppears);
       run.send({ type: 'operator.restore.requested', order });
       expect(run.state).toContain('active.restoringFromSnapshot');
     });
 
     test('does not make us step down if ours had quorum before it appeared', () => {
-      const run = settledVoter().send(seen).elapse('establishment').send(meeting);
+      const run = settledVoter().send(seen).elapse('establishment').send(successorAppears);
       expect(run.state).toContain('succession.withstanding');
       const { identity: own } = run.input('writeIdentity', 'rememberRival');
       expect(own.withstood).toEqual(['l2']);
@@ -228,21 +256,28 @@ describe('S15: a second cluster with the same origin', () => {
   describe('that was built while ours had quorum', () => {
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const seen = observed(0, { members, statuses: statuses('a', 'c') });
-    const missed = (forMs: number) => observed(forMs, { members, statuses: statuses('a', 'c') });
+    const unreachableFor = (forMs: number) =>
+      observed(forMs, { members, statuses: statuses('a', 'c') });
     const established = () =>
-      settledVoter().send(seen).elapse('establishment').send(missed(rebuildMs));
-    const meeting: NodeEvent = { type: 'gossip.changed', atMs: 0, peers: [heir, mate] };
+      settledVoter().send(seen).elapse('establishment').send(unreachableFor(rebuildMs));
+    const successorAppears: NodeEvent = {
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [heir, runningPeer],
+    };
 
     test('does not make us step down, and that is recorded on disk', () => {
-      const run = established().send(meeting);
+      const run = established().send(successorAppears);
       const { identity } = run.input('writeIdentity', 'rememberRival');
       expect(identity.withstood).toEqual(['l2']);
       run.done('writeIdentity', identity, 'rememberRival');
       run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
       expect(run.state).toContain('succession.contested');
       expect(run.snapshot.hasTag('waitsForOperator')).toBe(true);
-      expect(run.send({ ...meeting, peers: [mate] }).state).toContain('succession.recent');
-      expect(run.send(meeting).state).toContain('succession.contested');
+      expect(run.send({ ...successorAppears, peers: [runningPeer] }).state).toContain(
+        'succession.recent',
+      );
+      expect(run.send(successorAppears).state).toContain('succession.contested');
     });
 
     test('is timed from when ours gained quorum, not from when its etcd started', () => {
@@ -256,38 +291,38 @@ describe('S15: a second cluster with the same origin', () => {
     });
 
     test('is contested after an e2d restart, even if seen before our members are known', () => {
-      const run = settledVoter(settings(), { withstood: ['l2'] }).send(meeting);
+      const run = settledVoter(settings(), { withstood: ['l2'] }).send(successorAppears);
       expect(run.state).toContain('succession.recent');
       expect(run.send(seen).state).toContain('succession.contested');
     });
 
     test('does not make us step down even if that cannot be recorded', () => {
-      const run = established().send(meeting).fails('rememberRival', 'EIO');
+      const run = established().send(successorAppears).fails('rememberRival', 'EIO');
       expect(run.state).toContain('succession.contested');
     });
 
     test('S17: is accepted by a suspended machine that missed its source only briefly', () => {
-      const whole = observed(0, { members, statuses: statuses('a', 'b', 'c') });
-      const run = settledVoter().send(whole).elapse('establishment');
-      run.send(missed(1_000)).send(missed(rebuildMs));
-      expect(run.send(meeting).state).toContain('succession.heard');
+      const allHealthy = observed(0, { members, statuses: statuses('a', 'b', 'c') });
+      const run = settledVoter().send(allHealthy).elapse('establishment');
+      run.send(unreachableFor(1_000)).send(unreachableFor(rebuildMs));
+      expect(run.send(successorAppears).state).toContain('succession.heard');
       expect(run.elapse('hearsay').running).toContain('surveyRivals');
       run.send({ type: 'cluster.surveyed', atMs: 0, answer: rebuilt });
       expect(run.state).toBe('active.yielding');
     });
 
     test('does not make us step down if it runs on none of our members', () => {
-      const copy = peer('x', heirs);
+      const copy = peer('x', successorFields);
       const run = settledVoter()
         .send(observed(0, { members, statuses: statuses('a', 'b', 'c') }))
         .elapse('establishment')
-        .send({ type: 'gossip.changed', atMs: 0, peers: [copy, mate] });
+        .send({ type: 'gossip.changed', atMs: 0, peers: [copy, runningPeer] });
       expect(run.state).toContain('succession.withstanding');
     });
 
     test('S17: is still treated as a possible successor by a node that was stalled', () => {
       const run = established().send({ type: 'loop.delayed', atMs: 0, delayMs: 60_000 });
-      expect(run.send(meeting).elapse('hearsay').state).toContain('succession.disputed');
+      expect(run.send(successorAppears).elapse('hearsay').state).toContain('succession.disputed');
     });
 
     test('S17: is timed from the end of a stall, not from before it', () => {
@@ -306,15 +341,15 @@ describe('S15: a second cluster with the same origin', () => {
       const run = established()
         .send(probed({ linearizable: fault }))
         .send(probed());
-      expect(run.send(meeting).elapse('hearsay').state).toContain('succession.disputed');
+      expect(run.send(successorAppears).elapse('hearsay').state).toContain('succession.disputed');
     });
   });
 
   test('C4: does not stop our etcd on gossip alone, or if its origin turns out to differ', () => {
-    const run = voterBesideHeir();
+    const run = voterWithSuccessor();
     const other = { ...parent, lineage: 'l9', replaces: 'l9' };
-    const stranger = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: other } };
-    run.send({ type: 'cluster.surveyed', atMs: 0, answer: stranger });
+    const unrelated = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: other } };
+    run.send({ type: 'cluster.surveyed', atMs: 0, answer: unrelated });
     expect(run.state).toContain('succession.disputed');
     expect(run.context.pid).toBe(7);
   });
@@ -323,7 +358,7 @@ describe('S15: a second cluster with the same origin', () => {
     const { replaces: _, ...from } = parent;
     const copy = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: from } };
     const elsewhere = { ...copy, via: 'http://elsewhere:2379' };
-    const run = voterBesideHeir().send({ type: 'cluster.surveyed', atMs: 0, answer: elsewhere });
+    const run = voterWithSuccessor().send({ type: 'cluster.surveyed', atMs: 0, answer: elsewhere });
     expect(run.state).toBe('active.yielding');
     run.done('stopEtcd', null, 'endReplacedEtcd');
     expect(run.state).toContain('active.deciding.awaitingOperator');

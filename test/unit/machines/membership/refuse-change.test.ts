@@ -113,21 +113,21 @@ describe('S10: without the lock, which a full database cannot take', () => {
 });
 
 describe('S14: additions that never finish', () => {
-  const vain = (count: number, name: string) => ({
+  const failedAdditions = (count: number, name: string) => ({
     members: twoMembers,
     unfinishedAdditions: Array.from({ length: count }, () => peerUrlOf(name)),
   });
 
   test('are capped for each address', () => {
-    expect(refusedBy(addC, vain(11, 'c'))).toBeNull();
-    expect(refusedBy(addC, vain(12, 'c'))).toBe('S14');
-    expect(refusedBy(addC, vain(12, 'd'))).toBeNull();
+    expect(refusedBy(addC, failedAdditions(11, 'c'))).toBeNull();
+    expect(refusedBy(addC, failedAdditions(12, 'c'))).toBe('S14');
+    expect(refusedBy(addC, failedAdditions(12, 'd'))).toBeNull();
   });
 
   test('have their own cap, so nodes can join even if removals are disabled', () => {
     const noRemovals = { maxRemovalsPerHour: 0 };
-    expect(refusedBy(addC, vain(0, 'c'), noRemovals)).toBeNull();
-    expect(refusedBy(addC, vain(12, 'c'), noRemovals)).toBe('S14');
+    expect(refusedBy(addC, failedAdditions(0, 'c'), noRemovals)).toBeNull();
+    expect(refusedBy(addC, failedAdditions(12, 'c'), noRemovals)).toBe('S14');
   });
 });
 
@@ -164,8 +164,8 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, { raft: null, isTerminated: true })).toBeNull();
     const following = { raft: raftSamples({ mc: 1_002 }), isTerminated: true };
     expect(refusedBy(gone, following)).toBe('S11');
-    const silentForOne = { peers: [peer('b', { status: 'running' })], isTerminated: true };
-    expect(refusedBy(gone, silentForOne)).toBe('S11');
+    const unconfirmedByPeer = { peers: [peer('b', { status: 'running' })], isTerminated: true };
+    expect(refusedBy(gone, unconfirmedByPeer)).toBe('S11');
   });
 
   test('is refused until the evidence has held for the whole timeout', () => {
@@ -189,7 +189,7 @@ describe('S11: removal', () => {
     [1, 1, false],
   ])(
     'of one of %i voters, %i of them healthy, preserves fault tolerance: %s',
-    (voters, healthy, keeps) => {
+    (voters, healthy, keepsMargin) => {
       const names = ['a', 'b', 'c', 'd', 'e'].slice(0, voters);
       const target = member(names.at(-1) ?? 'a');
       const seen = {
@@ -197,7 +197,7 @@ describe('S11: removal', () => {
         statuses: statuses(...names.slice(0, healthy)),
         peers: [],
       };
-      expect(refuseLostMargin(target, seen) === null).toBe(keeps);
+      expect(refuseLostMargin(target, seen) === null).toBe(keepsMargin);
     },
   );
 
@@ -221,46 +221,50 @@ describe('S11: removal', () => {
       .map((name) => peer(name, { status: 'running', unreachable: ['mc', 'me'] })),
     requiredSize: size,
   });
-  const beside = (changes: Partial<Peer>, name = 'd') => ({
+  const withSpare = (changes: Partial<Peer>, name = 'd') => ({
     peers: [witness, peer(name, changes)],
   });
 
   test.each<[string, boolean, Partial<ClusterEvidence>]>([
     ['without a replacement', false, { peers: [witness] }],
     ['whose machine is terminated', false, { peers: [witness], raft: null, isTerminated: true }],
-    ['beside a new node', true, beside({})],
-    ['when a new node has its address', true, beside({ peerUrl: peerUrlOf('c') })],
-    ['that lost its data and has a new address', true, beside({ peerUrl: 'http://d:2380' }, 'c')],
+    ['beside a new node', true, withSpare({})],
+    ['when a new node has its address', true, withSpare({ peerUrl: peerUrlOf('c') })],
+    [
+      'that lost its data and has a new address',
+      true,
+      withSpare({ peerUrl: 'http://d:2380' }, 'c'),
+    ],
     [
       'when a former member waits with its old data',
       true,
-      beside({ data: 'readable', clusterId: 'c1' }),
+      withSpare({ data: 'readable', clusterId: 'c1' }),
     ],
-    ['when the only candidate is for another cluster', false, beside({ requiredSize: 5 })],
+    ['when the only candidate is for another cluster', false, withSpare({ requiredSize: 5 })],
     [
       'when a new node is configured for an earlier size of the cluster',
       true,
-      { ...beside({ requiredSize: 5 }), formerSizes: [5] },
+      { ...withSpare({ requiredSize: 5 }), formerSizes: [5] },
     ],
     [
       'whose own machine was restarted with another size',
       true,
-      beside({ requiredSize: 5, wasMember: true, lostMember: 'mc' }),
+      withSpare({ requiredSize: 5, wasMember: true, lostMember: 'mc' }),
     ],
     [
       'when the only candidate is pinned to an incompatible etcd',
       false,
-      beside({ etcdVersion: '3.5.26', etcdIsNamed: true }),
+      withSpare({ etcdVersion: '3.5.26', etcdIsNamed: true }),
     ],
-    ['when a node can download a compatible etcd', true, beside({ etcdVersion: '3.5.26' })],
-    ['when a node is pinned to this etcd version', true, beside({ etcdIsNamed: true })],
-    ['when the only candidate is dead', false, beside({ liveness: 'failed' })],
-    ['when the only candidate may have data', false, beside({ data: 'unknown' })],
-    ['when the only candidate waits for an operator', false, beside({ needsOperator: true })],
+    ['when a node can download a compatible etcd', true, withSpare({ etcdVersion: '3.5.26' })],
+    ['when a node is pinned to this etcd version', true, withSpare({ etcdIsNamed: true })],
+    ['when the only candidate is dead', false, withSpare({ liveness: 'failed' })],
+    ['when the only candidate may have data', false, withSpare({ data: 'unknown' })],
+    ['when the only candidate waits for an operator', false, withSpare({ needsOperator: true })],
     [
       'when a copy of its own disk waits for an operator',
       true,
-      beside(
+      withSpare(
         { needsOperator: true, mayBeCopy: true, data: 'readable', peerUrl: 'http://d:2380' },
         'c',
       ),
@@ -268,17 +272,17 @@ describe('S11: removal', () => {
     [
       'when the only candidate was asked to leave',
       false,
-      { ...beside({ data: 'readable' }), leaving: [{ id: 'mx', name: 'd' }] },
+      { ...withSpare({ data: 'readable' }), leaving: [{ id: 'mx', name: 'd' }] },
     ],
     [
       'when the only candidate uses another URL scheme',
       false,
-      beside({ peerUrl: 'https://d:2380' }),
+      withSpare({ peerUrl: 'https://d:2380' }),
     ],
     [
       'when the only candidate has the name of another member',
       false,
-      beside({ peerUrl: 'http://d:2380' }, 'a'),
+      withSpare({ peerUrl: 'http://d:2380' }, 'a'),
     ],
     ['in a cluster of four', true, voters(4, 'a', 'b', 'd')],
     ['in a cluster of five', false, voters(5, 'a', 'b', 'd', 'e')],
@@ -378,8 +382,8 @@ describe('a voter whose client port is unreachable from this node only', () => {
   });
 
   test('does not count if it responds and has no leader', () => {
-    const lone = { ...hidden.statuses, ma: status('a', { leaderId: null }) };
-    expect(refusedBy(addC, { ...hidden, members: twoMembers, statuses: lone })).toBe('S11');
+    const leaderless = { ...hidden.statuses, ma: status('a', { leaderId: null }) };
+    expect(refusedBy(addC, { ...hidden, members: twoMembers, statuses: leaderless })).toBe('S11');
   });
 
   test('S13: does not block a promotion, because followers also know the commit index', () => {

@@ -8,7 +8,7 @@ import { evidence, member, peerUrlOf, policy, status } from '../../../support/bu
 
 const old = '3.5.16';
 
-function sight(version: string, changes: Parameters<typeof status>[1] = {}) {
+function observation(version: string, changes: Parameters<typeof status>[1] = {}) {
   return {
     members: ['a', 'b', 'c'].map((name) => member(name)),
     statuses: {
@@ -29,20 +29,20 @@ describe('S23: a defragmentation', () => {
   const lagging = { raftAppliedIndex: 1_000 };
 
   test.each([
-    ['members that keep up', sight(old)],
-    ['a version that fixes the bug', sight('3.5.23', lagging)],
+    ['members that keep up', observation(old)],
+    ['a version that fixes the bug', observation('3.5.23', lagging)],
   ])('is allowed with %s', (_, seen) => {
     expect(refuseDefragmentation(seen)).toBeNull();
   });
 
   test('waits for a member that may receive a snapshot', () => {
-    expect(refuseDefragmentation(sight(old, lagging))).toMatchObject({
+    expect(refuseDefragmentation(observation(old, lagging))).toMatchObject({
       rule: 'S23',
       sentence: expect.stringMatching(
         /^c may be receiving a snapshot, .* defragmentation corrupts the data of a member/,
       ),
     });
-    const { members, ...seen } = sight(old);
+    const { members, ...seen } = observation(old);
     const joining = [...members, member('d', { learner: true })];
     expect(refuseDefragmentation({ ...seen, members: joining })?.sentence).toContain(
       'd may be receiving a snapshot',
@@ -57,7 +57,7 @@ describe('S23: a defragmentation', () => {
 describe('S23: the peer URLs of a learner', () => {
   const learner = member('c', { learner: true });
   const refuse = (version: string, kind: 'move' | 'relist') => {
-    const { members, statuses } = sight(version, { learner: true });
+    const { members, statuses } = observation(version, { learner: true });
     const facts = evidence({ members: [...members.slice(0, 2), learner], statuses });
     const change =
       kind === 'move'
@@ -78,7 +78,7 @@ describe('S23: the peer URLs of a learner', () => {
 });
 
 test('S23: explains that etcd refused an addition because another member is down', () => {
-  const seen = sight(old);
+  const seen = observation(old);
   expect(whyNoAddition(seen)).toBeNull();
   const { mc: _, ...statuses } = seen.statuses;
   expect(whyNoAddition({ ...seen, statuses })).toMatch(

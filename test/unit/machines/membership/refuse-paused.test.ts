@@ -46,17 +46,17 @@ test.each<MembershipChange>([
 });
 
 test('S14: in a paused cluster no etcd is restarted', () => {
-  const well = {
+  const healthy = {
     statuses: statuses('a', 'b', 'c'),
     peers: [peer('b', { status: 'running' }), peer('c', { status: 'running' })],
   };
-  expect(refuseRestart(evidence(well))).toBeNull();
-  expect(refuseRestart(evidence({ ...well, pause }))).toMatchObject({ rule: 'S14' });
+  expect(refuseRestart(evidence(healthy))).toBeNull();
+  expect(refuseRestart(evidence({ ...healthy, pause }))).toMatchObject({ rule: 'S14' });
 });
 
 test('S1: an unreadable pause record still pauses the cluster', () => {
-  const unread = { by: null, why: null };
-  expect(refuseChange(gone, evidence({ pause: unread }), policy)).toMatchObject({
+  const unreadablePause = { by: null, why: null };
+  expect(refuseChange(gone, evidence({ pause: unreadablePause }), policy)).toMatchObject({
     sentence: 'the cluster is paused by an unknown operator (reason unreadable)',
   });
 });

@@ -3,13 +3,13 @@ import type { ClusterEvidence } from '../../../../machines/membership/evidence.t
 import { refuseRestart } from '../../../../machines/membership/refuse-restart.ts';
 import { evidence, member, peer, status, statuses } from '../../../support/builders.ts';
 
-const well: Partial<ClusterEvidence> = {
+const healthy: Partial<ClusterEvidence> = {
   statuses: statuses('a', 'b', 'c'),
   peers: [peer('b', { status: 'running' }), peer('c', { status: 'running' })],
 };
 
 function refusalFor(changes: Partial<ClusterEvidence>, trustedAnew: readonly string[] = []) {
-  return refuseRestart(evidence({ ...well, ...changes }), { refusal: null, trustedAnew });
+  return refuseRestart(evidence({ ...healthy, ...changes }), { refusal: null, trustedAnew });
 }
 
 describe('a member is restarted', () => {

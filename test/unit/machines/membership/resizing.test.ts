@@ -28,8 +28,11 @@ function leaderOf(members: readonly string[], known: Partial<Identity>, snapshot
     );
 }
 
-const hears = (run: ChartRun, size: Omit<RecordedDesiredState, 'lineage'>, lineage = 'l1') =>
-  run.send(probed({ size: { lineage, ...size } }));
+const probeDesiredState = (
+  run: ChartRun,
+  size: Omit<RecordedDesiredState, 'lineage'>,
+  lineage = 'l1',
+) => run.send(probed({ size: { lineage, ...size } }));
 
 describe('S25: a node configured to leave the cluster on exit', () => {
   const leaving = () => {
@@ -54,7 +57,7 @@ describe('S25: a node configured to leave the cluster on exit', () => {
 
 describe('S25: a request to change the membership', () => {
   test('is read from the cluster record and saved to disk', () => {
-    const run = hears(leaderOf(names, {}), { requiredSize: 3, wantedSize: 5 });
+    const run = probeDesiredState(leaderOf(names, {}), { requiredSize: 3, wantedSize: 5 });
     expect(run.state).toContain('standing.settling');
     run.done('recordCluster', { lineage: 'l1', requiredSize: 3, wantedSize: 5 });
     const { identity } = run.input('writeIdentity', 'rememberIdentity');
@@ -65,7 +68,7 @@ describe('S25: a request to change the membership', () => {
 
   test('that a node made on exit is withdrawn when the node runs again', () => {
     const leaving = [{ id: 'ma', name: 'a', mayReturn: true, isEnding: true }] as const;
-    const run = hears(leaderOf(names, {}), { requiredSize: 3, leaving });
+    const run = probeDesiredState(leaderOf(names, {}), { requiredSize: 3, leaving });
     run
       .done('recordCluster', { lineage: 'l1', requiredSize: 3, leaving })
       .writes('rememberIdentity');
@@ -75,19 +78,19 @@ describe('S25: a request to change the membership', () => {
   });
 
   test('is ignored if it belongs to another lineage', () => {
-    const run = hears(leaderOf(names, {}), { requiredSize: 5 }, 'l9');
+    const run = probeDesiredState(leaderOf(names, {}), { requiredSize: 5 }, 'l9');
     expect(run.state).toContain('standing.voting');
   });
 
   test('is ignored if it is older than the latest one, even when written back', () => {
-    const run = hears(leaderOf(names, { edition: 7 }), {
+    const run = probeDesiredState(leaderOf(names, { edition: 7 }), {
       requiredSize: 3,
       wantedSize: 1,
       edition: 6,
     });
     expect(run.state).toContain('standing.voting');
     expect(run.input('keepRecord').record).toMatchObject({ requiredSize: 3, edition: 7 });
-    hears(run, { requiredSize: 3, wantedSize: 1, edition: 8 });
+    probeDesiredState(run, { requiredSize: 3, wantedSize: 1, edition: 8 });
     expect(run.state).toContain('standing.settling');
   });
 
@@ -98,10 +101,10 @@ describe('S25: a request to change the membership', () => {
       change: { kind: 'remove', memberId: 'mb', ground: { kind: 'ordered' } },
       reason: { rule: 'S25' },
     });
-    const backed = leaderOf(five, { requiredSize: 5, wantedSize: 3 }, true);
-    expect(backed.state).toContain('membership.securing');
-    backed.fails('secureBeforeRemoval');
-    expect(backed.running).toContain('remove');
+    const withBackupStore = leaderOf(five, { requiredSize: 5, wantedSize: 3 }, true);
+    expect(withBackupStore.state).toContain('membership.securing');
+    withBackupStore.fails('secureBeforeRemoval');
+    expect(withBackupStore.running).toContain('remove');
   });
 
   test('removes a member in the same zone as this node', () => {
@@ -125,7 +128,10 @@ describe('S25: a request to change the membership', () => {
     expect(run.input('concludeSize')).toMatchObject({ size: 3 });
     run.done('concludeSize', null);
     expect(run.state).toContain('membership.cooldown');
-    hears(run, { requiredSize: 3 }).done('recordCluster', { lineage: 'l1', requiredSize: 3 });
+    probeDesiredState(run, { requiredSize: 3 }).done('recordCluster', {
+      lineage: 'l1',
+      requiredSize: 3,
+    });
     run.done(
       'writeIdentity',
       run.input('writeIdentity', 'rememberIdentity').identity,
@@ -141,8 +147,8 @@ describe('S25: a request to change the membership', () => {
     const run = leaderOf(names, { requiredSize: 5, wantedSize: 3 });
     run.done('concludeSize', null);
     const seen = { members: names.map((name) => member(name)), statuses: statuses('a', 'b') };
-    const mate = peer('b', { status: 'running', unreachable: ['mc'] });
-    run.send({ type: 'gossip.changed', atMs: 0, peers: [mate] });
+    const witness = peer('b', { status: 'running', unreachable: ['mc'] });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: [witness] });
     run.send(observed(1_000, seen)).elapse('membershipCooldown');
     expect(run.context.suspicions).toHaveLength(1);
     expect(run.running).toContain('concludeSize');
@@ -178,7 +184,10 @@ describe('S25: a request to change the membership', () => {
   });
 
   test('makes a single node connect to its peers first', () => {
-    const run = hears(leaderOf(['a'], { requiredSize: 1 }), { requiredSize: 1, wantedSize: 3 });
+    const run = probeDesiredState(leaderOf(['a'], { requiredSize: 1 }), {
+      requiredSize: 1,
+      wantedSize: 3,
+    });
     run.done('recordCluster', { lineage: 'l1', requiredSize: 1, wantedSize: 3 });
     run.done(
       'writeIdentity',

@@ -13,11 +13,11 @@ const names = ['a', 'b', 'c', 'd', 'e'];
 const five = names.map((name) => member(name));
 const node = (name: string, more = {}) =>
   peer(name, { status: 'running', data: 'readable', ...more });
-const mates = names.slice(1).map((name) => node(name));
+const runningPeers = names.slice(1).map((name) => node(name));
 const healthy = {
   members: five,
   statuses: statuses(...names),
-  peers: mates,
+  peers: runningPeers,
   requiredSize: 5,
   wantedSize: 3,
   raft: null,
@@ -47,7 +47,7 @@ describe('S25: the member that leaves a shrinking cluster', () => {
       'c',
       {
         statuses: { ...statuses('a', 'b', 'd', 'e'), md: behind },
-        peers: mates.filter(({ name }) => name !== 'c'),
+        peers: runningPeers.filter(({ name }) => name !== 'c'),
       },
     ],
     [
@@ -84,7 +84,7 @@ describe('S25: the member that leaves a shrinking cluster', () => {
         wantedSize: 5,
         leaving: [{ id: 'mc', name: 'c' }],
         statuses: statuses('a', 'b', 'c', 'd'),
-        peers: mates.filter(({ name }) => name !== 'e'),
+        peers: runningPeers.filter(({ name }) => name !== 'e'),
       },
     ],
     [
@@ -100,7 +100,7 @@ describe('S25: the member that leaves a shrinking cluster', () => {
         wantedSize: 5,
         members: five.slice(0, 4),
         leaving: [{ ...replaced('c'), isEnding: true }],
-        peers: mates.map((one) => (one.name === 'c' ? { ...one, status: 'stopping' } : one)),
+        peers: runningPeers.map((one) => (one.name === 'c' ? { ...one, status: 'stopping' } : one)),
       },
     ],
     [
@@ -155,28 +155,31 @@ test('S13: a single-member cluster grows only when two more nodes are available'
   const add = { kind: 'addLearner', peerUrl: 'http://b:2380' } as const;
   const one = { ...healthy, members: [member('a')], statuses: statuses('a') };
   const leader = node('a');
-  const seeking = (name: string) => peer(name, { status: 'surveying' });
+  const waitingNode = (name: string) => peer(name, { status: 'surveying' });
   const refusal = (peers: readonly Peer[], wantedSize = 3) =>
     refuseChange(add, evidence({ ...one, peers, requiredSize: 1, wantedSize }), policy);
-  expect(refusal([leader, seeking('b')])?.sentence).toContain(
+  expect(refusal([leader, waitingNode('b')])?.sentence).toContain(
     'waiting for a third node before growing',
   );
-  expect(refusal([leader, seeking('b'), seeking('c')])).toBeNull();
-  const forAnother = { ...seeking('c'), requiredSize: 5 };
-  expect(refusal([leader, seeking('b'), forAnother])?.rule, 'S22').toBe('S13');
-  const asking = peer('c', { status: 'starting' });
-  expect(refusal([leader, seeking('b'), asking]), 'it may ask at the same time').toBeNull();
+  expect(refusal([leader, waitingNode('b'), waitingNode('c')])).toBeNull();
+  const forAnother = { ...waitingNode('c'), requiredSize: 5 };
+  expect(refusal([leader, waitingNode('b'), forAnother])?.rule, 'S22').toBe('S13');
+  const startingNode = peer('c', { status: 'starting' });
+  expect(
+    refusal([leader, waitingNode('b'), startingNode]),
+    'it may ask at the same time',
+  ).toBeNull();
 });
 
 describe('the resize plan', () => {
-  const shortly = (changes: Partial<typeof healthy>, standingBy: readonly string[] = []) =>
+  const planSteps = (changes: Partial<typeof healthy>, standingBy: readonly string[] = []) =>
     planSize({ ...healthy, ...changes }, standingBy).steps.map(
       ({ kind, name, members, margin }) => `${name} ${kind}: ${members}, ${margin}`,
     );
 
   test('lists the joining nodes and the fault tolerance after each step', () => {
     const one = { members: [member('a')], statuses: statuses('a'), peers: [], wantedSize: 5 };
-    expect(shortly(one, ['b', 'c', 'd'])).toEqual([
+    expect(planSteps(one, ['b', 'c', 'd'])).toEqual([
       'b joins: 2, 0',
       'c joins: 3, 1',
       'd joins: 4, 1',
@@ -185,8 +188,8 @@ describe('the resize plan', () => {
   });
 
   test('lists the leaving members', () => {
-    expect(shortly({})).toEqual(['b leaves: 4, 1', 'c leaves: 3, 1']);
-    expect(shortly({ wantedSize: 1 })).toHaveLength(4);
-    expect(shortly({ wantedSize: 5 })).toEqual([]);
+    expect(planSteps({})).toEqual(['b leaves: 4, 1', 'c leaves: 3, 1']);
+    expect(planSteps({ wantedSize: 1 })).toHaveLength(4);
+    expect(planSteps({ wantedSize: 5 })).toEqual([]);
   });
 });

@@ -76,14 +76,14 @@ describe('members without an e2d', () => {
     members: [own, other, learner].flatMap((one) => one ?? []),
     peers: degraded.peers.map((one) => ({ ...one, peerUrl: 'http://m2:2380' })).slice(0, 1),
   };
-  const among = (changes: Partial<typeof report>) =>
+  const namesWithoutE2d = (changes: Partial<typeof report>) =>
     membersWithoutE2d({ ...report, ...changes }).map(({ name }) => name);
 
   test('are those that respond but have no live node in gossip', () => {
-    expect(among({ peers: [] })).toEqual(['m2']);
-    expect(among({ peers: report.peers.map((one) => ({ ...one, liveness: 'failed' })) })).toEqual([
-      'm2',
-    ]);
+    expect(namesWithoutE2d({ peers: [] })).toEqual(['m2']);
+    expect(
+      namesWithoutE2d({ peers: report.peers.map((one) => ({ ...one, liveness: 'failed' })) }),
+    ).toEqual(['m2']);
   });
 
   test('exclude those that are only listed under a different host name than their node', () => {
@@ -92,11 +92,11 @@ describe('members without an e2d', () => {
       peerUrl: 'http://elsewhere:2380',
       clientUrl: other?.clientUrl ?? '',
     }));
-    expect(among({ peers })).toEqual([]);
+    expect(namesWithoutE2d({ peers })).toEqual([]);
   });
 
   test('exclude our own member, unresponsive members and members of live nodes', () => {
-    expect(among({})).toEqual([]);
-    expect(among({ peers: [], members: report.members.slice(0, 1) })).toEqual([]);
+    expect(namesWithoutE2d({})).toEqual([]);
+    expect(namesWithoutE2d({ peers: [], members: report.members.slice(0, 1) })).toEqual([]);
   });
 });

@@ -40,18 +40,21 @@ describe('suspicions', () => {
 
   test('keep growing without a replacement, and are due as soon as one appears', () => {
     const alone = evidence({ peers: evidence().peers.slice(0, 2) });
-    const ripe = observed(0, 300_000);
-    expect(dueRemoval(ripe, policy, alone)).toBeNull();
-    expect(keptMember(ripe, policy, alone)?.memberId).toBe('mc');
-    expect(dueRemoval(ripe, policy, evidence())).toMatchObject({ ground: { heldMs: 300_000 } });
-    expect(keptMember(ripe, policy, evidence())).toBeNull();
+    const longHeld = observed(0, 300_000);
+    expect(dueRemoval(longHeld, policy, alone)).toBeNull();
+    expect(keptMember(longHeld, policy, alone)?.memberId).toBe('mc');
+    expect(dueRemoval(longHeld, policy, evidence())).toMatchObject({ ground: { heldMs: 300_000 } });
+    expect(keptMember(longHeld, policy, evidence())).toBeNull();
   });
 
   test('are reset when any kind of evidence stops holding', () => {
-    const ripe = observed(0, 59_000);
-    const back = updateSuspicions(ripe, facts(60_000, { statuses: statuses('a', 'b', 'c') }));
-    expect(back).toEqual([]);
-    expect(dueRemoval(observed(61_000, 120_000, back), policy, evidence())).toBeNull();
+    const longHeld = observed(0, 59_000);
+    const afterReturn = updateSuspicions(
+      longHeld,
+      facts(60_000, { statuses: statuses('a', 'b', 'c') }),
+    );
+    expect(afterReturn).toEqual([]);
+    expect(dueRemoval(observed(61_000, 120_000, afterReturn), policy, evidence())).toBeNull();
   });
 
   test.each<[string, Partial<SuspicionFacts>]>([
@@ -89,21 +92,21 @@ describe('suspicions', () => {
 
   test('S13: are due only for the learner while there is one, even if a voter is gone', () => {
     const members = ['a', 'b', 'c', 'd'].map((name) => member(name));
-    const seats = { ...evidence(), members: [...members, member('e', { learner: true })] };
+    const cluster = { ...evidence(), members: [...members, member('e', { learner: true })] };
     const gone = { memberId: 'mc', ground: 'gone', sinceMs: 0, lastMs: 90_000 } as const;
     const stale = { ...gone, memberId: 'me', ground: 'staleLearner' } as const;
-    expect(dueRemoval([gone, stale], policy, seats)).toBeNull();
-    const ripe = [gone, { ...stale, lastMs: 120_000 }];
-    expect(dueRemoval(ripe, policy, seats)).toMatchObject({ memberId: 'me' });
+    expect(dueRemoval([gone, stale], policy, cluster)).toBeNull();
+    const longHeld = [gone, { ...stale, lastMs: 120_000 }];
+    expect(dueRemoval(longHeld, policy, cluster)).toMatchObject({ memberId: 'me' });
   });
 
   test('move to the next member when a removal was blocked, and wrap around to the first', () => {
     const members = ['a', 'b', 'e', 'c', 'd'].map((name) => member(name));
-    const seats = { ...evidence(), members, requiredSize: 5 };
-    const ripe = ['mc', 'md', 'me'].map(
+    const cluster = { ...evidence(), members, requiredSize: 5 };
+    const longHeld = ['mc', 'md', 'me'].map(
       (memberId) => ({ memberId, ground: 'gone', sinceMs: 0, lastMs: 60_000 }) as const,
     );
-    const dueAfter = (heldBack: string | null) => dueRemoval(ripe, policy, seats, heldBack);
+    const dueAfter = (blockedId: string | null) => dueRemoval(longHeld, policy, cluster, blockedId);
     expect(dueAfter(null)).toMatchObject({ memberId: 'mc' });
     expect(dueAfter('mc')).toMatchObject({ memberId: 'md' });
     expect(dueAfter('md')).toMatchObject({ memberId: 'me' });

@@ -12,12 +12,12 @@ interface Case {
 
 const three = [member('a'), member('b'), member('c')];
 /** All members follow a and have the same applied index. */
-const well = statuses('a', 'b', 'c');
+const healthy = statuses('a', 'b', 'c');
 const at = (name: string, raftAppliedIndex: number) => status(name, { raftAppliedIndex });
 const following = (leaderId: string | null, ...names: readonly string[]) =>
   Object.fromEntries(names.map((name) => [`m${name}`, status(name, { leaderId })]));
 
-function decided({ wanted, members = three, answers = well }: Case) {
+function decisionFor({ wanted, members = three, answers = healthy }: Case) {
   return decideSwitchover({ members, statuses: answers }, wanted);
 }
 
@@ -27,13 +27,13 @@ describe('leadership is transferred', () => {
     [
       'to the voter with the most complete log',
       'c',
-      { wanted: null, answers: { ...well, mb: at('b', 990) } },
+      { wanted: null, answers: { ...healthy, mb: at('b', 990) } },
     ],
     ['to a reachable voter', 'b', { wanted: null, answers: statuses('a', 'b') }],
     [
       'to a voter that follows the leader, even if another is further ahead',
       'b',
-      { wanted: null, answers: { ...well, mb: at('b', 500), ...following(null, 'c') } },
+      { wanted: null, answers: { ...healthy, mb: at('b', 500), ...following(null, 'c') } },
     ],
     [
       'to a voter, even if a learner is further ahead',
@@ -41,24 +41,24 @@ describe('leadership is transferred', () => {
       {
         wanted: null,
         members: [member('a'), member('b'), member('c', { learner: true })],
-        answers: { ...well, mb: at('b', 990) },
+        answers: { ...healthy, mb: at('b', 990) },
       },
     ],
     [
       'to a voter that lags slightly, as under heavy writes',
       'b',
-      { wanted: 'b', answers: { ...well, mb: at('b', 0) } },
+      { wanted: 'b', answers: { ...healthy, mb: at('b', 0) } },
     ],
   ])('%s: %s', (_, to, given) => {
-    expect(decided(given)).toEqual({ kind: 'handOver', leader: member('a'), to: member(to) });
+    expect(decisionFor(given)).toEqual({ kind: 'handOver', leader: member('a'), to: member(to) });
   });
 });
 
 test('does nothing if the member is already the leader, even in a single-member cluster', () => {
   const already = { kind: 'leadsAlready', leader: member('a') };
-  expect(decided({ wanted: 'a' })).toEqual(already);
+  expect(decisionFor({ wanted: 'a' })).toEqual(already);
   const alone = { members: [member('a')], answers: statuses('a') };
-  expect(decided({ wanted: 'a', ...alone })).toEqual(already);
+  expect(decisionFor({ wanted: 'a', ...alone })).toEqual(already);
 });
 
 describe('leadership is not transferred', () => {
@@ -109,13 +109,13 @@ describe('leadership is not transferred', () => {
       'to a partitioned voter',
       'unhealthy',
       /^c cannot become the leader, because it does not follow a/,
-      { wanted: 'c', answers: { ...well, ...following(null, 'c') } },
+      { wanted: 'c', answers: { ...healthy, ...following(null, 'c') } },
     ],
     [
       'to a lagging voter',
       'lagging',
       /^b is 5001 entries behind/,
-      { wanted: 'b', answers: { ...well, ma: status('a', { raftIndex: 6_001 }) } },
+      { wanted: 'b', answers: { ...healthy, ma: status('a', { raftIndex: 6_001 }) } },
     ],
     [
       'while the leader is unreachable',
@@ -124,7 +124,7 @@ describe('leadership is not transferred', () => {
       { wanted: null, answers: following('ma', 'b', 'c') },
     ],
   ])('%s (%s)', (_, obstacle, sentence, given) => {
-    expect(decided(given)).toEqual({
+    expect(decisionFor(given)).toEqual({
       kind: 'refused',
       obstacle,
       sentence: expect.stringMatching(sentence),

@@ -17,12 +17,12 @@ import {
 } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
-const tended = (name: string) => peer(name, { status: 'running', data: 'readable' });
+const managedPeer = (name: string) => peer(name, { status: 'running', data: 'readable' });
 const witness = peer('b', { status: 'running', data: 'readable', unreachable: ['mc'] });
 
 /** During a migration to e2d, `c` has no e2d yet and has never appeared in gossip. */
 const mixed: Partial<ClusterEvidence> = {
-  peers: [tended('b')],
+  peers: [managedPeer('b')],
   statuses: statuses('a', 'b', 'c'),
 };
 
@@ -42,14 +42,16 @@ describe('S11: a member that has no e2d yet', () => {
     ['its log grows', { raft: raftSamples({ ma: 1_002, mb: 1_002, mc: 1 }, { mc: 2 }) }],
     ['the leader cannot be asked', { raft: null }],
   ])('is kept if its client port is unreachable from here but %s', (_, changes) => {
-    const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')], ...changes };
-    expect(refuseChange(gone, evidence(silent), policy)).toMatchObject({ rule: 'S11' });
+    const unreachable = { statuses: statuses('a', 'b'), peers: [witness, peer('d')], ...changes };
+    expect(refuseChange(gone, evidence(unreachable), policy)).toMatchObject({ rule: 'S11' });
   });
 
   test('is removed on evidence from its ports and the leader, once a spare is waiting', () => {
-    const silent = { statuses: statuses('a', 'b'), peers: [witness, peer('d')] };
-    expect(refuseChange(gone, evidence(silent), policy)).toBeNull();
-    expect(refuseChange(gone, evidence({ ...silent, peers: [witness] }), policy)?.rule).toBe('S11');
+    const unreachable = { statuses: statuses('a', 'b'), peers: [witness, peer('d')] };
+    expect(refuseChange(gone, evidence(unreachable), policy)).toBeNull();
+    expect(refuseChange(gone, evidence({ ...unreachable, peers: [witness] }), policy)?.rule).toBe(
+      'S11',
+    );
   });
 });
 
@@ -71,8 +73,8 @@ describe('while most members have no e2d', () => {
 describe('S14: the restart lock', () => {
   test('is granted while a member without e2d is healthy, but not while it is down', () => {
     expect(refuseRestart(evidence(mixed))).toBeNull();
-    const away = { ...mixed, statuses: statuses('a', 'b') };
-    expect(refuseRestart(evidence(away))?.sentence).toContain('member c is unhealthy');
+    const memberDown = { ...mixed, statuses: statuses('a', 'b') };
+    expect(refuseRestart(evidence(memberDown))?.sentence).toContain('member c is unhealthy');
   });
 });
 
@@ -83,7 +85,7 @@ describe('S25: cluster-wide etcd settings', () => {
     const size = { lineage: 'l1', requiredSize: 3, wantedSettings };
     const run = settledVoter(settings('a'))
       .send(observed(0, { members: evidence().members, statuses: statuses('a', 'b', 'c') }))
-      .send({ type: 'gossip.changed', atMs: 0, peers: [{ ...tended('b'), clusterId: 'c1' }] })
+      .send({ type: 'gossip.changed', atMs: 0, peers: [{ ...managedPeer('b'), clusterId: 'c1' }] })
       .send(probed({ size }))
       .done('recordCluster', size)
       .writes('rememberIdentity');

@@ -9,8 +9,11 @@ import { prepared, settledVoter } from '../../../support/chart-run.ts';
 const reading = { inFile: ['b', 'a'], inUse: ['a'], warnings: [], problem: null };
 
 /** Returns the effects that a node starts after this reading of its key file. */
-function effectsOf(snapshot: NodeSnapshot, news: Partial<GossipKeyReading>): readonly StepEffect[] {
-  const event = { type: 'gossipKeys.read', atMs: 9, reading: { ...reading, ...news } };
+function effectsOf(
+  snapshot: NodeSnapshot,
+  overrides: Partial<GossipKeyReading>,
+): readonly StepEffect[] {
+  const event = { type: 'gossipKeys.read', atMs: 9, reading: { ...reading, ...overrides } };
   const step = nextStep(snapshot, event);
   expect(step.snapshot.value).toEqual(snapshot.value);
   expect(step.snapshot.context).toEqual(snapshot.context);
@@ -25,12 +28,12 @@ function deciding(): NodeSnapshot {
 test.each([
   ['that runs etcd', () => settledVoter().snapshot],
   ['that has yet to decide', deciding],
-])('S22: a node %s switches to the gossip keys in its file when they change', (_, at) => {
+])('S22: a node %s switches to the gossip keys in its file when they change', (_, makeSnapshot) => {
   const input = { ids: ['b', 'a'], reason: { rule: 'S22' } };
   const start = { kind: 'start', id: 'useGossipKeys', src: 'useGossipKeys', input };
-  expect(effectsOf(at(), {})).toMatchObject([start]);
-  expect(effectsOf(at(), { inUse: ['b', 'a'] })).toEqual([]);
-  expect(effectsOf(at(), { inFile: [], problem: 'it is open to others' })).toEqual([]);
+  expect(effectsOf(makeSnapshot(), {})).toMatchObject([start]);
+  expect(effectsOf(makeSnapshot(), { inUse: ['b', 'a'] })).toEqual([]);
+  expect(effectsOf(makeSnapshot(), { inFile: [], problem: 'it is open to others' })).toEqual([]);
 });
 
 test('the keys can change repeatedly', () => {

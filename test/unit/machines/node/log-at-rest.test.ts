@@ -7,24 +7,26 @@ import {
   decodeAnnouncement,
   encodeAnnouncement,
 } from '../../../../src/peers/announcement-codec.ts';
-import { hostSurvey, identity } from '../../../support/builders.ts';
+import { hostCheck, identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
-const silent = { code: 'deadline', message: 'no answer' };
+const timeoutError = { code: 'deadline', message: 'no answer' };
 const logEnd = { term: 2, index: 9, revision: 7 };
 
 test('S15: a node whose etcd never served announces the log position on its disk', () => {
   const run = new ChartRun()
     .done('prepare', prepared({ data: { kind: 'readable', member: null, logEnd } }))
     .done('launchEtcd', { pid: 7 })
-    .send(probed({ status: silent, linearizable: silent }));
-  const told = announcementOf(run.snapshot);
-  expect(told.log).toEqual({ ...logEnd, isOlder: false });
-  expect(decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array())).toEqual(told);
+    .send(probed({ status: timeoutError, linearizable: timeoutError }));
+  const announcement = announcementOf(run.snapshot);
+  expect(announcement.log).toEqual({ ...logEnd, isOlder: false });
+  expect(decodeAnnouncement(encodeAnnouncement(announcement) ?? new Uint8Array())).toEqual(
+    announcement,
+  );
 
   run.send(probed());
   expect(announcementOf(run.snapshot).log).toBeUndefined();
-  run.send(probed({ status: silent, linearizable: silent }));
+  run.send(probed({ status: timeoutError, linearizable: timeoutError }));
   expect(announcementOf(run.snapshot).log, 'it has written on since').toBeUndefined();
 });
 
@@ -34,14 +36,14 @@ test('S15: a request discards no writes of this node that the operator was not s
   const run = new ChartRun()
     .done('prepare', prepared({ identity: identity('a', member), data }))
     .done('launchEtcd', { pid: 7 })
-    .send(probed({ status: silent, linearizable: silent }));
+    .send(probed({ status: timeoutError, linearizable: timeoutError }));
   const order = { kind: 'rebuild', snapshotId: 's-1', lineage: 'l1' } as const;
   const refusal = (ownRevision: number) =>
     refuseRestoreRequest(run.context, { ...order, ownRevision });
   expect(refusal(7)).toBeNull();
   expect(refusal(6)).toContain('is now at revision 7, but you were shown revision 6');
 
-  run.send(probed()).send(probed({ status: silent, linearizable: silent }));
+  run.send(probed()).send(probed({ status: timeoutError, linearizable: timeoutError }));
   expect(refusal(7)).toContain('is unknown now');
   expect(refuseRestoreRequest(run.context, order), 'the operator was warned').toBeNull();
 });
@@ -54,7 +56,7 @@ function rejected(check: NonNullable<HostCheck['check']>): ChartRun {
   const run = new ChartRun()
     .done('prepare', prepared({ identity: identity('a', member), data }))
     .done('launchEtcd', { pid: 7 });
-  run.host = hostSurvey({ data, stamp: 's', check });
+  run.host = hostCheck({ data, stamp: 's', check });
   return run.send({ type: 'etcd.exited', atMs: 1, reason });
 }
 
@@ -70,10 +72,12 @@ test('a damaged database is reported, is not a source, and does not block the ba
 
 test('S15: a database with a damaged WAL is announced, and is never discarded unseen', () => {
   const { context, snapshot } = rejected({ damaged: 'wal', problem: 'x', end: logEnd });
-  const told = announcementOf(snapshot);
-  expect(told).toMatchObject({ data: 'unreadable', salvage: logEnd });
-  expect(told.log, 'older versions would count it as a vote').toBeUndefined();
-  expect(decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array())).toEqual(told);
+  const announcement = announcementOf(snapshot);
+  expect(announcement).toMatchObject({ data: 'unreadable', salvage: logEnd });
+  expect(announcement.log, 'older versions would count it as a vote').toBeUndefined();
+  expect(decodeAnnouncement(encodeAnnouncement(announcement) ?? new Uint8Array())).toEqual(
+    announcement,
+  );
   expect(refuseRestoreRequest(context, fromBackup)).toContain('is now at revision 7');
   expect(refuseRestoreRequest(context, { ...fromBackup, ownRevision: 7 })).toBeNull();
 });
@@ -94,7 +98,7 @@ test('S1: after a failed check, only an operator who was shown no revision can d
 });
 
 test('peers learn that a check found no readable data', () => {
-  const told = announcementOf(rejected({ damaged: 'database', problem: 'x' }).snapshot);
-  const heard = decodeAnnouncement(encodeAnnouncement(told) ?? new Uint8Array());
-  expect(heard && survivorOf(heard, false).damage).toBe('total');
+  const announcement = announcementOf(rejected({ damaged: 'database', problem: 'x' }).snapshot);
+  const decoded = decodeAnnouncement(encodeAnnouncement(announcement) ?? new Uint8Array());
+  expect(decoded && survivorOf(decoded, false).damage).toBe('total');
 });

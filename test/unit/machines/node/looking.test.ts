@@ -3,11 +3,11 @@ import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { nextStep } from '../../../../machines/runtime/step.ts';
-import { hostSurvey, identity, member, peer, settings } from '../../../support/builders.ts';
+import { hostCheck, identity, member, peer, settings } from '../../../support/builders.ts';
 import {
   ChartRun,
-  launchedAlone,
-  pinAll,
+  completeIdentityWrites,
+  launchedSingleNode,
   prepared,
   probed,
   settledVoter,
@@ -15,20 +15,20 @@ import {
 
 const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
 const readable = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
-const whole = hostSurvey({ data: readable, stamp: 's1' });
+const readableDisk = hostCheck({ data: readable, stamp: 's1' });
 const missing = {
   kind: 'unknown',
   problem: 'nothing is mounted at /data',
   remedy: 'mount /data',
 } as const;
 
-const silent = { code: 'unavailable', message: 'nobody answers' };
+const unavailableError = { code: 'unavailable', message: 'nobody answers' };
 
 /** A single-member cluster that is about to launch etcd for the first time. */
 function launching(): ChartRun {
   const own = identity('a', { requiredSize: 1 });
   const run = new ChartRun(settings('a', { requiredSize: 1 }));
-  return pinAll(run.done('prepare', prepared({ identity: own })));
+  return completeIdentityWrites(run.done('prepare', prepared({ identity: own })));
 }
 
 function exited(kind: EtcdExitKind): NodeEvent {
@@ -38,15 +38,15 @@ function exited(kind: EtcdExitKind): NodeEvent {
 describe('the disks are checked before each start of etcd', () => {
   test('S8: missing data is a lost disk, not a first start to repeat', () => {
     const run = settledVoter();
-    run.host = hostSurvey();
+    run.host = hostCheck();
     run.send(exited('killed')).elapse('restartBackoff');
     expect(run.running).not.toContain('launchEtcd');
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S8' });
   });
 
   test('S8: a launched plan whose data is gone is not launched again', () => {
-    const run = launchedAlone().send(probed());
-    run.host = hostSurvey();
+    const run = launchedSingleNode().send(probed());
+    run.host = hostCheck();
     run.send(exited('killed')).elapse('restartBackoff');
     expect(run.running).not.toContain('launchEtcd');
     expect(run.running).not.toContain('writeIdentity');
@@ -54,14 +54,18 @@ describe('the disks are checked before each start of etcd', () => {
   });
 
   test.each([
-    ['after a probe that failed', [probed({ status: silent, serializable: silent })], 'killed'],
+    [
+      'after a probe that failed',
+      [probed({ status: unavailableError, serializable: unavailableError })],
+      'killed',
+    ],
     ['as damaged', [], 'corrupt-data'],
   ] as const)(
     'S8: a plan is not launched again if its etcd served and then exited %s',
     (_, seen, kind) => {
-      const run = launchedAlone().send(probed());
+      const run = launchedSingleNode().send(probed());
       for (const event of seen) run.send(event);
-      run.host = hostSurvey();
+      run.host = hostCheck();
       run.send(exited(kind));
       if (kind === 'killed') run.elapse('restartBackoff');
       expect(run.running).not.toContain('writeIdentity');
@@ -70,26 +74,26 @@ describe('the disks are checked before each start of etcd', () => {
   );
 
   test('S8: a plan is not launched again after a restart with data, even if unprobed', () => {
-    const run = launchedAlone();
-    run.host = hostSurvey({ data: readable });
+    const run = launchedSingleNode();
+    run.host = hostCheck({ data: readable });
     run.send(exited('killed')).elapse('restartBackoff').done('launchEtcd', { pid: 8 });
-    run.host = hostSurvey();
+    run.host = hostCheck();
     run.send(exited('killed')).elapse('restartBackoff');
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S8' });
   });
 
   test('S18: a first start is retried if etcd could not be launched', () => {
     const run = launching();
-    run.host = hostSurvey();
-    pinAll(run.fails('launchEtcd').elapse('restartBackoff'));
+    run.host = hostCheck();
+    completeIdentityWrites(run.fails('launchEtcd').elapse('restartBackoff'));
     expect(run.input('launchEtcd').launch.clusterState).toBe('new');
   });
 
   test('S18: a first start is retried if it left no data or only partial data', () => {
-    for (const survey of [hostSurvey(), hostSurvey({ abandonedStart: true, stamp: 's1' })]) {
-      const run = launchedAlone();
+    for (const survey of [hostCheck(), hostCheck({ abandonedStart: true, stamp: 's1' })]) {
+      const run = launchedSingleNode();
       run.host = survey;
-      pinAll(run.send(exited('killed')).elapse('restartBackoff'));
+      completeIdentityWrites(run.send(exited('killed')).elapse('restartBackoff'));
       expect(run.input('launchEtcd')).toMatchObject({
         premise: 'no-data',
         launch: { clusterState: 'new' },
@@ -98,14 +102,14 @@ describe('the disks are checked before each start of etcd', () => {
   });
 
   test('S23: the installed and the last-run etcd versions are also checked', () => {
-    const beside = peer('b', { status: 'running', clusterId: 'c1', etcdVersion: '3.5.16' });
+    const olderPeer = peer('b', { status: 'running', clusterId: 'c1', etcdVersion: '3.5.16' });
     const run = new ChartRun()
       .done('prepare', prepared({ identity: known, data: readable, lastEtcdVersion: '3.5.16' }))
-      .send({ type: 'gossip.changed', atMs: 0, peers: [beside] });
+      .send({ type: 'gossip.changed', atMs: 0, peers: [olderPeer] });
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S23' });
-    run.looks({ ...whole, etcd: { version: '3.6.14', last: '3.6.14' } });
+    run.looks({ ...readableDisk, etcd: { version: '3.6.14', last: '3.6.14' } });
     expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S23' });
-    run.looks({ ...whole, etcd: { version: '3.5.30', last: '3.5.30' } });
+    run.looks({ ...readableDisk, etcd: { version: '3.5.30', last: '3.5.30' } });
     expect(run.running).toContain('launchEtcd');
   });
 
@@ -117,7 +121,7 @@ describe('the disks are checked before each start of etcd', () => {
     )
       .done('prepare', prepared({ identity: known, data: readable, store: 'empty' }))
       .done('launchEtcd', { pid: 7 });
-    run.host = hostSurvey();
+    run.host = hostCheck();
     run.send(exited('killed')).elapse('restartBackoff');
     run.send({
       type: 'gossip.changed',
@@ -133,7 +137,7 @@ describe('the disks are checked before each start of etcd', () => {
   test('a start is refused if the data has changed meanwhile, and the node decides again', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known, data: readable }));
     expect(run.input('launchEtcd').premise).toBe('data');
-    run.host = hostSurvey();
+    run.host = hostCheck();
     run.fails('launchEtcd', 'E2D_DATA_CHANGED').elapse('restartBackoff');
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S8' });
   });
@@ -156,24 +160,24 @@ describe('missing data may appear later', () => {
       },
     });
     expect(run.running).not.toContain('replaceMember');
-    run.looks(whole);
+    run.looks(readableDisk);
     expect(run.input('launchEtcd').premise).toBe('data');
   });
 
   test('a disk that is attached late is used instead of replacing the member', () => {
     const run = new ChartRun().done('prepare', prepared({ identity: known }));
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S8' });
-    expect(run.looks(whole).input('launchEtcd').premise).toBe('data');
+    expect(run.looks(readableDisk).input('launchEtcd').premise).toBe('data');
   });
 
   test('etcd’s report of damaged data applies only to those files, not to new ones', () => {
     const run = settledVoter();
-    run.host = whole;
+    run.host = readableDisk;
     run.send(exited('corrupt-data'));
     expect(run.context.data).toEqual({ kind: 'unreadable', problem: 'it was corrupt-data' });
-    run.looks(whole);
+    run.looks(readableDisk);
     expect(run.context.data.kind).toBe('unreadable');
-    run.looks({ ...whole, stamp: 's2' });
+    run.looks({ ...readableDisk, stamp: 's2' });
     expect(run.input('launchEtcd').premise).toBe('data');
   });
 
@@ -203,17 +207,17 @@ test('S2: a spare node records the cluster that it is standing by for', () => {
   const spare = new ChartRun()
     .done('prepare', prepared())
     .send({ type: 'cluster.surveyed', atMs: 0, answer: full });
-  const noted = () => spare.input('writeIdentity', 'noteCluster').identity;
+  const writtenIdentity = () => spare.input('writeIdentity', 'noteCluster').identity;
   const standsBy = { clusterId: 'c1', names: ['b', 'c', 'd'] };
-  expect(noted()).toMatchObject({ standsBy, clusterId: null });
+  expect(writtenIdentity()).toMatchObject({ standsBy, clusterId: null });
   spare.fails('noteCluster').elapse('settleRetry');
-  spare.done('writeIdentity', noted(), 'noteCluster');
+  spare.done('writeIdentity', writtenIdentity(), 'noteCluster');
   expect(spare.state).toBe('active.deciding.surveying');
-  const off = new ChartRun()
+  const restartedSpare = new ChartRun()
     .done('prepare', prepared({ identity: spare.context.identity }))
     .send({ type: 'gossip.changed', atMs: 0, peers: [peer('e'), peer('f')] });
-  expect(off.context.decision).toMatchObject({ kind: 'ask', rule: 'S2' });
-  expect(off.running).not.toContain('writeIdentity');
+  expect(restartedSpare.context.decision).toMatchObject({ kind: 'ask', rule: 'S2' });
+  expect(restartedSpare.running).not.toContain('writeIdentity');
 });
 
 test('S11: a removed member stands by while the cluster is full, then fills a vacancy', () => {
@@ -252,37 +256,42 @@ describe('a restored copy of the cluster that responds while ours is running', (
       },
     },
   };
-  const besideOurs = () =>
+  const voterWithPeer = () =>
     settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', ours)] });
 
   test('S15: does not make a member without quorum leave our cluster', () => {
-    const run = besideOurs().send(probed({ linearizable: silent }));
+    const run = voterWithPeer().send(probed({ linearizable: unavailableError }));
     expect(run.send(copy).state).toContain('quorum.lost');
   });
 
   test('S1: does not confirm a removal or stop the node from retrying its data', () => {
-    const run = besideOurs().send(exited('removed-from-cluster')).elapse('restartBackoff');
+    const run = voterWithPeer().send(exited('removed-from-cluster')).elapse('restartBackoff');
     run.send(copy).elapse('removalDoubt');
     expect(run.input('launchEtcd').premise).toBe('data');
   });
 });
 
 test('S4: differing backup stores get a grace period, since writes cause brief skew', () => {
-  const reads = (content: string): NodeEvent => ({
+  const storeRead = (content: string): NodeEvent => ({
     type: 'store.read',
     atMs: 0,
     reading: { fact: 'snapshot', sentence: '', content },
   });
-  const seeing = (name: string) => peer(name, { storeUrl: 's3://b', storeContent: 'old' });
+  const peerWithOldListing = (name: string) =>
+    peer(name, { storeUrl: 's3://b', storeContent: 'old' });
   const snapshots = { intervalMs: 1, verifyIntervalMs: null, presumeLostAfterMs: null };
   const run = new ChartRun(settings('a', { snapshots: { ...snapshots, url: 's3://b' } }))
     .done('prepare', prepared({ store: 'unread' }))
-    .send({ type: 'gossip.changed', atMs: 0, peers: [seeing('b'), seeing('c')] })
-    .send(reads('new'));
+    .send({
+      type: 'gossip.changed',
+      atMs: 0,
+      peers: [peerWithOldListing('b'), peerWithOldListing('c')],
+    })
+    .send(storeRead('new'));
   expect(run.state).toContain('deciding.comparing');
   expect(run.elapse('comparison').state).toContain('awaitingOperator');
-  expect(run.send(reads('newer')).state).toContain('deciding.comparing');
-  expect(run.send(reads('old')).context.path).toBe('restore-from-snapshot');
+  expect(run.send(storeRead('newer')).state).toContain('deciding.comparing');
+  expect(run.send(storeRead('old')).context.path).toBe('restore-from-snapshot');
 });
 
 describe('members that are missing before a restore', () => {
@@ -313,19 +322,19 @@ describe('members that are missing before a restore', () => {
     expect(run.elapse('presumeLost').context.path).toBe('restore-from-snapshot');
   });
 
-  const triedAgain = (run: ChartRun, code: string) =>
+  const failAndRetry = (run: ChartRun, code: string) =>
     run.fails('chooseSnapshot', code).elapse('restoreRetry');
 
   test('S2: get the full timeout again after one of them responds', () => {
     const run = waiting().elapse('presumeLost');
-    expect(triedAgain(run, 'E2D_STORE').send(missing('x', 'y', 'z')).state).toContain('choosing');
-    triedAgain(run, 'E2D_DATA_AT_STAKE').send(missing('x', 'y', 'z'));
+    expect(failAndRetry(run, 'E2D_STORE').send(missing('x', 'y', 'z')).state).toContain('choosing');
+    failAndRetry(run, 'E2D_DATA_AT_STAKE').send(missing('x', 'y', 'z'));
     expect(run.state).toContain('presuming');
     expect(run.delayOf('presumeLost')).toBe(1_000);
   });
 
   test('S2: get the full timeout again after they take another snapshot', () => {
-    const run = triedAgain(waiting().elapse('presumeLost'), 'E2D_STORE');
+    const run = failAndRetry(waiting().elapse('presumeLost'), 'E2D_STORE');
     const voters = ['x', 'y', 'z'].map((name) => ({ name, peerUrls: [`http://${name}:2380`] }));
     const origin = { requiredSize: 3, raftIndex: 9, voters };
     const reading = { fact: 'snapshot', sentence: 'it holds one', origin } as const;
@@ -334,18 +343,18 @@ describe('members that are missing before a restore', () => {
 
   test('S2: get the full timeout again after one of them appears in gossip', () => {
     const run = waiting().elapse('presumeLost');
-    const here = [peer('b'), peer('c')];
+    const presentPeers = [peer('b'), peer('c')];
     const back = peer('x', { data: 'readable', status: 'starting' });
-    run.send({ type: 'gossip.changed', atMs: 0, peers: [...here, back] });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: [...presentPeers, back] });
     expect(run.context.decision).toMatchObject({ kind: 'wait', rule: 'S2' });
-    run.send({ type: 'gossip.changed', atMs: 0, peers: here });
+    run.send({ type: 'gossip.changed', atMs: 0, peers: presentPeers });
     const choice = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
     expect(run.done('chooseSnapshot', { choice, passedOver: [] }).state).toContain('presuming');
   });
 
   test('S2: are presumed lost once the cloud confirms that all their machines are gone', () => {
-    const patient = settings('a', { snapshots: { ...snapshots, presumeLostAfterMs: null } });
-    const run = new ChartRun(patient)
+    const noTimeout = settings('a', { snapshots: { ...snapshots, presumeLostAfterMs: null } });
+    const run = new ChartRun(noTimeout)
       .done('prepare', prepared({ store: 'unread' }))
       .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b'), peer('c')] })
       .send(missingOn({ x: 'i-1', y: 'i-2' }, 'x', 'y', 'z'));
@@ -364,23 +373,23 @@ describe('members that are missing before a restore', () => {
   });
 
   test('S2: count as missing until the cloud confirms that this is their machine', () => {
-    const unplaced = settings('a', { snapshots, requiredSize: 1, machineIsUnknown: true });
-    const run = new ChartRun(unplaced)
+    const unknownMachine = settings('a', { snapshots, requiredSize: 1, machineIsUnknown: true });
+    const run = new ChartRun(unknownMachine)
       .done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }), store: 'unread' }))
       .send(missingOn({ a: 'i-1' }, 'a'));
     expect(run.input('awaitMachinesGone').machines).toEqual(['i-1']);
     expect(announcementOf(run.snapshot)).toMatchObject({ machineIsUnknown: true });
-    run.looks(hostSurvey({ place: { machine: 'i-1' } }));
+    run.looks(hostCheck({ place: { machine: 'i-1' } }));
     expect(run.context.path).toBe('restore-from-snapshot');
     expect(announcementOf(run.snapshot)).toMatchObject({ machine: 'i-1' });
     expect(announcementOf(run.snapshot)).not.toHaveProperty('machineIsUnknown');
   });
 
   test('S2: are not timed while the operator is needed for something else', () => {
-    const run = waiting().looks(hostSurvey({ occupied: 'a:2379 is taken by process 9' }));
+    const run = waiting().looks(hostCheck({ occupied: 'a:2379 is taken by process 9' }));
     expect(run.state).toContain('awaitingOperator');
     expect(run.delayOf('presumeLost')).toBeUndefined();
-    expect(run.looks(hostSurvey()).state).toContain('presuming');
+    expect(run.looks(hostCheck()).state).toContain('presuming');
   });
 
   test('S2: are tracked again when the set of missing members changes', () => {
@@ -416,7 +425,7 @@ test('S18: an admitted learner whose etcd never started is started, not added ag
       record: null,
     },
   });
-  pinAll(run);
+  completeIdentityWrites(run);
   run.done('writeIdentity', learner, 'rememberAdmission');
   expect(run.input('launchEtcd')).toMatchObject({
     premise: 'no-data',

@@ -8,7 +8,7 @@ import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
   evidence,
-  hostSurvey,
+  hostCheck,
   identity,
   member,
   peer,
@@ -18,15 +18,15 @@ import {
 } from '../../../support/builders.ts';
 import {
   ChartRun,
-  launchedAlone,
+  completeIdentityWrites,
+  launchedSingleNode,
   observed,
-  pinAll,
   prepared,
   probed,
   settledVoter,
 } from '../../../support/chart-run.ts';
 
-const silent = { code: 'unavailable', message: 'nobody answers' };
+const unavailableError = { code: 'unavailable', message: 'nobody answers' };
 const members = [member('a'), member('b'), member('c')];
 const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
 
@@ -105,7 +105,7 @@ describe('the five paths', () => {
   test.each(['bad-flags', 'port-taken'] as const)(
     'bootstrap-new: a first launch that failed with %s is reverted on disk',
     (kind) => {
-      const run = launchedAlone();
+      const run = launchedSingleNode();
       run.send(exited(kind));
       expect(run.state).toContain('etcd.takingBack');
       const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
@@ -117,7 +117,7 @@ describe('the five paths', () => {
   );
 
   test('bootstrap-new: a reverted launch is persisted again before it is retried', () => {
-    const run = launchedAlone();
+    const run = launchedSingleNode();
     run.send(exited('port-taken'));
     const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
     run.done('writeIdentity', written, 'takeLaunchBack').elapse('obstructionPause');
@@ -126,8 +126,8 @@ describe('the five paths', () => {
   });
 
   test('a launch is not reverted if etcd has served, or failed after reading its flags', () => {
-    expect(launchedAlone().send(exited('crashed')).state).toContain('etcd.backingOff');
-    const served = launchedAlone().send(probed());
+    expect(launchedSingleNode().send(exited('crashed')).state).toContain('etcd.backingOff');
+    const served = launchedSingleNode().send(probed());
     expect(served.send(exited('port-taken')).state).toContain('etcd.obstructed');
   });
 
@@ -210,7 +210,7 @@ describe('the five paths', () => {
       { kind: 'refused', refusal: { rule: 'S14', sentence: 'paused' }, isPaused: true },
     ],
     ['retrying', 'changeRetry', { kind: 'busy', holder: 'b' }],
-    ['retrying', 'changeRetry', { kind: 'failed', fault: silent }],
+    ['retrying', 'changeRetry', { kind: 'failed', fault: unavailableError }],
   ] as const)(
     'a change that ends in state %s is planned again from fresh facts',
     (state, delay, outcome) => {
@@ -225,7 +225,7 @@ describe('the five paths', () => {
 
   test('S22: a node still looks for its own cluster after a replacement failed halfway', () => {
     const run = new ChartRun().done('prepare', prepared()).send(surveyed());
-    run.done('replaceMember', { kind: 'failed', fault: silent }).elapse('changeRetry');
+    run.done('replaceMember', { kind: 'failed', fault: unavailableError }).elapse('changeRetry');
     expect(run.context.identity).toMatchObject({ clusterId: 'c1', memberId: null });
   });
 
@@ -249,14 +249,14 @@ describe('the five paths', () => {
   test('consecutive failed changes are retried with backoff', () => {
     const run = new ChartRun().done('prepare', prepared());
     const delays = [1, 2, 3, 4, 5, 6, 7, 8].map(() => {
-      run.send(surveyed()).done('replaceMember', { kind: 'failed', fault: silent });
+      run.send(surveyed()).done('replaceMember', { kind: 'failed', fault: unavailableError });
       const delayMs = run.delayOf('changeRetry') ?? 0;
       run.elapse('changeRetry');
       return delayMs;
     });
-    const steady = delays[0] ?? 0;
-    expect(delays.slice(0, 4)).toEqual([steady, 2 * steady, 4 * steady, 8 * steady]);
-    expect(delays.slice(6)).toEqual([12 * steady, 12 * steady]);
+    const baseMs = delays[0] ?? 0;
+    expect(delays.slice(0, 4)).toEqual([baseMs, 2 * baseMs, 4 * baseMs, 8 * baseMs]);
+    expect(delays.slice(6)).toEqual([12 * baseMs, 12 * baseMs]);
     expect(run.contextOf('remove-dead-then-rejoin')).toMatchObject({ failedChanges: 8 });
     run.send(surveyed()).done('replaceMember', admitted);
     expect(run.contextOf('remove-dead-then-rejoin')).toMatchObject({ failedChanges: 0 });
@@ -367,11 +367,11 @@ describe('deciding', () => {
     const own = settings('a', { requiredSize: 1 });
     const occupied = 'a:2379 is taken by process 9 (etcd)';
     const run = new ChartRun(own);
-    run.host = hostSurvey({ occupied });
+    run.host = hostCheck({ occupied });
     run.done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }), occupied }));
     expect(run.state).toContain('active.deciding.awaitingOperator');
     expect(run.running).not.toContain('writeIdentity');
-    run.looks(hostSurvey());
+    run.looks(hostCheck());
     expect(run.running).toContain('writeIdentity');
   });
 
@@ -389,10 +389,10 @@ describe('deciding', () => {
   });
 
   test('exits if the machine no longer has the address that the node started with', () => {
-    const lost = hostSurvey({ lostAddress: 'this machine has 10.0.0.7 no more' });
+    const lost = hostCheck({ lostAddress: 'this machine has 10.0.0.7 no more' });
     const run = new ChartRun().done('prepare', prepared()).looks(lost);
     expect(run.state).toBe('active.deciding.contradicted');
-    const back = new ChartRun().done('prepare', prepared()).looks(lost).looks(hostSurvey());
+    const back = new ChartRun().done('prepare', prepared()).looks(lost).looks(hostCheck());
     expect(back.state).toBe('active.deciding.surveying');
     run.elapse('contradictionHeld');
     expect(run.state).toBe('failed');
@@ -438,7 +438,13 @@ describe('etcd', () => {
   test('is healthy while it responds and unhealthy when it does not', () => {
     const run = settledVoter();
     expect(run.state).toContain('etcd.up.healthy');
-    run.send(probed({ status: silent, serializable: silent, linearizable: silent }));
+    run.send(
+      probed({
+        status: unavailableError,
+        serializable: unavailableError,
+        linearizable: unavailableError,
+      }),
+    );
     expect(run.state).toContain('etcd.up.unhealthy');
     run.send(probed());
     expect(run.state).toContain('etcd.up.healthy');
@@ -485,8 +491,8 @@ describe('etcd', () => {
       return run.send(refused).state;
     };
     expect(failing([]), 'nobody could replace its data').toContain('etcd.backingOff');
-    const mate = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
-    expect(failing([mate])).toContain('active.deciding.surveying');
+    const runningPeer = peer('b', { status: 'running', data: 'readable', clusterId: 'c1' });
+    expect(failing([runningPeer])).toContain('active.deciding.surveying');
   });
 
   test('is restarted with exponential backoff, up to a limit', () => {
@@ -532,7 +538,7 @@ describe('etcd', () => {
   test('quorum follows the linearizable read, and is unknown while etcd is down', () => {
     const run = settledVoter();
     expect(run.state).toContain('quorum.held');
-    expect(run.send(probed({ linearizable: silent })).state).toContain('quorum.lost');
+    expect(run.send(probed({ linearizable: unavailableError })).state).toContain('quorum.lost');
     expect(run.send(probed()).state).toContain('quorum.held');
     expect(run.send(exited('crashed')).state).toContain('quorum.unknown');
   });
@@ -549,7 +555,7 @@ describe('standing', () => {
     );
     return run
       .done('launchEtcd', { pid: 7 })
-      .send(probed({ status: learnerStatus, linearizable: silent }));
+      .send(probed({ status: learnerStatus, linearizable: unavailableError }));
   }
   const seen = (lag: number) => ({
     members: [member('b'), member('c'), member('a', { id: 'mnew', learner: true })],
@@ -647,7 +653,7 @@ describe('standing', () => {
 
     test('is not restarted once it serves', () => {
       const run = launchedLearner().send(observed(0, unresponsive(950)));
-      run.send(probed({ status: learnerStatus, linearizable: silent }));
+      run.send(probed({ status: learnerStatus, linearizable: unavailableError }));
       expect(run.send(observed(500, unresponsive(950))).state).toContain('etcd.up.healthy');
     });
   });
@@ -668,7 +674,7 @@ describe('standing', () => {
     run.done('changeMembership', admitted, 'promote');
     run.send(probed({ status: { ...learnerStatus, learner: false } }));
     expect(run.state).toContain('standing.settling.recording');
-    const fresh = pinAll(
+    const fresh = completeIdentityWrites(
       new ChartRun(settings('a', { requiredSize: 1 })).done(
         'prepare',
         prepared({ identity: identity('a', { requiredSize: 1 }) }),
@@ -685,7 +691,7 @@ describe('standing', () => {
   });
 
   test('S8: an identity written while etcd was down is written again', () => {
-    const fresh = pinAll(
+    const fresh = completeIdentityWrites(
       new ChartRun(settings('a', { requiredSize: 1 })).done(
         'prepare',
         prepared({ identity: identity('a', { requiredSize: 1 }) }),
@@ -725,13 +731,13 @@ describe('membership', () => {
   test('S11: gives a member the full timeout again after a cluster pause', () => {
     const pause = { by: 'ann@db1', why: 'moving racks', untilMs: null };
     const run = suspecting(59_000).send(probed({ pause }));
-    const look = (atMs: number) =>
+    const observeAt = (atMs: number) =>
       run.send(observed(atMs, { members, statuses: statuses('a', 'b') }));
-    expect(look(60_000).state).toContain('membership.watching');
+    expect(observeAt(60_000).state).toContain('membership.watching');
     run.send(probed());
-    for (let atMs = 61_000; atMs < 121_000; atMs += 1_000) look(atMs);
+    for (let atMs = 61_000; atMs < 121_000; atMs += 1_000) observeAt(atMs);
     expect(run.state).toContain('membership.suspecting');
-    expect(look(121_000).running).toContain('remove');
+    expect(observeAt(121_000).running).toContain('remove');
   });
 
   test('clears its suspicions after its event loop has stalled (S17)', () => {
@@ -747,7 +753,7 @@ describe('membership', () => {
   });
 
   test('does nothing without quorum (S10)', () => {
-    const run = settledVoter().send(probed({ linearizable: silent }));
+    const run = settledVoter().send(probed({ linearizable: unavailableError }));
     expect(suspecting(120_000, run).state).toContain('membership.suspecting');
   });
 
@@ -766,7 +772,7 @@ describe('membership', () => {
 
 describe('stopping', () => {
   const stop: NodeEvent = { type: 'operator.stop.requested' };
-  const hurry: NodeEvent = { type: 'operator.hurry.requested' };
+  const forceStop: NodeEvent = { type: 'operator.hurry.requested' };
 
   test('transfers leadership, stops etcd, leaves gossip and exits', () => {
     const run = settledVoter().send(stop);
@@ -791,23 +797,23 @@ describe('stopping', () => {
   });
 
   test('kills etcd immediately on a second request', () => {
-    const run = settledVoter().send(stop).send(hurry);
+    const run = settledVoter().send(stop).send(forceStop);
     expect(run.input('stopEtcd', 'killEtcd').graceMs).toBe(0);
     expect(run.done('stopEtcd', null, 'killEtcd').state).toBe('stopped');
   });
 
   describe('a first launch whose etcd never responded', () => {
     /** Stops the node before or while etcd is up, leaving the disks as in `survey`. */
-    const ended = (run: ChartRun, survey: HostCheck) => {
+    const stopWith = (run: ChartRun, survey: HostCheck) => {
       run.host = survey;
       run.send(stop);
       if (run.running.includes('handOverLeadership')) run.fails('handOverLeadership');
       return run.done('stopEtcd', null);
     };
-    const withData = hostSurvey({ data: { kind: 'readable', member: null } });
+    const withData = hostCheck({ data: { kind: 'readable', member: null } });
 
     test('is reverted on disk if it left no data (S7)', () => {
-      const run = ended(launchedAlone(), hostSurvey());
+      const run = stopWith(launchedSingleNode(), hostCheck());
       const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
       expect(written.plan?.stage).toBe('committed');
       run.done('writeIdentity', written, 'takeLaunchBack');
@@ -815,9 +821,9 @@ describe('stopping', () => {
     });
 
     test('is also reverted after a second stop request', () => {
-      const run = launchedAlone();
-      run.host = hostSurvey();
-      run.send(stop).send(hurry).done('stopEtcd', null, 'killEtcd');
+      const run = launchedSingleNode();
+      run.host = hostCheck();
+      run.send(stop).send(forceStop).done('stopEtcd', null, 'killEtcd');
       const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
       expect(written.plan?.stage).toBe('committed');
       expect(run.done('writeIdentity', written, 'takeLaunchBack').state).toBe('stopped');
@@ -830,28 +836,28 @@ describe('stopping', () => {
       while (run.input('writeIdentity').identity.plan?.stage !== 'launched') {
         run.done('writeIdentity', run.input('writeIdentity').identity);
       }
-      ended(run, hostSurvey());
+      stopWith(run, hostCheck());
       const { identity: written } = run.input('writeIdentity', 'takeLaunchBack');
       expect(written.plan?.stage).toBe('committed');
     });
 
     test('stays recorded if there is data, or if the disk cannot be inspected (S8)', () => {
-      const unseen = hostSurvey({ data: { kind: 'unknown', problem: 'no disk' } });
-      for (const survey of [withData, unseen]) {
-        expect(ended(launchedAlone(), survey).running).toEqual(['leaveGossip']);
+      const uninspectable = hostCheck({ data: { kind: 'unknown', problem: 'no disk' } });
+      for (const survey of [withData, uninspectable]) {
+        expect(stopWith(launchedSingleNode(), survey).running).toEqual(['leaveGossip']);
       }
     });
 
     test('is not reverted if etcd may still be running or has responded (S8)', () => {
-      const run = launchedAlone();
-      run.host = hostSurvey();
+      const run = launchedSingleNode();
+      run.host = hostCheck();
       expect(run.send(stop).fails('handOverLeadership').elapse('stopDeadline').running).toEqual([
         'leaveGossip',
       ]);
-      const heard = launchedAlone().send(probed()).send(stop);
-      heard.host = hostSurvey();
-      heard.done('handOverLeadership', { moved: false }).done('stopEtcd', null);
-      expect(heard.running).toEqual(['leaveGossip']);
+      const responded = launchedSingleNode().send(probed()).send(stop);
+      responded.host = hostCheck();
+      responded.done('handOverLeadership', { moved: false }).done('stopEtcd', null);
+      expect(responded.running).toEqual(['leaveGossip']);
     });
   });
 
@@ -888,7 +894,7 @@ describe('the announcement', () => {
     ],
     [
       'a voter without quorum',
-      settledVoter().send(probed({ linearizable: silent })),
+      settledVoter().send(probed({ linearizable: unavailableError })),
       { status: 'starting' },
     ],
     ['a crashed etcd', settledVoter().send(exited('crashed')), { status: 'starting' }],

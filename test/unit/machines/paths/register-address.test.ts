@@ -24,7 +24,7 @@ function surveyed(...own: readonly Member[]): NodeEvent {
 
 const atOldAddress = member('a', { peerUrls: [listed], clientUrls: ['http://old:2379'] });
 
-function asking(): ChartRun {
+function requestingMove(): ChartRun {
   return new ChartRun()
     .done('prepare', prepared({ identity: moved, data }))
     .send(surveyed(atOldAddress));
@@ -47,7 +47,7 @@ describe('data of a member whose address has changed', () => {
   });
 
   test('S22: is started only after the cluster lists the new address', () => {
-    const run = asking();
+    const run = requestingMove();
     expect(run.running).not.toContain('launchEtcd');
     expect(run.input('changeMembership', 'registerAddress').change).toEqual({
       kind: 'move',
@@ -87,7 +87,11 @@ describe('data of a member whose address has changed', () => {
 
   test('S22: is never started once it may be a copy, even if the original goes down', () => {
     const refusal = { rule: 'S22', sentence: 'it lives' } as const;
-    const run = asking().done('changeMembership', { kind: 'refused', refusal }, 'registerAddress');
+    const run = requestingMove().done(
+      'changeMembership',
+      { kind: 'refused', refusal },
+      'registerAddress',
+    );
     const pinned = run.input('writeIdentity', 'rememberAddress').identity;
     expect(pinned).toMatchObject({ mayBeCopy: true, movedFrom: listed });
     run.done('writeIdentity', pinned, 'rememberAddress').send(surveyed(atOldAddress));
@@ -98,7 +102,7 @@ describe('data of a member whose address has changed', () => {
   test('retries the address change with backoff while a rule forbids it', () => {
     const refusal = { rule: 'S11', sentence: 'no quorum' } as const;
     const outcome = { kind: 'refused', refusal } as const;
-    const run = asking().done('changeMembership', outcome, 'registerAddress');
+    const run = requestingMove().done('changeMembership', outcome, 'registerAddress');
     const first = run.delayOf('refusalRetry') ?? 0;
     run.elapse('refusalRetry').send(surveyed(atOldAddress));
     run.done('changeMembership', outcome, 'registerAddress');
@@ -119,21 +123,21 @@ describe('data of a member whose address has changed', () => {
 
 describe('when no cluster answers', () => {
   const run = () => new ChartRun().done('prepare', prepared({ identity: moved, data }));
-  const mate = { clusterId: 'c1', lineage: 'l1', data: 'readable' } as const;
+  const peerFields = { clusterId: 'c1', lineage: 'l1', data: 'readable' } as const;
 
   test('etcd starts once most nodes are present, since they may have moved too', () => {
-    const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
+    const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', peerFields)] } as const;
     expect(run().send(event).running).toContain('launchEtcd');
   });
 
   test('S22: the node waits if a peer has quorum and can be asked', () => {
-    const serving = peer('b', { ...mate, status: 'running' });
+    const serving = peer('b', { ...peerFields, status: 'running' });
     const event = { type: 'gossip.changed', atMs: 0, peers: [serving] } as const;
     expect(run().send(event).running).not.toContain('launchEtcd');
   });
 
   test('a member that started unconfirmed updates its address once others have quorum', () => {
-    const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', mate)] } as const;
+    const event = { type: 'gossip.changed', atMs: 0, peers: [peer('b', peerFields)] } as const;
     const started = run().send(event).done('launchEtcd', { pid: 7 });
     started.send(probed({ linearizable: { code: 'deadline', message: 'no leader' } }));
     started.send(surveyed(atOldAddress));

@@ -5,21 +5,21 @@ import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecy
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { bound, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
+import { acknowledgedRollbackRun, plan as boundPlan } from '../../../support/bound-to-go-back.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import {
   ChartRun,
+  completeIdentityWrites,
   observed,
-  pinAll,
   prepared,
   probed,
   settledVoter,
 } from '../../../support/chart-run.ts';
 
 const choice: PinnedSnapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
-const goBack = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
+const rollbackRequest = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
 const rebuild = { kind: 'rebuild', snapshotId: null, lineage: 'l1' } as const;
-const silent = { code: 'unavailable', message: 'nobody answers' };
+const unavailableError = { code: 'unavailable', message: 'nobody answers' };
 const taken = { kind: 'taken', id: 's9', revision: 90, storedBytes: 1, atMs: 0 } as const;
 const alone = settings('a', { requiredSize: 1 });
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
@@ -28,7 +28,7 @@ function gossip(...peers: Peer[]): NodeEvent {
   return { type: 'gossip.changed', atMs: 0, peers };
 }
 
-const mate = (name: string, changes: Partial<Peer> = {}) =>
+const runningPeer = (name: string, changes: Partial<Peer> = {}) =>
   peer(name, { status: 'running', data: 'readable', lineage: 'l1', clusterId: 'c1', ...changes });
 
 /** Returns the peer as it announces the given stage of a plan. */
@@ -265,7 +265,7 @@ describe('the coordinator of a restore', () => {
   });
 
   test('S1: drops its plan and chooses again when a peer finds the backup store changed', () => {
-    const reads = (content: string): NodeEvent => ({
+    const storeRead = (content: string): NodeEvent => ({
       type: 'store.read',
       atMs: 0,
       reading: { fact: 'snapshot', sentence: '', content },
@@ -276,14 +276,14 @@ describe('the coordinator of a restore', () => {
     const run = new ChartRun(own)
       .done('prepare', prepared({ store: 'unread' }))
       .send(gossip(seeing('b', 'old'), seeing('c', 'old')))
-      .send(reads('old'))
+      .send(storeRead('old'))
       .done('chooseSnapshot', { choice, passedOver: [] });
     staged(pin(run));
     const c = voting(seeing('c', 'old'), 'acknowledged', planIn(run));
     run.send(gossip(seeing('b', 'new'), c));
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
     expect(pin(run).state).toMatch(/^active\.deciding/);
-    run.send(reads('new')).send(gossip(seeing('b', 'new'), seeing('c', 'new')));
+    run.send(storeRead('new')).send(gossip(seeing('b', 'new'), seeing('c', 'new')));
     expect(run.state).toBe(restoring('choosing'));
   });
 
@@ -370,17 +370,17 @@ describe('a participant in a restore', () => {
 });
 
 describe('a failed restore step', () => {
-  const secured = () =>
+  const takingSafetySnapshot = () =>
     settledVoter()
-      .send(gossip(mate('b'), mate('c')))
-      .send({ type: 'operator.restore.requested', order: goBack });
+      .send(gossip(runningPeer('b'), runningPeer('c')))
+      .send({ type: 'operator.restore.requested', order: rollbackRequest });
 
   test.each<[string, () => ChartRun]>([
     ['chooseSnapshot', choosing],
     ['pinRestore', () => choosing().done('chooseSnapshot', { choice, passedOver: [] })],
-    ['secureBeforeRestore', secured],
-  ])('%s: changes nothing, and the node decides again', (id, reach) => {
-    const run = reach();
+    ['secureBeforeRestore', takingSafetySnapshot],
+  ])('%s: changes nothing, and the node decides again', (id, makeRun) => {
+    const run = makeRun();
     const { identity: before } = run.context;
     run.fails(id);
     expect(run.state).toBe(restoring('faltering'));
@@ -417,13 +417,13 @@ describe('a failed restore step', () => {
 });
 
 describe('a node that restarts during a restore', () => {
-  const bound = (stage: PinnedPlan['stage'], changes: Partial<Identity> = {}) => {
+  const acknowledgedRollbackRun = (stage: PinnedPlan['stage'], changes: Partial<Identity> = {}) => {
     const run = staged(staging());
     return identity('a', { ...changes, plan: { stage, plan: planIn(run) } });
   };
 
   test('after acknowledging stays bound and does not read the backup store', () => {
-    const { plan } = bound('acknowledged').plan as PinnedPlan;
+    const { plan } = acknowledgedRollbackRun('acknowledged').plan as PinnedPlan;
     const own = identity('b', { plan: { stage: 'acknowledged', plan } });
     const run = new ChartRun(settings('b')).done(
       'prepare',
@@ -436,12 +436,18 @@ describe('a node that restarts during a restore', () => {
   });
 
   test('as an uncommitted coordinator cancels its plan, because it sees no peers yet', () => {
-    const run = new ChartRun().done('prepare', prepared({ identity: bound('acknowledged') }));
+    const run = new ChartRun().done(
+      'prepare',
+      prepared({ identity: acknowledgedRollbackRun('acknowledged') }),
+    );
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
   });
 
   test('after committing stages the snapshot before it launches', () => {
-    const run = new ChartRun().done('prepare', prepared({ identity: bound('committed') }));
+    const run = new ChartRun().done(
+      'prepare',
+      prepared({ identity: acknowledgedRollbackRun('committed') }),
+    );
     expect(run.state).toBe(restoring('staging'));
     staged(run);
     expect(run.input('writeIdentity', 'pinRestore').identity.plan?.stage).toBe('launched');
@@ -449,7 +455,7 @@ describe('a node that restarts during a restore', () => {
   });
 
   test('after launching starts from the restored data and records the restore', () => {
-    const own = bound('launched');
+    const own = acknowledgedRollbackRun('launched');
     const run = new ChartRun().done(
       'prepare',
       prepared({ identity: own, data: { kind: 'readable', member: null } }),
@@ -463,7 +469,10 @@ describe('a node that restarts during a restore', () => {
 
   test('after launching, with its data lost, drops the plan and starts a new one', () => {
     const run = new ChartRun()
-      .done('prepare', prepared({ identity: bound('launched'), store: 'snapshot' }))
+      .done(
+        'prepare',
+        prepared({ identity: acknowledgedRollbackRun('launched'), store: 'snapshot' }),
+      )
       .send(gossip(peer('b', { data: 'lost' }), peer('c', { data: 'lost' })));
     expect(run.input('writeIdentity', 'forgetPlan').identity.plan).toBeNull();
     expect(pin(run).state).toBe(restoring('choosing'));
@@ -471,7 +480,10 @@ describe('a node that restarts during a restore', () => {
 
   test('and cannot drop its plan waits to retry', () => {
     const run = new ChartRun()
-      .done('prepare', prepared({ identity: bound('launched'), store: 'snapshot' }))
+      .done(
+        'prepare',
+        prepared({ identity: acknowledgedRollbackRun('launched'), store: 'snapshot' }),
+      )
       .send(gossip(peer('b', { data: 'lost' }), peer('c', { data: 'lost' })));
     expect(run.fails('forgetPlan').state).toBe(restoring('faltering'));
   });
@@ -479,9 +491,9 @@ describe('a node that restarts during a restore', () => {
   test('before committing a rollback drops the plan, because the request is not persisted', () => {
     const step: PlanStep = planStep({
       identity: identity('a', { lineage: 'l1' }),
-      peers: [mate('b'), mate('c')],
+      peers: [runningPeer('b'), runningPeer('c')],
       nonce: 'n',
-      restore: { choice: { ...choice, replaces: 'l1' }, hasFetched: false, order: goBack },
+      restore: { choice: { ...choice, replaces: 'l1' }, hasFetched: false, order: rollbackRequest },
     });
     if (step.kind !== 'acknowledge') throw new Error(step.kind);
     const own = identity('a', {
@@ -503,13 +515,13 @@ describe('a node that restarts during a restore', () => {
 });
 
 describe('a rollback of a running cluster', () => {
-  const ordered = (own?: NodeSettings) =>
+  const rollbackRequested = (own?: NodeSettings) =>
     settledVoter(own)
-      .send(gossip(mate('b'), mate('c')))
-      .send({ type: 'operator.restore.requested', order: goBack });
+      .send(gossip(runningPeer('b'), runningPeer('c')))
+      .send({ type: 'operator.restore.requested', order: rollbackRequest });
 
-  const vouching = () =>
-    ordered()
+  const storingRequest = () =>
+    rollbackRequested()
       .done('takeSnapshot', taken, 'secureBeforeRestore')
       .done('chooseSnapshot', { choice, passedOver: [] });
 
@@ -517,15 +529,15 @@ describe('a rollback of a running cluster', () => {
     run.done('vouchForOrder', { planId: run.input('vouchForOrder').plan.id });
 
   /** All nodes have acknowledged and the launch is persisted, so etcd is about to be stopped. */
-  function shuttingOut(): ChartRun {
-    const run = staged(pin(confirmed(vouching())));
+  function stoppingEtcd(): ChartRun {
+    const run = staged(pin(confirmed(storingRequest())));
     const plan = planIn(run);
-    run.send(gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan))));
+    run.send(gossip(...['b', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan))));
     return pin(pin(run.done('takeSnapshot', taken, 'secureBeforeRestore')));
   }
 
   test('takes a safety snapshot first, and does not proceed without one', () => {
-    const run = ordered();
+    const run = rollbackRequested();
     expect(run.state).toBe(restoring('securing'));
     expect(run.input('takeSnapshot', 'secureBeforeRestore')).toMatchObject({
       trigger: 'before-change',
@@ -537,18 +549,18 @@ describe('a rollback of a running cluster', () => {
   });
 
   describe('for another version of etcd', () => {
-    const order = { ...goBack, snapshotId: null, etcdVersion: '3.4.23' };
-    const able = { copiesKeys: true } as const;
-    const equipping = () =>
+    const order = { ...rollbackRequest, snapshotId: null, etcdVersion: '3.4.23' };
+    const canCopyKeys = { copiesKeys: true } as const;
+    const downloadingEtcd = () =>
       settledVoter()
-        .send(gossip(mate('b', able), mate('c', able)))
+        .send(gossip(runningPeer('b', canCopyKeys), runningPeer('c', canCopyKeys)))
         .send({ type: 'operator.restore.requested', order });
 
     test('S2: blocks no clients until every node has that version', () => {
-      const run = equipping();
+      const run = downloadingEtcd();
       expect(run.state).toBe(restoring('equipping'));
-      const asked = run.input('fetchEtcd', 'fetchForCopy');
-      expect(asked).toMatchObject({ version: '3.4.23', order: { isOwn: true } });
+      const fetchInput = run.input('fetchEtcd', 'fetchForCopy');
+      expect(fetchInput).toMatchObject({ version: '3.4.23', order: { isOwn: true } });
       expect(announcementOf(run.snapshot)).not.toHaveProperty('etcdFetched');
       run.done('fetchEtcd', '3.4.23', 'fetchForCopy');
       const told = announcementOf(run.snapshot);
@@ -558,22 +570,29 @@ describe('a rollback of a running cluster', () => {
         .done('prepare', prepared({ identity: own, data: { kind: 'readable', member: null } }))
         .done('launchEtcd', { pid: 7 })
         .send(probed({ status: status('b') }))
-        .send(gossip({ ...told, liveness: 'alive' }, mate('c')));
+        .send(gossip({ ...told, liveness: 'alive' }, runningPeer('c')));
       expect(other.input('fetchEtcd')).toMatchObject({
         version: '3.4.23',
-        order: { isOwn: false, plan: asked.order?.plan },
+        order: { isOwn: false, plan: fetchInput.order?.plan },
       });
       other.done('fetchEtcd', '3.4.23');
       expect(other.running, 'it is fetched once').not.toContain('fetchEtcd');
       const ready = { ...announcementOf(other.snapshot), liveness: 'alive' } as const;
-      expect(run.send(gossip(ready, mate('c', able))).state).toBe(restoring('equipping'));
-      run.send(gossip(ready, mate('c', { ...able, etcdFetched: '3.4.23' })));
+      expect(run.send(gossip(ready, runningPeer('c', canCopyKeys))).state).toBe(
+        restoring('equipping'),
+      );
+      run.send(gossip(ready, runningPeer('c', { ...canCopyKeys, etcdFetched: '3.4.23' })));
       expect(run.state).toBe(restoring('securing'));
     });
 
     test('S2: is cancelled if a node cannot get that version', () => {
-      const run = equipping().done('fetchEtcd', '3.4.23', 'fetchForCopy');
-      run.send(gossip(mate('b', { ...able, etcdFetched: '3.4.23' }), mate('c', able)));
+      const run = downloadingEtcd().done('fetchEtcd', '3.4.23', 'fetchForCopy');
+      run.send(
+        gossip(
+          runningPeer('b', { ...canCopyKeys, etcdFetched: '3.4.23' }),
+          runningPeer('c', canCopyKeys),
+        ),
+      );
       expect(run.elapse('equippingDeadline').context.fault?.message).toContain(
         'c cannot download etcd',
       );
@@ -582,7 +601,7 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S4: withdraws the proposal and restarts etcd if the coordinator’s etcd dies', () => {
-    const run = staged(pin(confirmed(vouching())));
+    const run = staged(pin(confirmed(storingRequest())));
     expect(run.state).toBe(restoring('agreeing'));
     const reason = { kind: 'killed', sentence: 'it was killed' } as const;
     run.send({ type: 'etcd.exited', atMs: 0, reason });
@@ -593,7 +612,9 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S4: restarts an etcd that dies before anything was proposed', () => {
-    const run = ordered().send(gossip(mate('b'), mate('c', { status: 'starting' })));
+    const run = rollbackRequested().send(
+      gossip(runningPeer('b'), runningPeer('c', { status: 'starting' })),
+    );
     run.done('takeSnapshot', taken, 'secureBeforeRestore');
     expect(run.state).toBe(restoring('agreeing'));
     run.fails('watchServingEtcd');
@@ -604,22 +625,26 @@ describe('a rollback of a running cluster', () => {
 
   /** Another node, to which the cluster has confirmed the rollback request. */
   function told(): ChartRun {
-    const plan = planIn(staged(pin(confirmed(vouching()))));
+    const plan = planIn(staged(pin(confirmed(storingRequest()))));
     const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
     return new ChartRun(settings('b'))
       .done('prepare', prepared({ identity: own, data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
       .send(probed({ status: status('b') }))
-      .send(gossip(voting(mate('a'), 'acknowledged', plan), mate('c')))
+      .send(gossip(voting(runningPeer('a'), 'acknowledged', plan), runningPeer('c')))
       .done('vouchForOrder', { planId: plan.id }, 'askForOrder');
   }
 
   test.each<[string, string, () => ChartRun]>([
-    ['fetched', 'choosing', () => ordered().done('takeSnapshot', taken, 'secureBeforeRestore')],
-    ['restored by its proposer', 'staging', () => pin(confirmed(vouching()))],
+    [
+      'fetched',
+      'choosing',
+      () => rollbackRequested().done('takeSnapshot', taken, 'secureBeforeRestore'),
+    ],
+    ['restored by its proposer', 'staging', () => pin(confirmed(storingRequest()))],
     ['restored by another node', 'staging', told],
-  ])('S4: restarts an etcd that dies while the snapshot is %s', (_, state, reach) => {
-    const run = reach();
+  ])('S4: restarts an etcd that dies while the snapshot is %s', (_, state, makeRun) => {
+    const run = makeRun();
     expect(run.state).toBe(restoring(state));
     run.send({ type: 'etcd.exited', atMs: 0, reason: { kind: 'killed', sentence: 'it was' } });
     if (run.running.includes('withdrawProposal')) {
@@ -630,9 +655,11 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('takes a second safety snapshot when all are ready, which may be hours later', () => {
-    const run = staged(pin(confirmed(vouching())));
+    const run = staged(pin(confirmed(storingRequest())));
     const plan = planIn(run);
-    const ready = gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan)));
+    const ready = gossip(
+      ...['b', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan)),
+    );
     run.send(ready);
     expect(run.state).toBe(restoring('securing'));
     expect(run.context.identity.plan?.stage).toBe('acknowledged');
@@ -641,12 +668,14 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S2: gets a new snapshot after waiting for a node, or after this node has stalled', () => {
-    const run = staged(pin(confirmed(vouching())));
+    const run = staged(pin(confirmed(storingRequest())));
     const plan = planIn(run);
     const votes = (...names: string[]) =>
       gossip(
         ...['b', 'c'].map((name) =>
-          names.includes(name) ? voting(mate(name), 'acknowledged', plan) : mate(name),
+          names.includes(name)
+            ? voting(runningPeer(name), 'acknowledged', plan)
+            : runningPeer(name),
         ),
       );
     run.send(votes('b', 'c'));
@@ -662,11 +691,11 @@ describe('a rollback of a running cluster', () => {
   test('S2: S23: its keys move to another etcd version only if nothing was written since', () => {
     const copy = { etcdVersion: '3.4.23', ofRevision: 90 };
     const copied = { choice: { ...choice, jumps: 0, copy }, passedOver: [] };
-    const run = ordered()
+    const run = rollbackRequested()
       .done('takeSnapshot', taken, 'secureBeforeRestore')
       .done('chooseSnapshot', copied);
     const plan = planIn(staged(pin(confirmed(run))));
-    run.send(gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan))));
+    run.send(gossip(...['b', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan))));
     expect(run.input('takeSnapshot', 'secureBeforeRestore')).toMatchObject({ endsAt: 90 });
     pin(pin(run.done('takeSnapshot', taken, 'secureBeforeRestore')));
     const settings = { flags: {}, version: '3.4.23' };
@@ -677,18 +706,18 @@ describe('a rollback of a running cluster', () => {
 
   test('S2: keeps the old data if clients wrote after it was copied', () => {
     const copy = { etcdVersion: '3.4.23', ofRevision: 90 };
-    const run = ordered()
+    const run = rollbackRequested()
       .done('takeSnapshot', taken, 'secureBeforeRestore')
       .done('chooseSnapshot', { choice: { ...choice, copy }, passedOver: [] });
     const plan = planIn(staged(pin(confirmed(run))));
-    run.send(gossip(...['b', 'c'].map((name) => voting(mate(name), 'acknowledged', plan))));
+    run.send(gossip(...['b', 'c'].map((name) => voting(runningPeer(name), 'acknowledged', plan))));
     pin(pin(run.done('takeSnapshot', taken, 'secureBeforeRestore')));
     run.done('stopEtcd', null, 'stopReplacedEtcd').fails('installSnapshot', 'E2D_DATA_AT_STAKE');
     expect(run.state).toBe('active.takingBack.moving');
   });
 
   test('stores the request before anything is staged', () => {
-    const run = vouching();
+    const run = storingRequest();
     expect(run.input('vouchForOrder')).toMatchObject({
       isOwn: true,
       plan: { snapshot: { ...choice, replaces: 'l1' } },
@@ -698,31 +727,34 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S4: stops an etcd that was being launched on the data that is to be replaced', () => {
-    const plan = planIn(staged(pin(confirmed(vouching()))));
-    const bound = identity('b', {
+    const plan = planIn(staged(pin(confirmed(storingRequest()))));
+    const acknowledgedRollbackRun = identity('b', {
       memberId: 'mb',
       clusterId: 'c1',
       lineage: 'l1',
       plan: { stage: 'acknowledged', plan },
     });
     const run = new ChartRun(settings('b'))
-      .done('prepare', prepared({ identity: bound, data: { kind: 'readable', member: null } }))
-      .send(gossip(voting(mate('a'), 'acknowledged', plan), mate('c')));
+      .done(
+        'prepare',
+        prepared({ identity: acknowledgedRollbackRun, data: { kind: 'readable', member: null } }),
+      )
+      .send(gossip(voting(runningPeer('a'), 'acknowledged', plan), runningPeer('c')));
     expect(run.running).toContain('launchEtcd');
-    const ready = voting(mate('c'), 'acknowledged', plan);
-    run.send(gossip(voting(mate('a'), 'committed', plan), ready));
+    const ready = voting(runningPeer('c'), 'acknowledged', plan);
+    run.send(gossip(voting(runningPeer('a'), 'committed', plan), ready));
     expect(staged(run).state).toBe(restoring('pinning'));
     expect(pin(run).running).toContain('stopReplacedEtcd');
   });
 
   test('announced by another node is followed only if the cluster confirms it', () => {
-    const plan = planIn(staged(pin(confirmed(vouching()))));
+    const plan = planIn(staged(pin(confirmed(storingRequest()))));
     const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
     const run = new ChartRun(settings('b'))
       .done('prepare', prepared({ identity: own, data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
       .send(probed({ status: status('b') }))
-      .send(gossip(voting(mate('a'), 'acknowledged', plan), mate('c')));
+      .send(gossip(voting(runningPeer('a'), 'acknowledged', plan), runningPeer('c')));
     const { id, coordinator, snapshot } = plan;
     expect(run.input('vouchForOrder', 'askForOrder')).toMatchObject({
       isOwn: false,
@@ -740,7 +772,7 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S14: a node that is bound by a rollback plan removes no member', () => {
-    const run = bound({}).send(probed());
+    const run = acknowledgedRollbackRun({}).send(probed());
     const isGone = ({ name }: Peer) => (name === 'b' ? { liveness: 'failed' as const } : {});
     const spare = peer('d');
     run.send(gossip(...run.context.peers.map((one) => ({ ...one, ...isGone(one) })), spare));
@@ -752,25 +784,30 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('does not ask its cluster about the rollback of another cluster', () => {
-    const plan = planIn(staged(pin(confirmed(vouching()))));
+    const plan = planIn(staged(pin(confirmed(storingRequest()))));
     const snapshot = { ...choice, replaces: 'l9' };
     const of = { ...plan, coordinator: 'id-b', snapshot };
-    const run = settledVoter().send(gossip(voting(mate('b'), 'acknowledged', of), mate('c')));
+    const run = settledVoter().send(
+      gossip(voting(runningPeer('b'), 'acknowledged', of), runningPeer('c')),
+    );
     expect(run.running).not.toContain('askForOrder');
   });
 
   test('forgets an unconfirmed request once no peer announces it', () => {
-    const plan = planIn(staged(pin(confirmed(vouching()))));
+    const plan = planIn(staged(pin(confirmed(storingRequest()))));
     const run = settledVoter().send(
-      gossip(voting(mate('b'), 'acknowledged', { ...plan, coordinator: 'id-b' }), mate('c')),
+      gossip(
+        voting(runningPeer('b'), 'acknowledged', { ...plan, coordinator: 'id-b' }),
+        runningPeer('c'),
+      ),
     );
-    run.fails('askForOrder').send(gossip(mate('b'), mate('c')));
+    run.fails('askForOrder').send(gossip(runningPeer('b'), runningPeer('c')));
     expect(run.state).toContain('orders.heeding');
     expect(run.context.refusedClaims).toEqual([]);
   });
 
   test('a node that has acknowledged keeps managing its etcd until the plan is committed', () => {
-    const run = bound({});
+    const run = acknowledgedRollbackRun({});
     expect(run.state).toContain('active.running');
     run.send(probed()).send({
       type: 'etcd.exited',
@@ -792,7 +829,7 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('stops etcd once all is ready and pinned, and only then moves data', () => {
-    const run = shuttingOut();
+    const run = stoppingEtcd();
     expect(run.state).toBe(restoring('shuttingOut'));
     expect(run.running).not.toContain('installSnapshot');
     run.done('stopEtcd', null, 'stopReplacedEtcd');
@@ -805,14 +842,14 @@ describe('a rollback of a running cluster', () => {
   });
 
   test('S4: does not settle on its old data if etcd could not be stopped', () => {
-    const run = shuttingOut().fails('stopReplacedEtcd').elapse('restoreRetry');
+    const run = stoppingEtcd().fails('stopReplacedEtcd').elapse('restoreRetry');
     expect(run.state).toBe(restoring('staging'));
     expect(run.running).not.toContain('recordCluster');
     expect(pin(staged(run)).state).toBe(restoring('shuttingOut'));
   });
 
   test('keeps etcd running when it is cancelled', () => {
-    const run = staged(pin(confirmed(vouching())));
+    const run = staged(pin(confirmed(storingRequest())));
     run.elapse('orderDeadline').elapse('planRetry');
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
     pin(run);
@@ -832,7 +869,7 @@ describe('a rollback of a running cluster', () => {
       .done('prepare', prepared({ identity: own, data: { kind: 'readable', member: null } }))
       .done('launchEtcd', { pid: 7 })
       .send(probed())
-      .send({ type: 'operator.restore.requested', order: goBack })
+      .send({ type: 'operator.restore.requested', order: rollbackRequest })
       .elapse('orderDeadline')
       .done('takeSnapshot', taken, 'secureBeforeRestore');
     expect(run.state).toContain('active.running');
@@ -840,35 +877,35 @@ describe('a rollback of a running cluster', () => {
   });
 
   test.each<[string, () => ChartRun]>([
-    ['a node is missing', () => settledVoter().send(gossip(mate('b')))],
+    ['a node is missing', () => settledVoter().send(gossip(runningPeer('b')))],
     [
       'a node is not running',
-      () => settledVoter().send(gossip(mate('b'), mate('c', { status: 'starting' }))),
+      () => settledVoter().send(gossip(runningPeer('b'), runningPeer('c', { status: 'starting' }))),
     ],
     [
       'quorum is lost',
       () =>
         settledVoter()
-          .send(gossip(mate('b'), mate('c')))
-          .send(probed({ linearizable: silent })),
+          .send(gossip(runningPeer('b'), runningPeer('c')))
+          .send(probed({ linearizable: unavailableError })),
     ],
-  ])('is refused while %s', (_, reach) => {
-    const run = reach().send({ type: 'operator.restore.requested', order: goBack });
+  ])('is refused while %s', (_, makeRun) => {
+    const run = makeRun().send({ type: 'operator.restore.requested', order: rollbackRequest });
     expect(run.state).toContain('active.running');
     expect(run.context.order).toBeNull();
   });
 
   test('is refused if the request names another lineage', () => {
-    const order = { ...goBack, lineage: 'l2' };
+    const order = { ...rollbackRequest, lineage: 'l2' };
     const run = settledVoter()
-      .send(gossip(mate('b'), mate('c')))
+      .send(gossip(runningPeer('b'), runningPeer('c')))
       .send({ type: 'operator.restore.requested', order });
     expect(run.state).toContain('active.running');
   });
 });
 
 describe('a cluster that is rebuilt from one node', () => {
-  const survivor = () => settledVoter().send(probed({ linearizable: silent }));
+  const survivor = () => settledVoter().send(probed({ linearizable: unavailableError }));
 
   test('uses this node’s data for a single member, and stops etcd before moving it', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
@@ -896,7 +933,7 @@ describe('a cluster that is rebuilt from one node', () => {
       .done('stopEtcd', null, 'endUnfollowedEtcd')
       .fails('takeDataBack', 'it may have taken writes')
       .done('launchEtcd', { pid: 7 })
-      .send(probed({ linearizable: silent }));
+      .send(probed({ linearizable: unavailableError }));
     run.send({ type: 'operator.restore.requested', order: rebuild });
     expect(run.running).not.toContain('chooseSnapshot');
     const order = { ...rebuild, lineage: 'p1' };
@@ -941,7 +978,7 @@ describe('a cluster that is rebuilt from one node', () => {
     const order = { type: 'operator.restore.requested', order: rebuild } as const;
     expect(settledVoter().send(order).state).toContain('active.running');
     const elsewhere = survivor()
-      .send(gossip(mate('b')))
+      .send(gossip(runningPeer('b')))
       .send(order);
     expect(elsewhere.state).toContain('active.running');
   });
@@ -1003,7 +1040,7 @@ describe('facts about the backup store', () => {
 
 describe('bootstrap-new', () => {
   test('S2: is not acknowledged by a node that learns of data at the same moment', () => {
-    const begun = pinAll(
+    const begun = completeIdentityWrites(
       new ChartRun().done('prepare', prepared()).send(gossip(peer('b'), peer('c'))),
     );
     const run = new ChartRun(settings('b'))

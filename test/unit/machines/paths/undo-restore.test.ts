@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity, Peer } from '../../../../machines/facts.ts';
 import { plan, plannedMember } from '../../../support/bound-to-go-back.ts';
-import { hostSurvey, identity, peer } from '../../../support/builders.ts';
+import { hostCheck, identity, peer } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 
 /** `a` has carried out a request to leave `l1`, and then lost power. */
-const departed = identity('a', { plan: { stage: 'launched', plan } });
+const rolledBack = identity('a', { plan: { stage: 'launched', plan } });
 const dropped = peer('b', { data: 'readable', lineage: 'l1', clusterId: 'c1', status: 'starting' });
 const emptied = peer('c', { data: 'none' });
 const before = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
 
 function restarted(...peers: readonly Peer[]): ChartRun {
   const data = { kind: 'readable', member: null } as const;
-  const run = new ChartRun().done('prepare', prepared({ identity: departed, data }));
+  const run = new ChartRun().done('prepare', prepared({ identity: rolledBack, data }));
   return run.done('launchEtcd', { pid: 7 }).send({ type: 'gossip.changed', atMs: 0, peers });
 }
 
@@ -26,8 +26,8 @@ test('S18: a node that restored alone reverts to its old data, because the other
 });
 
 test('it also reverts if the others appear after its etcd has failed to reach quorum', () => {
-  const silent = { code: 'deadline', message: 'no answer' };
-  const run = restarted(emptied).send(probed({ status: silent, linearizable: silent }));
+  const timeoutError = { code: 'deadline', message: 'no answer' };
+  const run = restarted(emptied).send(probed({ status: timeoutError, linearizable: timeoutError }));
   expect(run.state).toContain('quorum.lost');
   run.send({ type: 'gossip.changed', atMs: 0, peers: [dropped, emptied] });
   expect(run.state).toBe('active.takingBack.ending');
@@ -40,7 +40,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
   const b = peer('b');
   const c = peer('c', { data: 'lost', plan: { id: plan.id, stage: 'launched' } });
 
-  function left(own: Identity, ...peers: readonly Peer[]): ChartRun {
+  function lastWithData(own: Identity, ...peers: readonly Peer[]): ChartRun {
     const data = { kind: 'readable', member: null } as const;
     const run = new ChartRun().done(
       'prepare',
@@ -50,8 +50,8 @@ describe('a restored cluster that lost all other disks before it served', () => 
   }
 
   test('S2: is restored again, because the snapshot has everything that the last node has', () => {
-    const run = left(own, b, c).done('stopEtcd', null, 'endUnfollowedEtcd');
-    run.host = hostSurvey();
+    const run = lastWithData(own, b, c).done('stopEtcd', null, 'endUnfollowedEtcd');
+    run.host = hostCheck();
     run.done('takeDataBack', own);
     const reading = { fact: 'snapshot', sentence: 's1 is there' } as const;
     run.send({ type: 'store.read', atMs: 0, reading });
@@ -68,8 +68,8 @@ describe('a restored cluster that lost all other disks before it served', () => 
     } as const;
     const empty = ['c', 'd', 'e'].map((name) => peer(name, { data: 'lost', requiredSize: 5 }));
     const other = peer('b', { data: 'readable', requiredSize: 5 });
-    expect(left(five, other, ...empty).state).toBe('active.takingBack.ending');
-    expect(left(five, other, ...empty.slice(1)).state).toContain('active.running');
+    expect(lastWithData(five, other, ...empty).state).toBe('active.takingBack.ending');
+    expect(lastWithData(five, other, ...empty.slice(1)).state).toContain('active.running');
   });
 
   test.each<[string, readonly Peer[]]>([
@@ -79,7 +79,7 @@ describe('a restored cluster that lost all other disks before it served', () => 
     ['a peer continues with the plan', [b, { ...c, plan: { id: plan.id, stage: 'committed' } }]],
     ['another machine has its address', [b, { ...peer('d'), peerUrl: c.peerUrl }]],
   ])('S2: keeps its data while %s', (_, peers) => {
-    expect(left(own, ...peers).state).toContain('active.running');
+    expect(lastWithData(own, ...peers).state).toContain('active.running');
   });
 });
 

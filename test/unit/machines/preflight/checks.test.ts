@@ -19,7 +19,7 @@ import { member, status } from '../../../support/builders.ts';
 const severities = (findings: readonly Finding[]) => findings.map((one) => one.severity).join();
 
 /** Each letter stands for one member. */
-function sight(all: string, healthy = all, version = '3.5.30') {
+function observation(all: string, healthy = all, version = '3.5.30') {
   const answers = [...healthy].map((name) => [member(name).id, status(name, { version })] as const);
   return { members: [...all].map((name) => member(name)), statuses: Object.fromEntries(answers) };
 }
@@ -32,11 +32,11 @@ describe('S27: preflight checks', () => {
     ['a', 'a', 'warning'],
     ['ab', 'ab', 'warning'],
   ])('quorum margin of %s with %s healthy: %s', (all, healthy, expected) => {
-    expect(severities(checkQuorumMargin(sight(all, healthy)))).toBe(expected);
+    expect(severities(checkQuorumMargin(observation(all, healthy)))).toBe(expected);
   });
 
   test('does not count the restart of an unhealthy member against quorum', () => {
-    const seen = sight('abc', 'ab');
+    const seen = observation('abc', 'ab');
     const [healthy, , unhealthy] = seen.members;
     expect(marginDuringRestart([unhealthy], seen)).toBe(0);
     expect(marginDuringRestart([unhealthy, healthy], seen)).toBe(-1);
@@ -87,15 +87,15 @@ describe('S27: preflight checks', () => {
   });
 
   test('blocks growth only if etcd cannot add a member', () => {
-    expect(severities(checkResize(5, sight('abc', 'ab', '3.5.16')))).toBe('blocker');
-    expect(checkResize(5, sight('abc', 'ab', '3.5.30'))).toEqual([]);
-    expect(checkResize(3, sight('abcde', 'abcd', '3.5.16'))).toEqual([]);
-    expect(severities(checkResize(1, sight('abc')))).toBe('warning');
+    expect(severities(checkResize(5, observation('abc', 'ab', '3.5.16')))).toBe('blocker');
+    expect(checkResize(5, observation('abc', 'ab', '3.5.30'))).toEqual([]);
+    expect(checkResize(3, observation('abcde', 'abcd', '3.5.16'))).toEqual([]);
+    expect(severities(checkResize(1, observation('abc')))).toBe('warning');
   });
 
   test('warns that a healthy member cannot leave before an unhealthy one', () => {
-    expect(severities(checkDeparture(member('a'), sight('abc', 'ab')))).toBe('warning');
-    expect(checkDeparture(member('c'), sight('abc', 'ab'))).toEqual([]);
+    expect(severities(checkDeparture(member('a'), observation('abc', 'ab')))).toBe('warning');
+    expect(checkDeparture(member('c'), observation('abc', 'ab'))).toEqual([]);
   });
 
   test('blocks while etcd rejects writes', () => {

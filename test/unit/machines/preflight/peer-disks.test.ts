@@ -14,8 +14,8 @@ test.each<['goBack' | 'rebuild', Partial<PeerReport>, readonly string[]]>([
   ['goBack', { diskFreeBytes: 0, ...standby }, []],
   ['rebuild', { diskFreeBytes: 500 }, ['warning']],
   ['rebuild', { diskFreeBytes: 600 }, []],
-])('S27: %s with a peer that reports %j finds %j', (kind, over, severities) => {
-  const peers = degraded.peers.map((peer) => ({ ...peer, ...over }));
+])('S27: %s with a peer that reports %j finds %j', (kind, overrides, severities) => {
+  const peers = degraded.peers.map((peer) => ({ ...peer, ...overrides }));
   const cause = expect.stringContaining('the data directory of m2');
   expect(checkPeerDisks(source, kind, { ...degraded, peers })).toMatchObject(
     severities.map((severity) => ({ severity, cause })),

@@ -7,14 +7,15 @@ import { adviseOnDamage } from '../../../../machines/recovery/damage-advice.ts';
 import { identity, lifecycleFacts, peer } from '../../../support/builders.ts';
 
 const ofCluster = { clusterId: 'c1', lineage: 'l1' };
-const end = (revision: number) => ({ term: 2, index: revision + 10, revision });
-const own = (check: DataCheck | 'pending'): OwnData => ({
+const logEndAt = (revision: number) => ({ term: 2, index: revision + 10, revision });
+const damagedData = (check: DataCheck | 'pending'): OwnData => ({
   kind: 'unreadable',
   problem: 'x',
   check,
 });
-const database = own({ damaged: 'database', problem: 'page 7 is invalid' });
-const wal = (revision: number) => own({ damaged: 'wal', problem: 'x', end: end(revision) });
+const database = damagedData({ damaged: 'database', problem: 'page 7 is invalid' });
+const wal = (revision: number) =>
+  damagedData({ damaged: 'wal', problem: 'x', end: logEndAt(revision) });
 
 const failed: OwnData = { kind: 'unreadable', problem: 'x', check: 'failed', checkError: 'EIO' };
 
@@ -22,10 +23,10 @@ const unchecked = (name: string) => peer(name, { ...ofCluster, data: 'unreadable
 const broken = (name: string): Peer => ({ ...unchecked(name), hasNothingReadable: true });
 const salvageable = (name: string, revision: number, isSuspect = false): Peer => ({
   ...unchecked(name),
-  salvage: { ...end(revision), isSuspect },
+  salvage: { ...logEndAt(revision), isSuspect },
 });
 const intact = (name: string, revision = 50) =>
-  peer(name, { ...ofCluster, data: 'readable', log: { ...end(revision), isOlder: false } });
+  peer(name, { ...ofCluster, data: 'readable', log: { ...logEndAt(revision), isOlder: false } });
 
 const factsOf = (changes: Partial<LifecycleFacts>) =>
   lifecycleFacts({
@@ -36,7 +37,7 @@ const factsOf = (changes: Partial<LifecycleFacts>) =>
   });
 
 /** The decision's kind, followed by each remedy and the nodes that it is for. */
-function advised(changes: Partial<LifecycleFacts>): string {
+function adviceFor(changes: Partial<LifecycleFacts>): string {
   const decision = decide(factsOf(changes));
   const remedies = ('remedies' in decision && decision.remedies) || [];
   const texts = remedies.map((remedy) => {
@@ -73,7 +74,7 @@ describe('S28: advice on damaged data', () => {
     [
       'an intact member has as many writes',
       {
-        data: own({ damaged: 'wal', problem: 'x', end: { ...end(50), index: 99 } }),
+        data: damagedData({ damaged: 'wal', problem: 'x', end: { ...logEndAt(50), index: 99 } }),
         peers: [broken('b'), intact('c', 50)],
       },
       'ask, recover on c',
@@ -105,7 +106,7 @@ describe('S28: advice on damaged data', () => {
       { peers: [unchecked('b'), intact('c')] },
       'ask, recover on b, recover --source this-node on c',
     ],
-    ['its own check is running', { data: own('pending'), peers: all }, 'wait'],
+    ['its own check is running', { data: damagedData('pending'), peers: all }, 'wait'],
     ['a peer’s data is unknown', { peers: [broken('b'), peer('c', { data: 'unknown' })] }, 'wait'],
     [
       'a new machine is on standby',
@@ -118,7 +119,7 @@ describe('S28: advice on damaged data', () => {
       'ask, reset on a',
     ],
   ])('%s', (_, changes, expected) => {
-    expect(advised(changes)).toBe(expected);
+    expect(adviceFor(changes)).toBe(expected);
   });
 
   test('a failed check is reported with its error', () => {
@@ -133,7 +134,7 @@ describe('S28: advice on damaged data', () => {
       peers: all,
       store: 'unread',
     });
-    expect(adviseOnDamage({ ...facts, log: { ...end(50), isOlder: false } })).toMatchObject({
+    expect(adviseOnDamage({ ...facts, log: { ...logEndAt(50), isOlder: false } })).toMatchObject({
       reason: 'Quorum is lost, and the data on b and c is damaged. The data on a is intact',
       advice: { command: 'e2d recover' },
       isPermanent: true,

@@ -11,7 +11,7 @@ import { E2dError } from '../../../../src/errors/e2d-error.ts';
 
 type Status = NonNullable<Survivor['status']>;
 
-function survivor(name: string, over: Partial<Status> = {}): Survivor {
+function survivor(name: string, overrides: Partial<Status> = {}): Survivor {
   const status = {
     clusterId: 'c1',
     raftTerm: 4,
@@ -19,7 +19,7 @@ function survivor(name: string, over: Partial<Status> = {}): Survivor {
     revision: 900,
     dbSizeBytes: 4_096,
     isAtRest: false,
-    ...over,
+    ...overrides,
   };
   const clientUrl = `http://${name}:2379`;
   const { clusterId } = status;
@@ -27,14 +27,14 @@ function survivor(name: string, over: Partial<Status> = {}): Survivor {
   return { name, ...known, status, problem: null };
 }
 
-const silent = (name: string): Survivor => ({
+const unreachable = (name: string): Survivor => ({
   ...survivor(name),
   status: null,
   problem: 'no answer (deadline)',
 });
-const blank = (name: string): Survivor => ({ ...silent(name), hasData: false });
+const withoutData = (name: string): Survivor => ({ ...unreachable(name), hasData: false });
 
-function snapshot(id: string, over: Partial<StoredSource> = {}): StoredSource {
+function snapshot(id: string, overrides: Partial<StoredSource> = {}): StoredSource {
   return {
     id,
     lineage: 'l1',
@@ -46,7 +46,7 @@ function snapshot(id: string, over: Partial<StoredSource> = {}): StoredSource {
     storedBytes: 2_048,
     proof: 'proven',
     obstacle: null,
-    ...over,
+    ...overrides,
   };
 }
 
@@ -56,8 +56,8 @@ const nameOf = (source: Source) =>
   source.kind === 'survivor' ? source.survivor.name : source.snapshot.id;
 const namesOf = (ranked: ReturnType<typeof rank>) =>
   ranked.sources.map(({ source }) => nameOf(source));
-const call = 'e2d recover --source this-node';
-const unknown = (text: string): StoredSource => {
+const command = 'e2d recover --source this-node';
+const unexpectedLookup = (text: string): StoredSource => {
   throw new Error(`${text} is not looked up here`);
 };
 
@@ -72,9 +72,14 @@ describe('the best recovery source', () => {
   });
 
   test('reports as lost the revisions that only a missing snapshot had', () => {
-    const remains = { survivors: [], snapshots: [snapshot('s1')], clusterId: 'c1', lineage: 'l1' };
-    expect(rankSources({ ...remains, reached: 870 }).best?.lost).toEqual({ from: 851, to: 870 });
-    expect(rankSources(remains).best?.lost).toBeNull();
+    const available = {
+      survivors: [],
+      snapshots: [snapshot('s1')],
+      clusterId: 'c1',
+      lineage: 'l1',
+    };
+    expect(rankSources({ ...available, reached: 870 }).best?.lost).toEqual({ from: 851, to: 870 });
+    expect(rankSources(available).best?.lost).toBeNull();
   });
 
   test('has the highest revision, and every source reports what it would lose', () => {
@@ -110,13 +115,13 @@ describe('the best recovery source', () => {
   });
 
   test('among stopped members is the one with the most up-to-date Raft log', () => {
-    const rests = (name: string, over: Partial<Status>) =>
-      survivor(name, { isAtRest: true, ...over });
+    const stoppedMember = (name: string, overrides: Partial<Status>) =>
+      survivor(name, { isAtRest: true, ...overrides });
     const ranked = rank(
       [
-        rests('a', { index: 1_200, revision: 1_100 }),
-        rests('b', { raftTerm: 5, index: 1_100, revision: 1_000 }),
-        rests('c', { raftTerm: 5, index: 1_101, revision: 1_001 }),
+        stoppedMember('a', { index: 1_200, revision: 1_100 }),
+        stoppedMember('b', { raftTerm: 5, index: 1_100, revision: 1_000 }),
+        stoppedMember('c', { raftTerm: 5, index: 1_101, revision: 1_001 }),
       ],
       [snapshot('s', { raftTerm: 5, raftIndex: 1_050, revision: 950 })],
     );
@@ -133,7 +138,7 @@ describe('the best recovery source', () => {
   });
 
   test('is never data that etcd cannot open, and such data does not block using the backup', () => {
-    const broken = { ...silent('a'), damage: 'total' } as const;
+    const broken = { ...unreachable('a'), damage: 'total' } as const;
     const rejected = { ...survivor('b', { isAtRest: true }), damage: 'unexplained' } as const;
     expect(rank([broken, rejected], [snapshot('s')]).best?.source.kind).toBe('snapshot');
   });
@@ -148,27 +153,27 @@ describe('the best recovery source', () => {
   );
 
   test('S15: is a snapshot of the parent lineage, not a learner that was just joining', () => {
-    const begun = [
+    const joining = [
       survivor('a', { revision: 1, isAtRest: true }),
       survivor('b', { revision: 800, isLearner: true }),
     ];
     const known = { clusterId: 'c1', lineage: 'l2', parentLineage: 'l1' };
     const older = snapshot('s');
-    const ranked = rankSources({ survivors: begun, snapshots: [older], ...known });
+    const ranked = rankSources({ survivors: joining, snapshots: [older], ...known });
     expect(namesOf(ranked)).toEqual(['s', 'a', 'b']);
     expect(ranked.best?.source).toMatchObject({ snapshot: { id: 's' } });
     expect(ranked.sources[1]?.unfit).toBe('it has no data yet');
     expect(ranked.sources[2]?.unfit).toContain('it is a learner');
-    const whole = rankSources({ survivors: [survivor('c')], snapshots: [older], ...known });
-    expect(whole.sources[1]?.unfit, 'a voter has it all').toBe('it belongs to lineage l1');
+    const withVoter = rankSources({ survivors: [survivor('c')], snapshots: [older], ...known });
+    expect(withVoter.sources[1]?.unfit, 'a voter has it all').toBe('it belongs to lineage l1');
     const own = snapshot('own', { lineage: 'l2', revision: 3 });
-    const saved = rankSources({ survivors: begun, snapshots: [older, own], ...known });
+    const saved = rankSources({ survivors: joining, snapshots: [older, own], ...known });
     expect(saved.best?.source).toMatchObject({ snapshot: { id: 'own' } });
   });
 
   test('never belongs to another cluster or lineage, and is never unusable', () => {
     const ranked = rank(
-      [survivor('b', { clusterId: 'c9', revision: 9_999 }), blank('c')],
+      [survivor('b', { clusterId: 'c9', revision: 9_999 }), withoutData('c')],
       [
         snapshot('other', { lineage: 'l9', revision: 9_999 }),
         snapshot('unreadable', { obstacle: 'It is encrypted.', revision: 9_999 }),
@@ -190,17 +195,17 @@ describe('the best recovery source', () => {
   });
 
   test('is null if nothing is left', () => {
-    expect(rank([blank('a')], [])).toMatchObject({ best: null, highest: 0, unfathomed: [] });
+    expect(rank([withoutData('a')], [])).toMatchObject({ best: null, highest: 0, unfathomed: [] });
   });
 
   test.each([
-    ['does not answer', silent('b')],
-    ['is unreachable, and its cluster is unknown', { ...silent('b'), clusterId: null }],
+    ['does not answer', unreachable('b')],
+    ['is unreachable, and its cluster is unknown', { ...unreachable('b'), clusterId: null }],
     ['reports no revision', survivor('b', { revision: null })],
   ])('S1: is not known while a survivor with data %s', (_, unfathomed) => {
     const ranked = rank([survivor('a'), unfathomed], [snapshot('s')]);
     expect(ranked).toMatchObject({ best: null, unfathomed: [unfathomed] });
-    const ofAnother = { ...silent('b'), clusterId: 'c9' };
+    const ofAnother = { ...unreachable('b'), clusterId: 'c9' };
     expect(rank([survivor('a'), ofAnother], []).best?.revision).toBe(900);
   });
 
@@ -242,7 +247,9 @@ describe('the operator', () => {
   }
 
   test('is directed to the node with the most data', () => {
-    const { code, message, remedy } = refusal(() => chosenSource(ranked, null, unknown, call));
+    const { code, message, remedy } = refusal(() =>
+      chosenSource(ranked, null, unexpectedLookup, command),
+    );
     expect(code).toBe('E2D_RESTORE_REFUSED');
     expect(message).toBe('The most complete data is on b, not on this node.');
     expect(remedy).toContain('Run "e2d recover" on b');
@@ -250,42 +257,51 @@ describe('the operator', () => {
 
   test('gets the best source by default if it is available here', () => {
     const own = rank([survivor('a')], [snapshot('s')]);
-    expect(chosenSource(own, null, unknown, call)).toBe(own.best);
-    const stored = rank([blank('a')], [snapshot('s')]);
-    expect(chosenSource(stored, null, unknown, call)).toBe(stored.best);
+    expect(chosenSource(own, null, unexpectedLookup, command)).toBe(own.best);
+    const stored = rank([withoutData('a')], [snapshot('s')]);
+    expect(chosenSource(stored, null, unexpectedLookup, command)).toBe(stored.best);
   });
 
   test('S1: must name a source while a survivor may have more data', () => {
-    const inDoubt = rank([survivor('a'), silent('b')], [snapshot('s')]);
-    const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unknown, call));
+    const inDoubt = rank([survivor('a'), unreachable('b')], [snapshot('s')]);
+    const { message, remedy } = refusal(() =>
+      chosenSource(inDoubt, null, unexpectedLookup, command),
+    );
     expect(message).toMatch(/^The latest revision on b is unknown/);
     expect(remedy).toMatch(
       /^Wait until etcd responds there.* "e2d recover --source this-node" .* or pass --source ID/,
     );
-    expect(chosenSource(inDoubt, 'this-node', unknown, call)).toMatchObject({ revision: 900 });
+    expect(chosenSource(inDoubt, 'this-node', unexpectedLookup, command)).toMatchObject({
+      revision: 900,
+    });
   });
 
   test('can choose an older source, and is told what will be lost', () => {
-    expect(chosenSource(ranked, 'this-node', unknown, call).lost).toEqual({ from: 891, to: 900 });
-    const named = chosenSource(ranked, 's-7', (text) => snapshot(text, { revision: 700 }), call);
+    expect(chosenSource(ranked, 'this-node', unexpectedLookup, command).lost).toEqual({
+      from: 891,
+      to: 900,
+    });
+    const named = chosenSource(ranked, 's-7', (text) => snapshot(text, { revision: 700 }), command);
     expect(named).toMatchObject({ revision: 700, lost: { from: 701, to: 900 } });
   });
 
   test('can name a source that would never be proposed, unless it cannot be restored', () => {
-    const of = (over: Partial<StoredSource>) =>
-      chosenSource(ranked, 's', () => snapshot('s', over), call);
-    expect(of({ lineage: 'l9', revision: 10 })).toMatchObject({ revision: 10, lost: null });
-    expect(of({ proof: 'failed' }).lost).toEqual({ from: 851, to: 900 });
-    expect(refusal(() => of({ obstacle: 'It is encrypted.' })).message).toContain('encrypted');
+    const chooseWith = (overrides: Partial<StoredSource>) =>
+      chosenSource(ranked, 's', () => snapshot('s', overrides), command);
+    expect(chooseWith({ lineage: 'l9', revision: 10 })).toMatchObject({ revision: 10, lost: null });
+    expect(chooseWith({ proof: 'failed' }).lost).toEqual({ from: 851, to: 900 });
+    expect(refusal(() => chooseWith({ obstacle: 'It is encrypted.' })).message).toContain(
+      'encrypted',
+    );
   });
 
   test('cannot choose a source that does not exist', () => {
-    const nothing = rank([blank('a')], []);
-    expect(refusal(() => chosenSource(nothing, null, unknown, call)).message).toMatch(
+    const nothing = rank([withoutData('a')], []);
+    expect(refusal(() => chosenSource(nothing, null, unexpectedLookup, command)).message).toMatch(
       /^There is no usable source/,
     );
-    expect(refusal(() => chosenSource(nothing, 'this-node', unknown, call)).message).toContain(
-      'no answer (deadline)',
-    );
+    expect(
+      refusal(() => chosenSource(nothing, 'this-node', unexpectedLookup, command)).message,
+    ).toContain('no answer (deadline)');
   });
 });

@@ -4,7 +4,7 @@ import { refuseRestoreRequest } from '../../../../machines/restore-requests/refu
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
   acknowledgedBootstrapRun,
-  bound,
+  acknowledgedRollbackRun,
   callOff,
   plan,
 } from '../../../support/bound-to-go-back.ts';
@@ -13,7 +13,7 @@ import { ChartRun, observed, prepared } from '../../../support/chart-run.ts';
 
 describe('a rollback plan whose coordinator is gone', () => {
   test('can be cancelled by an operator: the node drops it and etcd keeps running', () => {
-    const run = bound({ liveness: 'failed' });
+    const run = acknowledgedRollbackRun({ liveness: 'failed' });
     expect(run.state).toContain('active.running');
     run.send({ type: 'operator.restore.requested', order: callOff });
     expect(run.state).toBe('active.restoringFromSnapshot.pinning');
@@ -25,7 +25,7 @@ describe('a rollback plan whose coordinator is gone', () => {
   });
 
   test('stays cancelled when its coordinator returns, unaware of the cancellation', () => {
-    const run = bound({ liveness: 'failed' });
+    const run = acknowledgedRollbackRun({ liveness: 'failed' });
     const frozen = run.context.peers;
     run.send({ type: 'operator.restore.requested', order: callOff });
     const { identity: written } = run.input('writeIdentity', 'pinRestore');
@@ -39,7 +39,7 @@ describe('a rollback plan whose coordinator is gone', () => {
   });
 
   test('S2: is dropped once the cluster keeps serving without it, even if it returns', () => {
-    const run = bound({ liveness: 'failed' });
+    const run = acknowledgedRollbackRun({ liveness: 'failed' });
     const seen = { members: [member('a'), member('b'), member('c')], statuses: statuses('a', 'b') };
     run.send(observed(0, seen)).send(observed(9_000, seen));
     expect(run.state).toContain('active.running');
@@ -55,9 +55,9 @@ describe('a rollback plan whose coordinator is gone', () => {
 
   test('S2: is kept while its coordinator is present, or while quorum cannot be confirmed', () => {
     const seen = { members: [member('a'), member('b'), member('c')], statuses: statuses('a', 'b') };
-    const run = bound({}).send(observed(0, seen)).send(observed(60_000, seen));
+    const run = acknowledgedRollbackRun({}).send(observed(0, seen)).send(observed(60_000, seen));
     expect(run.context.identity.plan).not.toBeNull();
-    const alone = bound({ liveness: 'failed' });
+    const alone = acknowledgedRollbackRun({ liveness: 'failed' });
     const fault = { code: 'deadline', message: 'no quorum' };
     for (const atMs of [0, 60_000]) {
       alone.send({ type: 'members.unlisted', atMs, fault, statuses: {} });
@@ -68,7 +68,7 @@ describe('a rollback plan whose coordinator is gone', () => {
 
   test('S2: is not carried out after a member has dropped it and is serving', () => {
     const launched = { id: plan.id, stage: 'launched' as const };
-    const run = bound({ liveness: 'failed' });
+    const run = acknowledgedRollbackRun({ liveness: 'failed' });
     const back = peer('c', { data: 'readable', plan: launched });
     const serving = peer('b', { data: 'readable', lineage: 'l1', status: 'running' });
     run.send({ type: 'gossip.changed', atMs: 0, peers: [serving, back] });
@@ -86,14 +86,14 @@ describe('a rollback plan whose coordinator is gone', () => {
       'has already carried out the plan',
     ],
   ])('cannot be cancelled while %s', (_, coordinator, refusal) => {
-    const run = bound(coordinator);
+    const run = acknowledgedRollbackRun(coordinator);
     expect(refuseRestoreRequest(run.context, callOff)).toContain(refusal);
     run.send({ type: 'operator.restore.requested', order: callOff });
     expect(run.context.identity.plan).not.toBeNull();
   });
 
   test('can be cancelled only for its own lineage', () => {
-    const run = bound({ liveness: 'failed' });
+    const run = acknowledgedRollbackRun({ liveness: 'failed' });
     expect(refuseRestoreRequest(run.context, { ...callOff, lineage: 'l2' })).toContain(
       'lineage l1',
     );

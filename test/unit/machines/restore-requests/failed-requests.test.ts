@@ -3,19 +3,19 @@ import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
 import {
-  asked,
-  bound,
+  acknowledgedRollbackRun,
   callOff,
-  coordinating,
-  failing,
-  mates,
-  ordered,
+  coordinatingRun,
+  failedStagingRun,
+  peersGossip,
   plan,
+  proposalGossip,
+  rollbackRequestedRun,
 } from '../../../support/bound-to-go-back.ts';
 import { type ChartRun, settledVoter } from '../../../support/chart-run.ts';
 
 /** Asserts that etcd kept running, and that no part of the request remains to take effect later. */
-function expectAsBefore(run: ChartRun): void {
+function expectUnchanged(run: ChartRun): void {
   expect(run.state).toContain('active.running');
   expect(run.context).toMatchObject({ pid: 7, order: null, choice: null, failedRestores: 0 });
   expect(run.context.identity).toMatchObject({ lineage: 'l1', plan: null });
@@ -25,7 +25,7 @@ function expectAsBefore(run: ChartRun): void {
 
 describe('a rollback request that a node cannot carry out', () => {
   test('S2: is cancelled with the name of the node, so that no rollback starts hours later', () => {
-    const run = coordinating().send(mates({ cannotGoBack: true }));
+    const run = coordinatingRun().send(peersGossip({ cannotGoBack: true }));
     expect(run.input('writeIdentity', 'withdrawProposal').identity.plan).toBeNull();
     run.writes('withdrawProposal');
     expect(waitingFor(run.snapshot)?.sentence).toContain(
@@ -33,52 +33,52 @@ describe('a rollback request that a node cannot carry out', () => {
     );
     run.elapse('restoreRetry');
     expect(run.context.fault?.message).toContain('b cannot prepare the snapshot');
-    expectAsBefore(run);
+    expectUnchanged(run);
   });
 
   test('stays pending at its coordinator after only occasional failures', () => {
-    const run = coordinating().send(mates());
+    const run = coordinatingRun().send(peersGossip());
     expect(run.state).toBe('active.restoringFromSnapshot.agreeing');
   });
 
   test('is reported by that node after repeated failures, until the request ends', () => {
-    expect(announcementOf(failing(4).snapshot)).not.toHaveProperty('cannotGoBack');
-    const run = failing(5);
+    expect(announcementOf(failedStagingRun(4).snapshot)).not.toHaveProperty('cannotGoBack');
+    const run = failedStagingRun(5);
     expect(announcementOf(run.snapshot)).toHaveProperty('cannotGoBack', true);
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S4',
       sentence: expect.stringMatching(/^a rollback was requested on c, .* stageSnapshot failed$/),
     });
-    run.send(mates());
+    run.send(peersGossip());
     expect(announcementOf(run.snapshot)).not.toHaveProperty('cannotGoBack');
     expect(waitingFor(run.snapshot)).toBeNull();
-    expectAsBefore(run);
-    run.send(asked()).done('vouchForOrder', { planId: plan.id }, 'askForOrder');
+    expectUnchanged(run);
+    run.send(proposalGossip()).done('vouchForOrder', { planId: plan.id }, 'askForOrder');
     expect(run.running, 'the next order is followed at once').toContain('stageSnapshot');
   });
 });
 
 describe('a rollback request', () => {
-  const calledOff = { type: 'operator.restore.requested', order: callOff } as const;
+  const cancelEvent = { type: 'operator.restore.requested', order: callOff } as const;
 
   test('can be cancelled on the node that received it, even after it was announced', () => {
-    const run = coordinating();
+    const run = coordinatingRun();
     expect(refuseRestoreRequest(run.context, callOff)).toBeNull();
-    run.send(calledOff);
+    run.send(cancelEvent);
     expect(run.input('writeIdentity', 'pinRestore').identity.plan).toBeNull();
-    expectAsBefore(run.writes('pinRestore'));
+    expectUnchanged(run.writes('pinRestore'));
   });
 
   test('can be cancelled before anything was proposed', () => {
-    const run = ordered();
+    const run = rollbackRequestedRun();
     expect(run.state).toBe('active.restoringFromSnapshot.choosing');
-    expectAsBefore(run.send(calledOff));
+    expectUnchanged(run.send(cancelEvent));
   });
 
   test('cannot be cancelled once all nodes are ready', () => {
-    const run = coordinating();
+    const run = coordinatingRun();
     const vote = { id: run.context.identity.plan?.plan.id ?? '', stage: 'acknowledged' } as const;
-    run.send(mates({ plan: vote }, { plan: vote }));
+    run.send(peersGossip({ plan: vote }, { plan: vote }));
     const last = { kind: 'taken', id: 's9', revision: 91, storedBytes: 1, atMs: 0 } as const;
     run.done('takeSnapshot', last, 'secureBeforeRestore').writes('pinRestore');
     expect(run.context.identity.plan?.stage).toBe('committed');
@@ -86,19 +86,22 @@ describe('a rollback request', () => {
   });
 
   test.each([
-    ['has agreed to it', () => bound({})],
-    ['has not', () => settledVoter().send(asked())],
-  ])('must be cancelled on the node that received it, according to a node that %s', (_, reach) => {
-    expect(refuseRestoreRequest(reach().context, callOff)).toContain(
-      'Run "e2d restore --call-off" on c',
-    );
-  });
+    ['has agreed to it', () => acknowledgedRollbackRun({})],
+    ['has not', () => settledVoter().send(proposalGossip())],
+  ])(
+    'must be cancelled on the node that received it, according to a node that %s',
+    (_, makeRun) => {
+      expect(refuseRestoreRequest(makeRun().context, callOff)).toContain(
+        'Run "e2d restore --call-off" on c',
+      );
+    },
+  );
 
   test('that was cancelled leaves no staged data on the nodes that had agreed', () => {
-    const run = settledVoter().send(asked());
+    const run = settledVoter().send(proposalGossip());
     run.done('vouchForOrder', { planId: plan.id }, 'askForOrder');
     run.done('stageSnapshot', { planId: plan.id }).writes('pinRestore');
     expect(run.running).not.toContain('discardStaged');
-    expectAsBefore(run.send(mates()).writes('pinRestore'));
+    expectUnchanged(run.send(peersGossip()).writes('pinRestore'));
   });
 });

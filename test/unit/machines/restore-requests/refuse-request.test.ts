@@ -6,34 +6,36 @@ import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
 
 /** One of three voters, which sees the named peers running. */
-function seeing(...others: readonly string[]) {
+function contextWith(...others: readonly string[]) {
   return running(...others).context;
 }
 
 function running(...others: readonly string[]) {
   const seen = { members: ['a', 'b', 'c'].map((name) => member(name)), statuses: statuses('a') };
-  const mate = { status: 'running', lineage: 'l1', copiesKeys: true } as const;
-  const peers = others.map((name) => peer(name, mate));
+  const peerFields = { status: 'running', lineage: 'l1', copiesKeys: true } as const;
+  const peers = others.map((name) => peer(name, peerFields));
   return settledVoter(settings('a'), { requiredSize: 3, lineage: 'l1' })
     .send({ type: 'gossip.changed', atMs: 0, peers })
     .send(observed(0, seen));
 }
 
 test('a rollback requires every node of the cluster', () => {
-  expect(refuseRestoreRequest(seeing('b', 'c'), order)).toBeNull();
-  expect(refuseRestoreRequest(seeing('b'), order)).toContain(
+  expect(refuseRestoreRequest(contextWith('b', 'c'), order)).toBeNull();
+  expect(refuseRestoreRequest(contextWith('b'), order)).toContain(
     '2 of 3 nodes are running (missing: c)',
   );
 });
 
 test('refuses a request for another lineage', () => {
   const foreign = { ...order, lineage: 'l9' };
-  expect(refuseRestoreRequest(seeing('b', 'c'), foreign)).toContain('this cluster has lineage l1');
+  expect(refuseRestoreRequest(contextWith('b', 'c'), foreign)).toContain(
+    'this cluster has lineage l1',
+  );
 });
 
 test('S2: keys are copied only if every node supports it and the database is not full', () => {
   const copying = { ...order, snapshotId: null, etcdVersion: '3.4.23' };
-  expect(refuseRestoreRequest(seeing('b', 'c'), copying)).toBeNull();
+  expect(refuseRestoreRequest(contextWith('b', 'c'), copying)).toBeNull();
   const older = peer('c', { status: 'running', lineage: 'l1' });
   const mixed = running('b', 'c');
   const peers = [...mixed.context.peers.filter(({ name }) => name === 'b'), older];

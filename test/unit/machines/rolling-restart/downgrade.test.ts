@@ -6,16 +6,16 @@ import { type ChartRun, observed, probed, settledVoter } from '../../../support/
 
 const before = { flags: {}, version: '3.6.14' };
 const wanted = { flags: {}, version: '3.5.30' };
-const orders: Partial<ClusterDesiredState> = { settings: before, wantedSettings: wanted };
+const desired: Partial<ClusterDesiredState> = { settings: before, wantedSettings: wanted };
 
 /**
  * The leader of three, and the last member still on the newer version after a downgrade request.
  */
-function last(): ChartRun {
-  const size = { lineage: 'l1', requiredSize: 3, ...orders };
-  const told = { settingsMark: settingsHash(wanted, null), etcdFetched: wanted.version };
+function lastToDowngrade(): ChartRun {
+  const size = { lineage: 'l1', requiredSize: 3, ...desired };
+  const announced = { settingsMark: settingsHash(wanted, null), etcdFetched: wanted.version };
   const peers = ['b', 'c'].map((name) =>
-    peer(name, { status: 'running', data: 'readable', clusterId: 'c1', ...told }),
+    peer(name, { status: 'running', data: 'readable', clusterId: 'c1', ...announced }),
   );
   const members = ['a', 'b', 'c'].map((name) => member(name));
   return settledVoter(settings('a'))
@@ -28,8 +28,8 @@ function last(): ChartRun {
 }
 
 /** Downgrades the storage version, takes the restart lock and stops etcd. */
-function inItsTurn(): ChartRun {
-  return last()
+function stoppedUnderLock(): ChartRun {
+  return lastToDowngrade()
     .done('lowerStorage', null)
     .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
     .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
@@ -37,14 +37,14 @@ function inItsTurn(): ChartRun {
 }
 
 test('S23: an earlier minor version starts only after etcd has downgraded its data', () => {
-  const run = last();
+  const run = lastToDowngrade();
   expect(run.input('lowerStorage')).toMatchObject({ minor: '3.5', isBegun: false });
   expect(run.running).not.toContain('takeTurn');
-  expect(inItsTurn().input('launchEtcd').launch.settings).toMatchObject(wanted);
+  expect(stoppedUnderLock().input('launchEtcd').launch.settings).toMatchObject(wanted);
 });
 
 test('S23: reports a failed storage downgrade and restarts nothing', () => {
-  const run = last().fails('lowerStorage');
+  const run = lastToDowngrade().fails('lowerStorage');
   expect(run.running).not.toContain('takeTurn');
   expect(run.context.restart.fault).toMatchObject({ work: 'order' });
   expect(run.elapse('certificateRetry').running).toContain('lowerStorage');
@@ -52,17 +52,19 @@ test('S23: reports a failed storage downgrade and restarts nothing', () => {
 
 test('S23: an etcd that exits before its planned restart keeps the previous version', () => {
   const reason = { kind: 'killed', sentence: 'it was killed' } as const;
-  const run = last().send({ type: 'etcd.exited', atMs: 0, reason }).elapse('restartBackoff');
+  const run = lastToDowngrade()
+    .send({ type: 'etcd.exited', atMs: 0, reason })
+    .elapse('restartBackoff');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });
 
 test('S23: starts the previous version immediately if the data is too new to downgrade', () => {
-  const run = inItsTurn().fails('launchEtcd', 'E2D_ETCD_VERSION');
+  const run = stoppedUnderLock().fails('launchEtcd', 'E2D_ETCD_VERSION');
   expect(run.input('launchEtcd').launch.settings).toMatchObject(before);
 });
 
 test('S23: withdrawing the request stops the storage downgrade', () => {
-  const run = last();
+  const run = lastToDowngrade();
   const size = { lineage: 'l1', requiredSize: 3, settings: before, wantedSettings: before };
   run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
   expect(run.running).not.toContain('lowerStorage');
@@ -70,7 +72,9 @@ test('S23: withdrawing the request stops the storage downgrade', () => {
 
 test('S23: a failed certificate renewal does not block a downgrade', () => {
   const reading = { due: ['peer'], rotation: null, inFiles: 'x', inEtcd: 'x' };
-  const run = last().fails('lowerStorage').send({ type: 'certificates.read', atMs: 0, reading });
+  const run = lastToDowngrade()
+    .fails('lowerStorage')
+    .send({ type: 'certificates.read', atMs: 0, reading });
   run.elapse('certificateRetry').fails('renewCertificates');
   expect(run.running).toContain('lowerStorage');
 });

@@ -51,7 +51,7 @@ function serves(run: ChartRun): ChartRun {
   return run.done('launchEtcd', { pid: 9 }).send(probed()).send(onlyMember);
 }
 
-const launched = (run: ChartRun) => run.input('launchEtcd').launch.settings?.mark;
+const launchedHash = (run: ChartRun) => run.input('launchEtcd').launch.settings?.mark;
 
 describe.each([
   ['a new version', newVersion],
@@ -63,8 +63,8 @@ describe.each([
     'if the launch fails with %s',
     (code) => {
       const run = stoppedFor(wanted);
-      expect(launched(run)).toBe(after);
-      expect(launched(run.fails('launchEtcd', code))).toBe(before);
+      expect(launchedHash(run)).toBe(after);
+      expect(launchedHash(run.fails('launchEtcd', code))).toBe(before);
       expect(restartsUnderWay(serves(run).context)?.fallbacks).toEqual([
         'etcd on a fell back to the previous binary and settings: launchEtcd failed.',
       ]);
@@ -76,7 +76,7 @@ describe.each([
     'immediately after %s',
     (kind) => {
       const run = exits(stoppedFor(wanted), kind);
-      expect(launched(run)).toBe(before);
+      expect(launchedHash(run)).toBe(before);
       expect(run.context.condemned).toBeNull();
     },
   );
@@ -85,8 +85,8 @@ describe.each([
     'after exiting twice as %s',
     (kind) => {
       const run = afterPause(exits(stoppedFor(wanted), kind));
-      expect(launched(run)).toBe(after);
-      expect(launched(exits(run, kind))).toBe(before);
+      expect(launchedHash(run)).toBe(after);
+      expect(launchedHash(exits(run, kind))).toBe(before);
     },
   );
 
@@ -97,13 +97,13 @@ describe.each([
         one.event.type === 'timer.trialDeadline' ? { ...one, effects: [] } : one,
       ),
     );
-    expect(launched(run.done('stopEtcd', null, 'rouseEtcd'))).toBe(before);
+    expect(launchedHash(run.done('stopEtcd', null, 'rouseEtcd'))).toBe(before);
   });
 
   test('if it crashes while it still holds the restart lock', () => {
     const reason = { kind: 'crashed', sentence: 'It panicked.' } as const;
     const run = serves(stoppedFor(wanted)).send({ type: 'etcd.exited', atMs: 0, reason });
-    expect(launched(run)).toBe(before);
+    expect(launchedHash(run)).toBe(before);
   });
 
   test('and a restarted e2d does not stop it again for the same request', () => {
@@ -121,7 +121,7 @@ test('S27: if the fallback also fails, both causes are reported and both are ret
     refusedBy: ['a'],
     fallbacks: [expect.stringMatching(/It was bad-flags\. .*launchEtcd failed/)],
   });
-  expect(launched(afterPause(run))).toBe(settingsHash(newVersion, 'ma'));
+  expect(launchedHash(afterPause(run))).toBe(settingsHash(newVersion, 'ma'));
   expect(restartsUnderWay(serves(run).context)).toMatchObject({ refusedBy: [], done: ['a'] });
 });
 
@@ -129,7 +129,9 @@ test('S27: a fallback that has served stays in place after a crash', () => {
   const reason = { kind: 'killed', sentence: 'It was killed.' } as const;
   const run = serves(exits(stoppedFor(newVersion), 'bad-flags'));
   run.send({ type: 'etcd.exited', atMs: 0, reason });
-  expect(launched(afterPause(exits(afterPause(run), 'killed')))).toBe(settingsHash(previous, 'ma'));
+  expect(launchedHash(afterPause(exits(afterPause(run), 'killed')))).toBe(
+    settingsHash(previous, 'ma'),
+  );
 });
 
 test('a request that replaces a failed upgrade is applied in one restart', () => {
@@ -138,7 +140,7 @@ test('a request that replaces a failed upgrade is applied in one restart', () =>
     .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 })
     .done('handOverLeadership', { moved: false }, 'handOverBeforeRestart')
     .done('stopEtcd', null, 'endBeforeRestart');
-  expect(launched(run)).toBe(settingsHash(restart, 'ma'));
+  expect(launchedHash(run)).toBe(settingsHash(restart, 'ma'));
 });
 
 test('S2: data counts as damaged if the previous binary also rejects it', () => {

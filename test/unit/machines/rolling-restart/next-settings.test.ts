@@ -15,13 +15,13 @@ const raft = (heartbeat: number, election: number): EtcdSettings => ({
 });
 
 /** Returns each set of settings that the members pass through, in order. */
-function controlAddressOf(
+function settingsSteps(
   wantedSettings: EtcdSettings,
   settings?: EtcdSettings,
 ): readonly EtcdSettings[] {
   const next = nextSettings({ ...(settings && { settings }), wantedSettings });
   const isEnd = JSON.stringify(next) === JSON.stringify(wantedSettings);
-  return isEnd ? [next] : [next, ...controlAddressOf(wantedSettings, next)];
+  return isEnd ? [next] : [next, ...settingsSteps(wantedSettings, next)];
 }
 
 describe('the members’ next settings', () => {
@@ -32,18 +32,18 @@ describe('the members’ next settings', () => {
 
   test('are the desired ones immediately if the Raft timeouts allow it', () => {
     const quota = { flags: { 'quota-backend-bytes': '1' } };
-    expect(controlAddressOf(quota)).toEqual([quota]);
-    expect(controlAddressOf(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
-    expect(controlAddressOf(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
+    expect(settingsSteps(quota)).toEqual([quota]);
+    expect(settingsSteps(raft(100, 3_000))).toEqual([raft(100, 3_000)]);
+    expect(settingsSteps(raft(50, 1_000))).toEqual([raft(50, 1_000)]);
   });
 
   test('raise the election timeout before the heartbeat interval, and lower it afterwards', () => {
-    expect(controlAddressOf(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
-    expect(controlAddressOf(raft(100, 1_000), raft(500, 5_000))).toEqual([
+    expect(settingsSteps(raft(500, 5_000))).toEqual([raft(100, 5_000), raft(500, 5_000)]);
+    expect(settingsSteps(raft(100, 1_000), raft(500, 5_000))).toEqual([
       raft(100, 5_000),
       raft(100, 1_000),
     ]);
-    expect(controlAddressOf({ flags: {} }, raft(500, 5_000))).toEqual([
+    expect(settingsSteps({ flags: {} }, raft(500, 5_000))).toEqual([
       raft(100, 5_000),
       { flags: {} },
     ]);
@@ -63,7 +63,7 @@ describe('the members’ next settings', () => {
       flags: { ...raft(500, 5_000).flags, 'max-txn-ops': '9' },
       restarts: { ma: 3 },
     };
-    expect(controlAddressOf(wanted)[0]).toEqual({
+    expect(settingsSteps(wanted)[0]).toEqual({
       flags: { ...raft(100, 5_000).flags, 'max-txn-ops': '9' },
       restarts: { ma: 3 },
     });
@@ -73,15 +73,15 @@ describe('the members’ next settings', () => {
 describe('the settings fingerprint', () => {
   test('differs for different flags, and for a member that is due to restart', () => {
     const flags = { 'max-txn-ops': '9' };
-    const marks = [
+    const hashes = [
       settingsHash({ flags: {} }, 'ma'),
       settingsHash({ flags }, 'ma'),
       settingsHash({ flags, restarts: { ma: 1 } }, 'ma'),
       settingsHash({ flags, restarts: { ma: 2 } }, 'ma'),
       settingsHash({ flags: {}, restarts: { ma: 2 } }, 'ma'),
     ];
-    expect(new Set(marks).size).toBe(marks.length);
-    expect(marks[0]).toBe(noSettingsHash);
+    expect(new Set(hashes).size).toBe(hashes.length);
+    expect(hashes[0]).toBe(noSettingsHash);
     expect(settingsHash({ flags, restarts: { ma: 1 } }, 'mb')).toBe(settingsHash({ flags }, 'mb'));
   });
 });
@@ -109,6 +109,6 @@ test.each([
   ['400000', false],
   ['600000', true],
   ['20MB', false],
-])('a quota of %s for a database of 458752 bytes is accepted: %s', (quota, isTaken) => {
-  expect(refuseQuota(quota, 458_752) === null).toBe(isTaken);
+])('a quota of %s for a database of 458752 bytes is accepted: %s', (quota, isAccepted) => {
+  expect(refuseQuota(quota, 458_752) === null).toBe(isAccepted);
 });

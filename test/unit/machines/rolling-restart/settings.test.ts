@@ -14,19 +14,19 @@ const names = ['a', 'b', 'c'];
 const wantedSettings: EtcdSettings = { flags: { 'max-txn-ops': '9' } };
 const mark = settingsHash(wantedSettings, null);
 
-type Told = Partial<Pick<Peer, 'settingsMark' | 'refusedSettings' | 'etcdFetched'>>;
+type Announced = Partial<Pick<Peer, 'settingsMark' | 'refusedSettings' | 'etcdFetched'>>;
 
 /** The leader of three, whose etcd was started before the request. */
 function leader(
-  others: Told,
-  orders: Partial<ClusterDesiredState> = { wantedSettings },
+  others: Announced,
+  desired: Partial<ClusterDesiredState> = { wantedSettings },
   own: Partial<NodeSettings> = {},
 ) {
-  return request(seen(settledVoter(settings('a', own)), others), orders);
+  return request(observePeers(settledVoter(settings('a', own)), others), desired);
 }
 
-function request(run: ChartRun, orders: Partial<ClusterDesiredState>): ChartRun {
-  const size = { lineage: 'l1', requiredSize: 3, ...orders };
+function request(run: ChartRun, desired: Partial<ClusterDesiredState>): ChartRun {
+  const size = { lineage: 'l1', requiredSize: 3, ...desired };
   return run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
 }
 
@@ -38,10 +38,10 @@ function upgrading(): ChartRun {
   const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
   const run = leader({}, { wantedSettings: upgrade }, { snapshots }).done('fetchEtcd', '3.6.15');
   run.send(probed({ status: status('a', { leaderId: 'mb' }) }));
-  return seen(run, { etcdFetched: '3.6.15' });
+  return observePeers(run, { etcdFetched: '3.6.15' });
 }
 
-function seen(run: ChartRun, others: Told, answering = names): ChartRun {
+function observePeers(run: ChartRun, others: Announced, answering = names): ChartRun {
   const peers = ['b', 'c'].map((name) =>
     peer(name, { status: 'running', data: 'readable', clusterId: 'c1', ...others }),
   );
@@ -73,15 +73,15 @@ describe('S25: cluster-wide etcd settings', () => {
   test('are applied on the leader last', () => {
     const run = leader({ settingsMark: '0' });
     expect(run.running).not.toContain('takeTurn');
-    seen(run, { settingsMark: mark });
+    observePeers(run, { settingsMark: mark });
     expect(run.running).toContain('takeTurn');
   });
 
   test('wait for an unreachable member, and continue as soon as it is back', () => {
     const run = leader({ settingsMark: '0' });
-    seen(run, { settingsMark: mark }, ['a', 'b']);
+    observePeers(run, { settingsMark: mark }, ['a', 'b']);
     expect(run.running).not.toContain('takeTurn');
-    seen(run, { settingsMark: mark });
+    observePeers(run, { settingsMark: mark });
     expect(run.running).toContain('takeTurn');
   });
 
@@ -98,11 +98,11 @@ describe('S25: cluster-wide etcd settings', () => {
     run.done('fetchEtcd', '3.6.15');
     expect(announcementOf(run.snapshot)).toMatchObject({ etcdFetched: '3.6.15' });
     expect(run.running).not.toContain('takeTurn');
-    seen(run, { ...others, etcdFetched: '3.6.15' });
+    observePeers(run, { ...others, etcdFetched: '3.6.15' });
     expect(run.running).toContain('takeTurn');
     const first = leader({}, { wantedSettings: wanted }, { snapshots: store });
     first.done('fetchEtcd', '3.6.15').send(probed({ status: status('a', { leaderId: 'mb' }) }));
-    seen(first, { etcdFetched: '3.6.15' });
+    observePeers(first, { etcdFetched: '3.6.15' });
     expect(first.running).toContain('secureBeforeUpgrade');
     expect(first.fails('secureBeforeUpgrade').running).not.toContain('takeTurn');
   });
@@ -135,15 +135,15 @@ describe('S25: cluster-wide etcd settings', () => {
       run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
       run.done('handOverLeadership', { moved: false }, 'handOverBeforeRestart');
       run.done('stopEtcd', null, 'endBeforeRestart').done('launchEtcd', { pid: 8 });
-      return seen(run.send(probed()), others);
+      return observePeers(run.send(probed()), others);
     };
     expect(restarted(wanted).running, 'it was the last one').toContain('yieldTurn');
     const run = restarted({ flags: {}, version: '3.7.4', via: ['3.6.15'] });
     expect(run.running, 'the restart continues').not.toContain('yieldTurn');
     expect(run.elapse('trial').running).toContain('yieldTurn');
-    const silent = { code: 'unavailable', message: 'nobody answers' };
+    const unavailableError = { code: 'unavailable', message: 'nobody answers' };
     const lost = restarted({ flags: {}, version: '3.7.4', via: ['3.6.15'] });
-    lost.send(probed({ linearizable: silent }));
+    lost.send(probed({ linearizable: unavailableError }));
     expect(lost.state, 'the new one stops serving').toContain('certificates.restarting');
   });
 
@@ -189,7 +189,7 @@ describe('S25: cluster-wide etcd settings', () => {
     const wanted = { flags: { 'max-txn-ops': '99' }, version: '3.6.13' };
     const size = { lineage: 'l1', requiredSize: 3, settings, wantedSettings: wanted };
     run.send(probed({ size })).done('recordCluster', size).writes('rememberIdentity');
-    seen(run, { settingsMark: settingsHash(wanted, null) });
+    observePeers(run, { settingsMark: settingsHash(wanted, null) });
     expect(run.running).not.toContain('fetchEtcd');
     run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
     run.done('handOverLeadership', { moved: false }, 'handOverBeforeRestart');

@@ -5,7 +5,7 @@ import { checkpointOf, snapshotOf } from '../../../../machines/runtime/checkpoin
 import { isActive, type NodeSnapshot } from '../../../../machines/runtime/snapshot.ts';
 import type { Step } from '../../../../machines/runtime/step.ts';
 import { settledVoter } from '../../../support/chart-run.ts';
-import { chartWalks, stepsFrom, stepsOf } from '../../../support/chart-walks.ts';
+import { chartScenarios, stepsFrom, stepsOf } from '../../../support/chart-walks.ts';
 
 function stored(checkpoint: object): Checkpoint {
   return JSON.parse(JSON.stringify(checkpoint));
@@ -17,14 +17,14 @@ function inFormat1(snapshot: NodeSnapshot): Checkpoint {
   const { restart, certificates, ...facts } = context;
   const { turn, lastTurn, deniedRestarts } = restart;
   const lock = { turn, lastTurn, vainTurns: deniedRestarts };
-  const kept = Object.values(actors ?? {}).flatMap((actor) => Object.entries(actor.context));
+  const actorFields = Object.values(actors ?? {}).flatMap((actor) => Object.entries(actor.context));
   // If several charts have a field with the same name, the one that has set it wins.
-  const fields = kept.toSorted(([, a], [, b]) => Number(Boolean(a)) - Number(Boolean(b)));
+  const fields = actorFields.toSorted(([, a], [, b]) => Number(Boolean(a)) - Number(Boolean(b)));
   const { reading, fault } = certificates;
-  const own = Object.fromEntries(fields);
+  const chartFields = Object.fromEntries(fields);
   return stored({
     ...rest,
-    context: { ...own, ...facts, certificates: { ...lock, reading, fault } },
+    context: { ...chartFields, ...facts, certificates: { ...lock, reading, fault } },
   });
 }
 
@@ -37,7 +37,7 @@ function decisionsOf({ snapshot, effects }: Step) {
   return { ...statesOf(snapshot), effects };
 }
 
-describe.each(Object.entries(chartWalks))('%s continues from every checkpoint', (_, walk) => {
+describe.each(Object.entries(chartScenarios))('%s continues from every checkpoint', (_, walk) => {
   function compare(save: (snapshot: NodeSnapshot) => Checkpoint, view: (step: Step) => object) {
     const run = walk();
     const steps = stepsOf(run);
@@ -65,7 +65,7 @@ describe.each(Object.entries(chartWalks))('%s continues from every checkpoint', 
 });
 
 test('these checkpoints include every chart that lasts longer than a step', () => {
-  const steps = Object.values(chartWalks).flatMap((walk) => stepsOf(walk()));
+  const steps = Object.values(chartScenarios).flatMap((walk) => stepsOf(walk()));
   const missed = chartNames.filter(
     (name) => !steps.some(({ snapshot }) => isActive(snapshot.charts[name])),
   );

@@ -11,10 +11,10 @@ import { ChartRun, prepared, settledVoter } from '../../../support/chart-run.ts'
 import {
   admitted,
   certificatesRead,
-  chartWalks,
+  chartScenarios,
+  clusterProbed,
   failed,
   stepsOf,
-  surveyed,
 } from '../../../support/chart-walks.ts';
 
 const stop = { type: 'operator.stop.requested' } as const;
@@ -52,18 +52,20 @@ test('a chart pauses after sending a message, so its next guard sees the resulti
 
 test('an effect or timer that is cancelled in the step that requested it never starts', () => {
   const dropped: string[] = [];
-  for (const walk of Object.values(chartWalks)) {
+  for (const walk of Object.values(chartScenarios)) {
     const run = walk();
     for (const [at, { snapshot }] of stepsOf(run).slice(0, -1).entries()) {
-      const asked: StepEffect[] = [];
+      const requested: StepEffect[] = [];
       const { effects } = nextStep(snapshot, run.events[at] as AnyEventObject, (action) => {
-        asked.push(...[effectOf(action) ?? []].flat().filter(isRequest));
+        requested.push(...[effectOf(action) ?? []].flat().filter(isRequest));
       });
-      const begun = effects.filter(isRequest);
-      for (const one of begun.filter((it) => it.src !== 'writeIdentity')) {
+      const started = effects.filter(isRequest);
+      for (const one of started.filter((it) => it.src !== 'writeIdentity')) {
         expect(effects.findLast(({ id }) => id === one.id)).toBe(one);
       }
-      dropped.push(...asked.map(({ id }) => id).filter((id) => !begun.some((it) => it.id === id)));
+      dropped.push(
+        ...requested.map(({ id }) => id).filter((id) => !started.some((it) => it.id === id)),
+      );
     }
   }
   expect(dropped).toContain('surveyCluster');
@@ -75,9 +77,9 @@ describe('a chart that is stopped', () => {
     ['a blocked renewal', () => renewing().fails('renewCertificates')],
     ['a request for the restart lock', askingForLock],
     ['a restart', () => askingForLock().done('takeTurn', granted)],
-    ['a join', () => deciding().send(surveyed())],
-  ])('requests nothing on the way out of %s', (_, reach) => {
-    const run = reach();
+    ['a join', () => deciding().send(clusterProbed())],
+  ])('requests nothing on the way out of %s', (_, makeRun) => {
+    const run = makeRun();
     const before = run.running;
     const { snapshot, effects } = nextStep(run.snapshot, stop);
     const active = chartNames.filter((name) => isActive(snapshot.charts[name]));
@@ -92,13 +94,13 @@ describe('a chart that is stopped', () => {
   });
 
   test('keeps its error and its counter for the next start', () => {
-    const run = deciding().send(surveyed()).fails('addLearner').elapse('changeRetry');
-    run.send(surveyed()).done('addLearner', failed);
+    const run = deciding().send(clusterProbed()).fails('addLearner').elapse('changeRetry');
+    run.send(clusterProbed()).done('addLearner', failed);
     const firstMs = run.delayOf('changeRetry') ?? 0;
     expect(isActive(run.elapse('changeRetry').snapshot.charts.join)).toBe(false);
     const error = { message: 'addLearner failed' };
     expect(run.contextOf('join')).toMatchObject({ failedChanges: 1, error });
-    expect(run.send(surveyed()).done('addLearner', failed).delayOf('changeRetry')).toBe(
+    expect(run.send(clusterProbed()).done('addLearner', failed).delayOf('changeRetry')).toBe(
       2 * firstMs,
     );
   });
@@ -117,8 +119,8 @@ describe('a late input changes nothing', () => {
     ['a timer of a stopped chart', () => blocked().send(stop), timerEvent('obstructionRetry')],
     ['a cancelled timer', () => blocked().send(certificatesRead()), timerEvent('obstructionRetry')],
     ['a fact for a stopped chart', () => blocked().send(stop), certificatesRead()],
-  ])('%s', (_, reach, event) => {
-    const before = reach().snapshot;
+  ])('%s', (_, makeRun, event) => {
+    const before = makeRun().snapshot;
     const { snapshot, effects } = nextStep(before, event);
     expect(effects).toEqual([]);
     expect(checkpointOf(snapshot)).toEqual(checkpointOf(before));
@@ -129,17 +131,17 @@ describe('each chart has its own backoff', () => {
   test('failed joins do not delay a rejoin', () => {
     const run = deciding();
     const delays = [1, 2, 3].map(() => {
-      const delayMs = run.send(surveyed()).done('addLearner', failed).delayOf('changeRetry');
+      const delayMs = run.send(clusterProbed()).done('addLearner', failed).delayOf('changeRetry');
       run.elapse('changeRetry');
       return delayMs;
     });
     expect(new Set(delays).size).toBe(3);
-    run.send(surveyed(member('a'))).done('replaceMember', failed);
+    run.send(clusterProbed(member('a'))).done('replaceMember', failed);
     expect(run.delayOf('changeRetry')).toBe(delays[0]);
   });
 
   test('failures before the launch do not delay the next start of etcd', () => {
-    const run = deciding().send(surveyed()).done('addLearner', admitted);
+    const run = deciding().send(clusterProbed()).done('addLearner', admitted);
     const delays = [1, 2, 3].map(() => {
       const delayMs = run.fails('rememberAdmission').delayOf('restartBackoff');
       run.elapse('restartBackoff');

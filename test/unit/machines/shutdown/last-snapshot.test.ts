@@ -17,7 +17,12 @@ interface Others {
 }
 
 /** The node `a` in a cluster with the given other members. */
-function among({ members = ['a', 'b', 'c'], healthy, stopping = [], own }: Others): ChartRun {
+function nodeInCluster({
+  members = ['a', 'b', 'c'],
+  healthy,
+  stopping = [],
+  own,
+}: Others): ChartRun {
   const others = members.filter((name) => name !== 'a');
   const peers = others.map(
     (name): Peer => peer(name, { status: stopping.includes(name) ? 'stopping' : 'running' }),
@@ -32,7 +37,7 @@ function among({ members = ['a', 'b', 'c'], healthy, stopping = [], own }: Other
     );
 }
 
-const alone = () => among({ members: ['a'], healthy: ['a'] });
+const alone = () => nodeInCluster({ members: ['a'], healthy: ['a'] });
 
 describe('a final snapshot is taken before the shutdown', () => {
   test.each<[string, Others]>([
@@ -43,7 +48,7 @@ describe('a final snapshot is taken before the shutdown', () => {
       { healthy: ['a', 'b', 'c'], stopping: ['c'] },
     ],
   ])('%s', (_, others) => {
-    const run = among(others).send(stop);
+    const run = nodeInCluster(others).send(stop);
     expect(run.running).toEqual(['takeLastSnapshot']);
     expect(run.input('takeSnapshot', 'takeLastSnapshot')).toMatchObject({
       lineage: 'l1',
@@ -66,19 +71,19 @@ describe('the shutdown does not wait for a snapshot', () => {
     ['if quorum remains', { healthy: ['a', 'b', 'c'] }],
     ['if there is no backup store', { healthy: ['a'], own: { snapshots: null } }],
   ])('%s', (_, others) => {
-    expect(among(others).send(stop).running).toEqual(['handOverLeadership']);
+    expect(nodeInCluster(others).send(stop).running).toEqual(['handOverLeadership']);
   });
 
   test('if etcd keeps running', () => {
-    const run = among({ healthy: ['a'], own: { keepEtcdOnExit: true } });
+    const run = nodeInCluster({ healthy: ['a'], own: { keepEtcdOnExit: true } });
     expect(run.send(stop).running).toEqual(['leaveGossip']);
   });
 
   test('if quorum is already lost or this member is a learner', () => {
-    const silent = { code: 'deadline', message: 'no answer' };
-    const without = among({ healthy: ['a'] }).send(probed({ linearizable: silent }));
+    const timeoutError = { code: 'deadline', message: 'no answer' };
+    const without = nodeInCluster({ healthy: ['a'] }).send(probed({ linearizable: timeoutError }));
     expect(without.send(stop).running).toEqual(['handOverLeadership']);
-    const learner = among({ healthy: ['b'] }).send(
+    const learner = nodeInCluster({ healthy: ['b'] }).send(
       probed({ status: status('a', { learner: true }) }),
     );
     expect(learner.send(stop).running).toEqual(['handOverLeadership']);
@@ -91,31 +96,32 @@ test.each<[string, (run: ChartRun) => ChartRun, string]>([
   ['a second signal', (run) => run.send({ type: 'operator.hurry.requested' }), 'killEtcd'],
 ])(
   'S19: %s aborts the final snapshot, and the log says which writes are not backed up',
-  (_, end, next) => {
+  (_, abort, next) => {
     const run = alone().elapse('snapshotPause').done('takeSnapshot', taken);
-    const tell = finalSnapshotLogEvents();
-    const told = () => tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? { type: '' } });
-    expect(told()).toEqual([]);
+    const logEventsOf = finalSnapshotLogEvents();
+    const newEvents = () =>
+      logEventsOf({ snapshot: run.snapshot, event: run.events.at(-1) ?? { type: '' } });
+    expect(newEvents()).toEqual([]);
     run.send(stop);
-    expect(told()).toMatchObject([{ level: 'info', news: 'snapshot.last' }]);
-    end(run);
+    expect(newEvents()).toMatchObject([{ level: 'info', news: 'snapshot.last' }]);
+    abort(run);
     expect(run.running).toEqual([next]);
-    expect(told()).toMatchObject([
+    expect(newEvents()).toMatchObject([
       {
         level: 'warn',
         sentence: expect.stringContaining('Writes since the latest snapshot may exist only'),
       },
     ]);
-    expect(told()).toEqual([]);
+    expect(newEvents()).toEqual([]);
   },
 );
 
 test('the log names the snapshot that was taken', () => {
-  const tell = finalSnapshotLogEvents();
+  const logEventsOf = finalSnapshotLogEvents();
   const run = alone().send(stop);
-  tell({ snapshot: run.snapshot, event: stop });
+  logEventsOf({ snapshot: run.snapshot, event: stop });
   run.done('takeSnapshot', taken, 'takeLastSnapshot');
-  expect(tell({ snapshot: run.snapshot, event: run.events.at(-1) ?? stop })).toMatchObject([
+  expect(logEventsOf({ snapshot: run.snapshot, event: run.events.at(-1) ?? stop })).toMatchObject([
     { level: 'info', sentence: expect.stringContaining('s1 (revision 900)') },
   ]);
 });

@@ -7,22 +7,22 @@ import {
   encodeAnnouncement,
 } from '../../../../src/peers/announcement-codec.ts';
 import {
-  checked,
+  cleanShutdown,
   newMachine,
-  recorded,
   returningMember,
-  shutdownWalks,
+  shutdownChecked,
+  shutdownScenarios,
   stoppedMember,
   storeRead,
-  taken,
+  takenOverCheck,
 } from '../../../support/shutdown-walks.ts';
 
-test.each(Object.entries(shutdownWalks))('S29: %s', (_, [walk, state]) => {
+test.each(Object.entries(shutdownScenarios))('S29: %s', (_, [walk, state]) => {
   expect(walk().state).toMatch(state);
 });
 
 test('S29: new machines wait for the health-check timeout and do not need an operator', () => {
-  const run = newMachine().send(storeRead(recorded));
+  const run = newMachine().send(storeRead(cleanShutdown));
   expect(run.input('awaitSilence')).toMatchObject({
     members: [{ id: 'm1', peerUrl: 'http://old:2380' }],
     forMs: run.context.settings.policy.healthCheckTimeoutMs,
@@ -36,7 +36,7 @@ test('S29: new machines wait for the health-check timeout and do not need an ope
 test('S29: the claim is persisted with the plan and made before the commit', () => {
   const choice = { id: 's1', sha256: '1'.repeat(64), revision: 90 };
   const run = newMachine()
-    .send(storeRead(recorded))
+    .send(storeRead(cleanShutdown))
     .done('awaitSilence', null)
     .done('chooseSnapshot', { choice, passedOver: [] })
     .writes('pinRestore');
@@ -50,7 +50,7 @@ test('S29: the claim is persisted with the plan and made before the commit', () 
 test('S29: a returning member does not start etcd before its claim, or after a takeover', () => {
   const run = returningMember();
   expect(run.state).toBe('active.deciding.surveying');
-  run.send(checked(taken));
+  run.send(shutdownChecked(takenOverCheck));
   expect(run.context.decision).toMatchObject({ kind: 'ask', rule: 'S29' });
   expect(run.running).not.toContain('launchEtcd');
 });

@@ -13,7 +13,7 @@ function listed(peerUrls: readonly string[], at = 1_000) {
 }
 
 /** Completes the write of the listing file, which always comes before the membership change. */
-function remembering(run: ChartRun): ChartRun {
+function saveListing(run: ChartRun): ChartRun {
   const { tlsListing } = run.input('rememberListing');
   return run.done('rememberListing', { tlsListing });
 }
@@ -29,7 +29,7 @@ describe('during the migration from plain HTTP to TLS', () => {
         { name: 'c', standing: 'plain', clientUrls: ['http://c:2379'] },
       ],
     });
-    expect(remembering(run).input('changeMembership', 'relist')).toMatchObject({
+    expect(saveListing(run).input('changeMembership', 'relist')).toMatchObject({
       change: { kind: 'relist', memberId: 'ma', peerUrls: both },
       reason: { rule: 'S10' },
     });
@@ -50,7 +50,7 @@ describe('during the migration from plain HTTP to TLS', () => {
   });
 
   test('a refused change is retried', () => {
-    const run = remembering(settledVoter(inMigration).send(listed([plain])));
+    const run = saveListing(settledVoter(inMigration).send(listed([plain])));
     run.done('changeMembership', { kind: 'busy', holder: 'b' }, 'relist');
     expect(run.running).not.toContain('relist');
     expect(run.elapse('relistRetry').running).toContain('relist');
@@ -62,7 +62,7 @@ describe('during the migration from plain HTTP to TLS', () => {
       .done('prepare', { ...prepared({ identity: known, adoptedPid: 7 }), outdatedFlags: 'old' })
       .send(probed())
       .send(listed([plain]));
-    expect(remembering(run).running).not.toContain('relist');
+    expect(saveListing(run).running).not.toContain('relist');
   });
 });
 

@@ -28,8 +28,8 @@ describe('starting etcd on existing data (S23)', () => {
     ['3.6.14', '3.5.30', /--etcd-version 3\.6/],
     ['3.4.31', '3.6.14', /3\.5 first/],
   ])('last used by %s: %s is refused', (last, own, why) => {
-    const misfit = versionConflictWithData(own, last);
-    expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
+    const conflict = versionConflictWithData(own, last);
+    expect(`${conflict?.sentence}; ${conflict?.remedy}`).toMatch(why);
   });
 });
 
@@ -52,23 +52,23 @@ test('derives the cluster version from the responding members until etcd has det
 });
 
 describe('joining members of other etcd versions (S23)', () => {
-  const beside = (cluster: string, ...members: string[]) => ({ cluster, members });
+  const clusterOf = (cluster: string, ...members: string[]) => ({ cluster, members });
 
   test.each([
-    ['3.6.14', beside('3.5.0', '3.5.30', '3.5.30')],
-    ['3.5.30', beside('3.5.0', '3.5.16', '3.6.14')],
-    ['3.5.16', beside('3.5.0', '3.5.30', '3.5.30')],
+    ['3.6.14', clusterOf('3.5.0', '3.5.30', '3.5.30')],
+    ['3.5.30', clusterOf('3.5.0', '3.5.16', '3.6.14')],
+    ['3.5.16', clusterOf('3.5.0', '3.5.30', '3.5.30')],
   ])('%s joins %j', (own, cluster) => {
     expect(versionConflictWithCluster(own, cluster)).toBeNull();
   });
 
   test.each([
-    ['3.5.30', beside('3.6.0', '3.6.14', '3.6.14'), /too old to join.*--etcd-version 3\.6/],
-    ['3.6.14', beside('3.5.0', '3.5.30', '3.5.16'), /3\.5\.16.*3\.5\.26/],
-    ['3.6.14', beside('3.4.0', '3.4.31'), /3\.5 first/],
+    ['3.5.30', clusterOf('3.6.0', '3.6.14', '3.6.14'), /too old to join.*--etcd-version 3\.6/],
+    ['3.6.14', clusterOf('3.5.0', '3.5.30', '3.5.16'), /3\.5\.16.*3\.5\.26/],
+    ['3.6.14', clusterOf('3.4.0', '3.4.31'), /3\.5 first/],
   ])('%s does not join %j', (own, cluster, why) => {
-    const misfit = versionConflictWithCluster(own, cluster);
-    expect(`${misfit?.sentence}; ${misfit?.remedy}`).toMatch(why);
+    const conflict = versionConflictWithCluster(own, cluster);
+    expect(`${conflict?.sentence}; ${conflict?.remedy}`).toMatch(why);
   });
 
   test('an existing member is blocked only by known hazards', () => {
@@ -100,6 +100,6 @@ test.each([
   ['3.4.23', '3.5.30', ['3.4.23', '3.5.30'], false],
   ['3.6.14', '3.5.30', ['3.5.30', '3.5.30'], true],
   ['3.6.14', '3.5.16', ['3.5.16', '3.5.16'], false],
-])('S23: etcd %s can replace %s alongside %j: %s', (own, running, members, isFit) => {
-  expect(versionConflictOfMember(own, running, members) === null).toBe(isFit);
+])('S23: etcd %s can replace %s alongside %j: %s', (own, running, members, isCompatible) => {
+  expect(versionConflictOfMember(own, running, members) === null).toBe(isCompatible);
 });

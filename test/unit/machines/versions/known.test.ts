@@ -40,13 +40,13 @@ describe('known problems of an etcd version', () => {
     ['3.5.17', /starts at the compaction revision/],
     ['3.4.45', /end of life on 2026-06-01, and gets no bug or security fixes/],
   ])('in %s: %s', (version, sentence) => {
-    const told = knownProblemsOf(version).map((finding) => finding.sentence);
-    expect(told).toContainEqual(expect.stringMatching(sentence));
+    const messages = knownProblemsOf(version).map((finding) => finding.sentence);
+    expect(messages).toContainEqual(expect.stringMatching(sentence));
   });
 
   test('exclude those that e2d works around automatically', () => {
-    const detours = hazards.filter(({ answer }) => answer === 'detours');
-    expect(detours.length).toBeGreaterThan(0);
+    const workarounds = hazards.filter(({ answer }) => answer === 'detours');
+    expect(workarounds.length).toBeGreaterThan(0);
     expect(knownProblemsOf('3.5.33')).toEqual([]);
     expect(knownProblemsOf('3.6.14')).toEqual([]);
   });
@@ -77,11 +77,11 @@ test.each([
 });
 
 test('S23: etcd is never started with --force-new-cluster', () => {
-  const naming = readFiles(/^src\/.*\.ts$/).filter(({ text }) =>
+  const mentioning = readFiles(/^src\/.*\.ts$/).filter(({ text }) =>
     text.includes('force-new-cluster'),
   );
   // That file only rejects the flag when an operator passes it.
-  expect(naming.map(({ path }) => path)).toEqual(['src/etcd/flags/extra-arguments.ts']);
+  expect(mentioning.map(({ path }) => path)).toEqual(['src/etcd/flags/extra-arguments.ts']);
 });
 
 test('every known problem names its sources', () => {

@@ -11,11 +11,14 @@ import { type ChartRun, observed, probed, settledVoter } from '../../../support/
 
 const members = ['a', 'b', 'c'].map((name) => member(name));
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
-const allAnswer = (atMs = 0) => observed(atMs, { members, statuses: statuses('a', 'b', 'c') });
+const allMembersRespond = (atMs = 0) =>
+  observed(atMs, { members, statuses: statuses('a', 'b', 'c') });
 
 function voter(own = settings()): ChartRun {
   const peers = [peer('b', serving), peer('c', serving)];
-  return settledVoter(own).send({ type: 'gossip.changed', atMs: 0, peers }).send(allAnswer());
+  return settledVoter(own)
+    .send({ type: 'gossip.changed', atMs: 0, peers })
+    .send(allMembersRespond());
 }
 
 function reportOf(run: ChartRun, nowMs = 0, memberMetrics: readonly MemberMetricsReport[] = []) {
@@ -39,7 +42,7 @@ describe('an etcd that serves briefly after each crash', () => {
     run.send({ type: 'etcd.exited', atMs, reason: { kind, sentence: 'It was killed.' } });
     const delayMs = run.delayOf('restartBackoff') ?? 0;
     run.elapse('restartBackoff');
-    run.done('launchEtcd', { pid: 8 }).send(probed()).send(allAnswer(atMs));
+    run.done('launchEtcd', { pid: 8 }).send(probed()).send(allMembersRespond(atMs));
     return delayMs;
   }
 
@@ -65,7 +68,7 @@ describe('an etcd that serves briefly after each crash', () => {
     );
     expect(announcementOf(run.snapshot).etcdCrashLoops).toBe(true);
 
-    const later = reportOf(run.send(allAnswer(700_000)), 700_000);
+    const later = reportOf(run.send(allMembersRespond(700_000)), 700_000);
     expect(later.warnings).toEqual([]);
     expect(metricsText(later)).toMatch(/^e2d_etcd_crashes_total\S* 3$/m);
     expect(metricsText(later)).toMatch(/^e2d_etcd_recent_crashes\S* 0$/m);

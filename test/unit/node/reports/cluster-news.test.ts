@@ -6,16 +6,20 @@ import { identity, member, peer, settings, status, statuses } from '../../../sup
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
-const hung = { code: 'timeout', message: 'no answer' } as const;
-const silence = probed({ status: hung, serializable: hung, linearizable: hung });
+const timeoutError = { code: 'timeout', message: 'no answer' } as const;
+const timedOutProbe = probed({
+  status: timeoutError,
+  serializable: timeoutError,
+  linearizable: timeoutError,
+});
 
 /** Returns a function that gives the log events of each step. Steps are ten seconds apart. */
-function teller(): (run: ChartRun) => readonly LogEvent[] {
-  const tell = clusterEventReporter();
+function eventCollector(): (run: ChartRun) => readonly LogEvent[] {
+  const eventsOf = clusterEventReporter();
   let atMs = 0;
   return ({ snapshot, events }) => {
     atMs += 10_000;
-    return tell({ atMs, snapshot, event: events.at(-1) ?? { type: '' }, effects: [] });
+    return eventsOf({ atMs, snapshot, event: events.at(-1) ?? { type: '' }, effects: [] });
   };
 }
 
@@ -30,17 +34,17 @@ function leading(): ChartRun {
 test('one hung etcd is not logged as quorum loss while the other nodes have quorum', () => {
   const peers = ['b', 'c'].map((name) => peer(name, serving));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
-  const tell = teller();
-  expect([...tell(run), ...tell(run.send(silence))]).toEqual([]);
-  expect(tell(run.send(silence))).toEqual([
+  const eventsOf = eventCollector();
+  expect([...eventsOf(run), ...eventsOf(run.send(timedOutProbe))]).toEqual([]);
+  expect(eventsOf(run.send(timedOutProbe))).toEqual([
     {
       level: 'warn',
       news: 'etcd.silent',
       sentence: 'etcd on a is unresponsive. The cluster still has quorum, according to b and c',
     },
   ]);
-  expect(tell(run.send(silence))).toEqual([]);
-  expect(tell(run.send(probed()))).toEqual([
+  expect(eventsOf(run.send(timedOutProbe))).toEqual([]);
+  expect(eventsOf(run.send(probed()))).toEqual([
     { level: 'warn', news: 'etcd.back', sentence: 'etcd on a is serving again after 30s' },
   ]);
 });
@@ -48,27 +52,27 @@ test('one hung etcd is not logged as quorum loss while the other nodes have quor
 test('logs quorum loss as soon as no peer announces quorum', () => {
   const peers = ['b', 'c'].map((name) => peer(name, serving));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers });
-  const tell = teller();
-  for (let steps = 0; steps < 3; steps += 1) tell(run.send(silence));
+  const eventsOf = eventCollector();
+  for (let steps = 0; steps < 3; steps += 1) eventsOf(run.send(timedOutProbe));
   run.send({ type: 'gossip.changed', atMs: 0, peers: [] });
-  expect(tell(run)).toMatchObject([{ level: 'error', news: 'quorum.lost' }]);
-  expect(tell(run.send(probed()))).toMatchObject([{ news: 'quorum.back' }]);
+  expect(eventsOf(run)).toMatchObject([{ level: 'error', news: 'quorum.lost' }]);
+  expect(eventsOf(run.send(probed()))).toMatchObject([{ news: 'quorum.back' }]);
 });
 
 test('says that a new node can replace a dead one only while the cluster has quorum', () => {
   const run = leading();
-  const tell = teller();
-  tell(run);
-  const toldWith = (...dead: readonly string[]) => {
+  const eventsOf = eventCollector();
+  eventsOf(run);
+  const messageWithDead = (...dead: readonly string[]) => {
     const peers = ['b', 'c'].map((name) =>
       peer(name, { ...serving, liveness: dead.includes(name) ? 'failed' : 'alive' }),
     );
-    return tell(run.send({ type: 'gossip.changed', atMs: 0, peers }))[0]?.sentence;
+    return eventsOf(run.send({ type: 'gossip.changed', atMs: 0, peers }))[0]?.sentence;
   };
-  expect(toldWith('b')).toMatch(
+  expect(messageWithDead('b')).toMatch(
     /^b at .*\. A new node can replace it once it has been down for .* \(--health-check-timeout\)$/,
   );
-  expect(toldWith('b', 'c')).toMatch(/^c at .* or the network is down$/);
+  expect(messageWithDead('b', 'c')).toMatch(/^c at .* or the network is down$/);
 });
 
 test('logs permanent quorum loss once, as a separate error with the recovery command', () => {
@@ -77,11 +81,11 @@ test('logs permanent quorum loss once, as a separate error with the recovery com
   const run = leading()
     .send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', { liveness: 'failed' })] })
     .send(observed(0, { members, statuses: { ma: leaderless } }))
-    .send(probed({ status: leaderless, linearizable: hung }));
-  const tell = teller();
-  expect([...tell(run), ...tell(run), ...tell(run)]).toHaveLength(1);
+    .send(probed({ status: leaderless, linearizable: timeoutError }));
+  const eventsOf = eventCollector();
+  expect([...eventsOf(run), ...eventsOf(run), ...eventsOf(run)]).toHaveLength(1);
   run.send({ type: 'gossip.changed', atMs: 0, peers: [peer('b', { data: 'lost' }), peer('c')] });
-  expect([...tell(run), ...tell(run), ...tell(run)]).toEqual([
+  expect([...eventsOf(run), ...eventsOf(run), ...eventsOf(run)]).toEqual([
     {
       level: 'error',
       news: 'quorum.lost',
@@ -103,15 +107,15 @@ test('an e2d that starts after the other voters lost their data also advises rec
       prepared({ identity: known, data: { kind: 'readable', member: null, members } }),
     )
     .done('launchEtcd', { pid: 7 })
-    .send(probed({ status: hung, serializable: hung, linearizable: hung }));
-  const tell = teller();
-  const helps = (...peers: readonly Peer[]) => {
+    .send(probed({ status: timeoutError, serializable: timeoutError, linearizable: timeoutError }));
+  const eventsOf = eventCollector();
+  const remediesWith = (...peers: readonly Peer[]) => {
     run.send({ type: 'gossip.changed', atMs: 0, peers });
-    return [...tell(run), ...tell(run)].flatMap(({ whatHelps }) => whatHelps ?? []);
+    return [...eventsOf(run), ...eventsOf(run)].flatMap(({ whatHelps }) => whatHelps ?? []);
   };
   // The machines of b and c may be about to start; d and e have never been members.
-  expect(helps(peer('d'), peer('e'))).toEqual([]);
-  expect(helps(peer('b'), peer('c'))).toEqual([expect.stringContaining('e2d recover')]);
+  expect(remediesWith(peer('d'), peer('e'))).toEqual([]);
+  expect(remediesWith(peer('b'), peer('c'))).toEqual([expect.stringContaining('e2d recover')]);
 });
 
 test('an e2d that starts without quorum logs who is present, and its own wait time', () => {
@@ -123,14 +127,14 @@ test('an e2d that starts without quorum logs who is present, and its own wait ti
     .done('launchEtcd', { pid: 7 })
     .send({ type: 'gossip.changed', atMs: 0, peers })
     .send(probed({ status: unresponsive, serializable: unresponsive, linearizable: unresponsive }));
-  const tell = teller();
-  expect([...tell(run), ...tell(run)]).toMatchObject([
+  const eventsOf = eventCollector();
+  expect([...eventsOf(run), ...eventsOf(run)]).toMatchObject([
     {
       news: 'quorum.lost',
       sentence: expect.stringMatching(/is not serving, .*; b is up with data; c is unreachable$/),
     },
   ]);
-  expect(tell(run.send(probed()))).toMatchObject([
+  expect(eventsOf(run.send(probed()))).toMatchObject([
     {
       news: 'quorum.back',
       sentence: 'a has quorum. e2d waited 20s for it after starting',
@@ -144,8 +148,8 @@ test('logs total data loss as an error immediately, and not again on approval', 
   run.done('prepare', prepared({ identity: alone, store: 'snapshot' }));
   run.send({ type: 'cluster.surveyed', atMs: 0, answer: { kind: 'silent' } });
   expect(run.state).toContain('awaitingOperator');
-  const tell = teller();
-  expect(tell(run)).toMatchObject([
+  const eventsOf = eventCollector();
+  expect(eventsOf(run)).toMatchObject([
     {
       level: 'error',
       news: 'cluster.lost',
@@ -153,7 +157,7 @@ test('logs total data loss as an error immediately, and not again on approval', 
     },
   ]);
   const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
-  expect(tell(run.send({ type: 'operator.restore.requested', order }))).toEqual([]);
+  expect(eventsOf(run.send({ type: 'operator.restore.requested', order }))).toEqual([]);
   expect(run.state).toContain('restoringFromSnapshot');
 });
 
@@ -161,38 +165,38 @@ test('logs once when the backup store becomes unreadable, and once when it recov
   const run = new ChartRun(settings('a', { requiredSize: 1, restorePolicy: 'manual' }));
   const alone = identity('a', { requiredSize: 1 });
   run.done('prepare', prepared({ identity: alone, store: 'unreadable' }));
-  const tell = teller();
-  expect(tell(run)).toEqual([]);
-  const away = { fact: 'unreadable', sentence: 'It is not mounted.' } as const;
-  const [told] = tell(run.send({ type: 'store.read', atMs: 0, reading: away }));
+  const eventsOf = eventCollector();
+  expect(eventsOf(run)).toEqual([]);
+  const unreadable = { fact: 'unreadable', sentence: 'It is not mounted.' } as const;
+  const [told] = eventsOf(run.send({ type: 'store.read', atMs: 0, reading: unreadable }));
   expect(told).toMatchObject({ level: 'warn', news: 'store.away' });
   expect(told?.sentence).toContain('It is not mounted.');
-  expect(tell(run.send({ type: 'store.read', atMs: 0, reading: away }))).toEqual([]);
+  expect(eventsOf(run.send({ type: 'store.read', atMs: 0, reading: unreadable }))).toEqual([]);
   const reading = { fact: 'snapshot', sentence: 'the store holds a snapshot' } as const;
   const back = {
     level: 'warn',
     news: 'store.back',
     sentence: 'the backup store is readable again',
   };
-  expect(tell(run.send({ type: 'store.read', atMs: 0, reading }))).toContainEqual(back);
-  expect(tell(run.send({ type: 'store.read', atMs: 0, reading }))).toEqual([]);
+  expect(eventsOf(run.send({ type: 'store.read', atMs: 0, reading }))).toContainEqual(back);
+  expect(eventsOf(run.send({ type: 'store.read', atMs: 0, reading }))).toEqual([]);
 });
 
 test('logs a data mismatch once, and again when the member is identified', () => {
   const run = settledVoter();
-  const tell = teller();
-  const [told] = tell(run.send(probed({ alarms: ['corrupt'] })));
+  const eventsOf = eventCollector();
+  const [told] = eventsOf(run.send(probed({ alarms: ['corrupt'] })));
   expect(told).toMatchObject({ level: 'warn', news: 'database.corrupt' });
   expect(told?.sentence).toMatch(
     /data of one member differs.*"e2d etcd check" to find that member/,
   );
-  expect(tell(run.send(probed({ alarms: ['corrupt', 'corrupt'] })))).toEqual([]);
+  expect(eventsOf(run.send(probed({ alarms: ['corrupt', 'corrupt'] })))).toEqual([]);
   const dataVerdict = { kind: 'differing', names: ['c'] } as const;
-  const [named] = tell(run.send(probed({ alarms: ['corrupt'], dataVerdict })));
+  const [named] = eventsOf(run.send(probed({ alarms: ['corrupt'], dataVerdict })));
   expect(named?.sentence).toMatch(
     /^the data of c differs .*"e2d node replace c" to clear the alarm/,
   );
-  expect(tell(run.send(probed({ alarms: ['corrupt'], dataVerdict })))).toEqual([]);
+  expect(eventsOf(run.send(probed({ alarms: ['corrupt'], dataVerdict })))).toEqual([]);
 });
 
 describe('a full database', () => {
@@ -201,24 +205,26 @@ describe('a full database', () => {
 
   test('is logged when it begins and ends, but not while the alarm flaps', () => {
     const run = settledVoter();
-    const tell = teller();
-    expect(tell(run)).toEqual([]);
-    expect(tell(run.send(full))).toMatchObject([refused]);
-    const counting = [full, probed(), full, silence].flatMap((probe) => tell(run.send(probe)));
-    expect(counting.filter(({ news }) => news.startsWith('database'))).toEqual([]);
-    expect([...tell(run.send(probed())), ...tell(run.send(probed()))]).toContainEqual({
+    const eventsOf = eventCollector();
+    expect(eventsOf(run)).toEqual([]);
+    expect(eventsOf(run.send(full))).toMatchObject([refused]);
+    const flapping = [full, probed(), full, timedOutProbe].flatMap((probe) =>
+      eventsOf(run.send(probe)),
+    );
+    expect(flapping.filter(({ news }) => news.startsWith('database'))).toEqual([]);
+    expect([...eventsOf(run.send(probed())), ...eventsOf(run.send(probed()))]).toContainEqual({
       level: 'warn',
       news: 'database.back',
       sentence: 'etcd accepts writes again. The database was full for 50s',
     });
-    expect(tell(run.send(probed()))).toEqual([]);
+    expect(eventsOf(run.send(probed()))).toEqual([]);
   });
 
   test('is logged without a duration if it was already full when e2d started', () => {
     const run = settledVoter().send(full);
-    const tell = teller();
-    tell(run);
-    expect([...tell(run.send(probed())), ...tell(run.send(probed()))]).toMatchObject([
+    const eventsOf = eventCollector();
+    eventsOf(run);
+    expect([...eventsOf(run.send(probed())), ...eventsOf(run.send(probed()))]).toMatchObject([
       {
         news: 'database.back',
         sentence: expect.stringMatching(/was already full when e2d started/),
@@ -228,9 +234,9 @@ describe('a full database', () => {
 
   test('is logged with the history that e2d compacted to free space', () => {
     const run = leading().send(full);
-    const tell = teller();
-    tell(run);
-    expect(tell(run.done('freeSpace', { kind: 'made', keptRevisions: 1_000 }))).toEqual([
+    const eventsOf = eventCollector();
+    eventsOf(run);
+    expect(eventsOf(run.done('freeSpace', { kind: 'made', keptRevisions: 1_000 }))).toEqual([
       {
         level: 'warn',
         news: 'database.freed',
@@ -244,33 +250,35 @@ describe('a full database', () => {
 
   test('is logged as an error if live data uses most of the quota, as it will recur', () => {
     const run = leading().send(full);
-    const tell = teller();
-    tell(run);
+    const eventsOf = eventCollector();
+    eventsOf(run);
     const room = { sizeBytes: 17e6, inUseBytes: 17e6, quotaBytes: 20e6 };
-    expect(tell(run.done('freeSpace', { kind: 'made', keptRevisions: 0, room }))).toMatchObject([
-      {
-        level: 'error',
-        news: 'database.freed',
-        sentence: expect.stringMatching(
-          /live data uses 16\.2 MiB of the 19\.1 MiB quota.*\. Delete keys/,
-        ),
-      },
-    ]);
+    expect(eventsOf(run.done('freeSpace', { kind: 'made', keptRevisions: 0, room }))).toMatchObject(
+      [
+        {
+          level: 'error',
+          news: 'database.freed',
+          sentence: expect.stringMatching(
+            /live data uses 16\.2 MiB of the 19\.1 MiB quota.*\. Delete keys/,
+          ),
+        },
+      ],
+    );
   });
 
   test('is logged once with the action that an operator must take', () => {
     const outcome = { kind: 'full', inUseBytes: 19_000_000, quotaBytes: 20_000_000 } as const;
     const run = leading().send(full);
-    const tell = teller();
-    tell(run);
-    expect(tell(run.done('freeSpace', outcome))).toMatchObject([
+    const eventsOf = eventCollector();
+    eventsOf(run);
+    expect(eventsOf(run.done('freeSpace', outcome))).toMatchObject([
       {
         ...refused,
         sentence: expect.stringMatching(/18\.1 MiB of the 19\.1 MiB quota is live data\. Delete/),
       },
     ]);
     run.elapse('spaceRetry');
-    expect(tell(run.done('freeSpace', outcome))).toEqual([]);
+    expect(eventsOf(run.done('freeSpace', outcome))).toEqual([]);
   });
 });
 

@@ -7,7 +7,7 @@ import { degraded } from '../../cli/status-example.ts';
 const [member] = degraded.members;
 if (member === undefined) throw new Error('the example has members');
 const members = ['m1', 'm2', 'm3'].map((name) => ({ ...member, name }));
-const well: StatusReport = { ...degraded, members, waitingFor: null, snapshots: null };
+const healthy: StatusReport = { ...degraded, members, waitingFor: null, snapshots: null };
 
 test.each<[string, Partial<StatusReport>, string]>([
   ['all voters are healthy', {}, 'well'],
@@ -28,11 +28,11 @@ test.each<[string, Partial<StatusReport>, string]>([
     'degraded',
   ],
   ['there is no quorum', { quorum: { state: 'lost', sinceMs: 5, witnesses: [] } }, 'down'],
-  ['etcd is not serving', { etcd: { ...well.etcd, state: 'starting' } }, 'down'],
-  ['etcd rejects writes', { etcd: { ...well.etcd, alarms: ['nospace'] } }, 'down'],
+  ['etcd is not serving', { etcd: { ...healthy.etcd, state: 'starting' } }, 'down'],
+  ['etcd rejects writes', { etcd: { ...healthy.etcd, alarms: ['nospace'] } }, 'down'],
 ])('health when %s', (_, changes, health) => {
   for (const warnings of [[], ['any warning']]) {
-    const report = { ...well, ...changes, warnings };
+    const report = { ...healthy, ...changes, warnings };
     expect(healthOf(report)).toBe(health);
     expect(verdictOf(report) === 'well').toBe(health === 'well' && warnings.length === 0);
   }
@@ -51,15 +51,15 @@ test('names the members that differ', () => {
   };
   const b = { ...view, name: 'b' };
   expect(differencesOf([view, b])).toEqual([]);
-  const silent = { ...view, name: 'c', revision: null, leader: null, hash: null };
-  expect(differencesOf([view, { ...b, leader: 'b', hash: 6 }, silent])).toEqual([
+  const unreachable = { ...view, name: 'c', revision: null, leader: null, hash: null };
+  expect(differencesOf([view, { ...b, leader: 'b', hash: 6 }, unreachable])).toEqual([
     'c is unreachable',
     'the members follow different leaders (a: a; b: b)',
     'the members have different data at the same revision (a: 5; b: 6)',
     'no majority of members has the same data, so e2d cannot tell which data is correct',
   ]);
-  const unread = [view, { ...b, hash: null }];
-  expect(differencesOf(unread)).toEqual([
+  const withoutHash = [view, { ...b, hash: null }];
+  expect(differencesOf(withoutHash)).toEqual([
     'the data of b could not be read from this node, and was not compared',
   ]);
 });

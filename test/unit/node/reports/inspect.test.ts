@@ -7,7 +7,7 @@ import { InspectedRun, needsOperatorRun, suspectingRun } from '../../../support/
 
 const sinceOf = (run: InspectedRun) =>
   Object.fromEntries(run.report().active.map(({ id, sinceMs }) => [id, sinceMs]));
-const shortly = ({ event, times, from, to }: InspectedStep) =>
+const summarize = ({ event, times, from, to }: InspectedStep) =>
   `${event} ${times}${from === to ? '' : ' moved'}`;
 
 describe('the report', () => {
@@ -180,7 +180,7 @@ describe('the report', () => {
 describe('the recent steps', () => {
   test('show the transitions, the effects started and the decisions', () => {
     const { recent } = suspectingRun().report();
-    expect(recent.map(shortly)).toEqual([
+    expect(recent.map(summarize)).toEqual([
       'xstate.init 1',
       'xstate.done.actor.prepare 1 moved',
       'gossip.changed 1',
@@ -207,15 +207,16 @@ describe('the recent steps', () => {
   });
 
   const members = [member('a'), member('b'), member('c')];
-  const sweep = observed(0, { members, statuses: statuses('a', 'b', 'c') });
+  const membersObserved = observed(0, { members, statuses: statuses('a', 'b', 'c') });
 
   test('of an idle node stay few, however long it runs', () => {
     const run = suspectingRun();
     const before = run.report().recent.length;
-    run.send(sweep);
-    for (let index = 0; index < 1_000; index += 1) run.after(500).send(probed()).send(sweep);
+    run.send(membersObserved);
+    for (let index = 0; index < 1_000; index += 1)
+      run.after(500).send(probed()).send(membersObserved);
     const { recent } = run.report();
-    expect(recent.slice(before).map(shortly)).toEqual([
+    expect(recent.slice(before).map(summarize)).toEqual([
       'members.observed 1 moved',
       'etcd.probed 1000',
       'members.observed 1000',
@@ -225,11 +226,11 @@ describe('the recent steps', () => {
   });
 
   test('after a sequence number are those that ended later, including merged ones', () => {
-    const run = suspectingRun().send(sweep).send(probed()).send(sweep);
+    const run = suspectingRun().send(membersObserved).send(probed()).send(membersObserved);
     const last = run.report().recent.at(-1)?.lastSeq ?? 0;
     expect(run.report(last).recent).toEqual([]);
     run.send(probed());
-    expect(run.report(last).recent.map(shortly)).toEqual(['etcd.probed 2']);
+    expect(run.report(last).recent.map(summarize)).toEqual(['etcd.probed 2']);
   });
 
   test('are bounded, and steps that changed nothing are dropped first', () => {

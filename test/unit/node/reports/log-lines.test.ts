@@ -8,10 +8,10 @@ import { ChartRun, observed, prepared, probed, settledVoter } from '../../../sup
 const ignore = () => undefined;
 
 /** Collects the log lines, with their levels, of each step passed to `note`. */
-function logged() {
+function captureLog() {
   const lines: string[] = [];
-  const say = (level: string) => (_: object, text: string) => void lines.push(`${level} ${text}`);
-  const log = { debug: ignore, info: say('info'), warn: say('warn'), error: say('error') };
+  const logAt = (level: string) => (_: object, text: string) => void lines.push(`${level} ${text}`);
+  const log = { debug: ignore, info: logAt('info'), warn: logAt('warn'), error: logAt('error') };
   const note = logSteps(log as never);
   return {
     lines,
@@ -37,7 +37,7 @@ test.each([
 });
 
 test('a postponed attempt to free database space is not logged as a membership change', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const run = settledVoter()
     .send(observed(0, { members: [member('a')], statuses: statuses('a') }))
     .send(probed({ alarms: ['nospace'] }));
@@ -49,7 +49,7 @@ test('a postponed attempt to free database space is not logged as a membership c
 });
 
 test('a change blocked by the hourly cap is logged as a warning only once', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const refusal = { rule: 'S14', sentence: '3 members were removed in the last hour' } as const;
   const event = { type: 'xstate.done.actor.remove', output: { kind: 'refused', refusal } };
   for (const _ of [1, 2]) note({ snapshot: settledVoter().snapshot, events: [event] });
@@ -58,7 +58,7 @@ test('a change blocked by the hourly cap is logged as a warning only once', () =
 });
 
 test('logs a failure as a warning, but leaves a fatal one to the final error', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   note(settledVoter().fails('keepRecord'));
   expect(lines.at(-1)).toBe('warn Operation keepRecord failed. KeepRecord failed.');
   const before = lines.length;
@@ -67,20 +67,20 @@ test('logs a failure as a warning, but leaves a fatal one to the final error', (
 });
 
 test('a repeated failure is a warning again after an hour, or after a success', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const failed = 'warn Operation takeSnapshot failed.';
   const warnings = () => lines.filter((line) => line === `${failed} The store is away.`).length;
   const { snapshot } = settledVoter();
-  const come = (atMs: number, event: AnyEventObject) =>
+  const logEvent = (atMs: number, event: AnyEventObject) =>
     note({ snapshot, events: [event] }, [], atMs);
   const fail = (atMs: number, message = 'the store is away') =>
-    come(atMs, { type: 'xstate.error.actor.takeSnapshot', error: { message } });
+    logEvent(atMs, { type: 'xstate.error.actor.takeSnapshot', error: { message } });
   fail(0);
   fail(60_000);
   expect(warnings()).toBe(1);
   fail(3_600_000);
   expect(warnings()).toBe(2);
-  come(3_601_000, { type: 'xstate.done.actor.takeSnapshot' });
+  logEvent(3_601_000, { type: 'xstate.done.actor.takeSnapshot' });
   fail(3_602_000);
   expect(warnings()).toBe(3);
   fail(3_603_000, 'the store is full');
@@ -88,7 +88,7 @@ test('a repeated failure is a warning again after an hour, or after a success', 
 });
 
 test('a removed member is still logged by name', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const members = ['a', 'b', 'n3'].map((name) => member(name));
   const run = settledVoter().send({ type: 'gossip.changed', atMs: 0, peers: [peer('b')] });
   note(run.send(observed(0, { members, statuses: statuses('a', 'b') })));
@@ -97,21 +97,21 @@ test('a removed member is still logged by name', () => {
 });
 
 test('a requested removal is logged as intended, both on that member and on the others', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const reason = { kind: 'removed-from-cluster', sentence: 'it was removed' } as const;
   const size = { requiredSize: 4, wantedSize: 3 };
   note(settledVoter(settings(), size).send({ type: 'etcd.exited', atMs: 0, reason }));
   expect(lines).toContain('info This member left the cluster as requested.');
   const members = ['a', 'b', 'n3'].map((name) => member(name));
-  const beside = settledVoter(settings(), { leaving: [{ id: 'mn3', name: 'n3' }] });
-  note(beside.send(observed(0, { members, statuses: statuses('a', 'b') })));
-  note(beside.send(observed(1, { members: members.slice(0, 2), statuses: statuses('a', 'b') })));
+  const otherNode = settledVoter(settings(), { leaving: [{ id: 'mn3', name: 'n3' }] });
+  note(otherNode.send(observed(0, { members, statuses: statuses('a', 'b') })));
+  note(otherNode.send(observed(1, { members: members.slice(0, 2), statuses: statuses('a', 'b') })));
   expect(lines).toContain("warn n3 (member mn3) left the cluster at an operator's request.");
 });
 
 test('a node that waits for an operator logs the remedy', () => {
-  const told: object[] = [];
-  const log = { debug: ignore, info: ignore, warn: (fields: object) => void told.push(fields) };
+  const warned: object[] = [];
+  const log = { debug: ignore, info: ignore, warn: (fields: object) => void warned.push(fields) };
   const { snapshot } = settledVoter();
   const decision = {
     kind: 'ask',
@@ -123,25 +123,25 @@ test('a node that waits for an operator logs the remedy', () => {
   const context = { ...snapshot.context, decision };
   const asking = Object.assign(Object.create(snapshot), { context });
   logSteps(log as never)({ event: { type: '' }, snapshot: asking, effects: [], seq: 1, atMs: 0 });
-  expect(told).toContainEqual(expect.objectContaining({ whatHelps: 'do that' }));
+  expect(warned).toContainEqual(expect.objectContaining({ whatHelps: 'do that' }));
 });
 
 test('an etcd that rejects its flags is logged as down, with the remedy', () => {
-  const told: unknown[] = [];
-  const warn = (fields: object, text: string) => void told.push([fields, text]);
+  const warned: unknown[] = [];
+  const warn = (fields: object, text: string) => void warned.push([fields, text]);
   const reason = { kind: 'bad-flags', sentence: 'This etcd has no flag -x.' } as const;
   const event = { type: 'etcd.exited', atMs: 0, reason } as const;
   const { snapshot } = settledVoter().send(event);
   const log = { debug: ignore, info: ignore, warn };
   logSteps(log as never)({ event, snapshot, effects: [], seq: 1, atMs: 0 });
-  expect(told).toContainEqual([
+  expect(warned).toContainEqual([
     { kind: 'bad-flags', whatHelps: 'Correct --etcd-extra-args, and restart e2d.' },
     'This etcd has no flag -x. etcd stays down until this is fixed.',
   ]);
 });
 
 test('logs the fallback when etcd does not start with the requested version', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const wantedSettings = { flags: {}, version: '3.7.4' };
   const settled = { memberId: 'ma', clusterId: 'c1', lineage: 'l1', wantedSettings };
   const data = { kind: 'readable', member: null } as const;
@@ -154,7 +154,7 @@ test('logs the fallback when etcd does not start with the requested version', ()
 });
 
 test('logs where etcd serves, which member leads and which members join', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const seen = (atMs: number, ...members: ReturnType<typeof member>[]) =>
     observed(atMs, { members, statuses: statuses('a') });
   const run = settledVoter();
@@ -174,7 +174,7 @@ test('logs where etcd serves, which member leads and which members join', () => 
 });
 
 test('S14: logs that etcd is restarted without the restart lock when there is no quorum', () => {
-  const { lines, note } = logged();
+  const { lines, note } = captureLog();
   const reading = { due: [], rotation: null, inFiles: 'new', inEtcd: 'old' };
   const run = settledVoter()
     .send(probed({ linearizable: { code: 'deadline', message: 'no answer' } }))

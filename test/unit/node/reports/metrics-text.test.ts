@@ -18,8 +18,8 @@ function samples(report: StatusReport | null): Readonly<Record<string, number>> 
 }
 
 const known = degraded.snapshots as SnapshotReport;
-const withSnapshots = (over: Partial<SnapshotReport>) =>
-  samples({ ...degraded, snapshots: { ...known, ...over } });
+const withSnapshots = (overrides: Partial<SnapshotReport>) =>
+  samples({ ...degraded, snapshots: { ...known, ...overrides } });
 
 describe('the metrics', () => {
   test('of an e2d that does not answer', () => {
@@ -84,8 +84,8 @@ describe('the metrics', () => {
 
   test('label each sample with the cluster once it is known', () => {
     const lines = (report: StatusReport) => metricsText(report).match(/^e2d_(?!up ).*/gm) ?? [];
-    const isNamed = (line: string) => line.includes('cluster="cdf818194e3a8c32"');
-    expect(lines(degraded).filter((line) => !isNamed(line))).toEqual([]);
+    const hasClusterLabel = (line: string) => line.includes('cluster="cdf818194e3a8c32"');
+    expect(lines(degraded).filter((line) => !hasClusterLabel(line))).toEqual([]);
     expect(lines(surveying)).toContain('e2d_quorum{state="unknown"} 1');
   });
 

@@ -18,9 +18,9 @@ const inputs = {
 };
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
 const renewal = { due: ['server'], rotation: null, inFiles: 'same', inEtcd: 'same' } as const;
-const well = 'nothing to do';
+const nothingToDo = 'nothing to do';
 
-interface Scene {
+interface VoterOptions {
   readonly members?: readonly Member[];
   readonly answering?: readonly string[];
   readonly peers?: readonly Peer[];
@@ -33,7 +33,7 @@ function voter({
   answering = ['a', 'b', 'c'],
   peers = ['b', 'c'].map((name) => peer(name, serving)),
   known = {},
-}: Scene = {}): ChartRun {
+}: VoterOptions = {}): ChartRun {
   return settledVoter(settings(), known)
     .send({ type: 'gossip.changed', atMs: 0, peers })
     .send(observed(0, { members, statuses: statuses(...answering) }));
@@ -42,7 +42,7 @@ function voter({
 describe('the next action in the status', () => {
   test('is nothing when the cluster is healthy', () => {
     expect(statusReport(voter().snapshot, inputs)).toMatchObject({
-      next: well,
+      next: nothingToDo,
       warnings: [],
     });
   });
@@ -52,7 +52,7 @@ describe('the next action in the status', () => {
     expect(next).toMatch(/^wait a few seconds for the first health check/);
   });
 
-  test.each<readonly [string, Scene, RegExp]>([
+  test.each<readonly [string, VoterOptions, RegExp]>([
     [
       'a node that needs an operator',
       { peers: [peer('b', serving), peer('c', { ...serving, needsOperator: true })] },
@@ -98,13 +98,13 @@ describe('the next action in the status', () => {
       { peers: [peer('b', serving), peer('c', { ...serving, certificatesEnd: true })] },
       /^an operator should check the warning: certificates on c are expiring\. Run "e2d status" there/,
     ],
-  ])('names %s', (_, scene, expected) => {
-    expect(statusReport(voter(scene).snapshot, inputs).next).toMatch(expected);
+  ])('names %s', (_, options, expected) => {
+    expect(statusReport(voter(options).snapshot, inputs).next).toMatch(expected);
   });
 
   test('does not wait for a node that was asked to leave, unless it was set up again', () => {
     const leaving = [{ id: 'mc', name: 'c' }];
-    const nextBeside = (...others: readonly Peer[]) => {
+    const nextWith = (...others: readonly Peer[]) => {
       const { snapshot } = voter({
         members: [member('a'), member('b')],
         peers: [peer('b', serving), ...others],
@@ -112,13 +112,13 @@ describe('the next action in the status', () => {
       });
       return statusReport(snapshot, inputs).next;
     };
-    const sentAway = peer('c', { data: 'readable', memberMarks: [memberHash('mc', '')] });
-    expect(nextBeside(sentAway)).toBe(
+    const removedPeer = peer('c', { data: 'readable', memberMarks: [memberHash('mc', '')] });
+    expect(nextWith(removedPeer)).toBe(
       'the cluster has 2 of its 3 members, and c was removed by request. Start e2d on ' +
         'another machine, or run "e2d node return c"',
     );
-    expect(nextBeside(sentAway, peer('d'))).toMatch(/^wait for d to join/);
-    expect(nextBeside(peer('c'))).toMatch(/^wait for c to join/);
+    expect(nextWith(removedPeer, peer('d'))).toMatch(/^wait for d to join/);
+    expect(nextWith(peer('c'))).toMatch(/^wait for c to join/);
   });
 
   test('is left to the operator if a member is gone and no node can replace it', () => {
@@ -133,8 +133,8 @@ describe('the next action in the status', () => {
   });
 
   test('is the next step of a restore in progress', () => {
-    const mates = ['b', 'c'].map((name) => peer(name, { ...serving, lineage: 'l1' }));
-    const run = voter({ peers: mates }).send({
+    const runningPeers = ['b', 'c'].map((name) => peer(name, { ...serving, lineage: 'l1' }));
+    const run = voter({ peers: runningPeers }).send({
       type: 'operator.restore.requested',
       order: { kind: 'goBack', snapshotId: 's1', lineage: 'l1' },
     });
@@ -178,8 +178,8 @@ describe('the next action in the status', () => {
       (run) => run.send(probed({ alarms: ['corrupt'] })),
       /^an operator should check the warning: the data of one member differs from the others/,
     ],
-  ])('is the most serious warning: %s', (_, warnings, happen, expected) => {
-    const { snapshot } = happen(voter());
+  ])('is the most serious warning: %s', (_, warnings, arrange, expected) => {
+    const { snapshot } = arrange(voter());
     expect(statusReport(snapshot, { ...inputs, warnings }).next).toMatch(expected);
   });
 
@@ -187,7 +187,7 @@ describe('the next action in the status', () => {
     const room = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 20_000_000 };
     const run = voter().send(probed({ status: status('a', { dbSizeBytes: 19_100_000 }) }));
     const { next, warnings } = statusReport(run.snapshot, { ...inputs, room });
-    expect(next).not.toBe(well);
+    expect(next).not.toBe(nothingToDo);
     expect(warnings).toEqual([expect.stringContaining('uses 18.2 MiB of its 19.1 MiB quota')]);
   });
 
@@ -212,7 +212,7 @@ describe('the next action in the status', () => {
       ),
     ]);
     const later = { ...room, inUseBytes: 9e6 };
-    expect(statusReport(run.snapshot, { ...inputs, room: later }).next).toBe(well);
+    expect(statusReport(run.snapshot, { ...inputs, room: later }).next).toBe(nothingToDo);
   });
 
   test('is to free space in a full database, which is reported in one warning', () => {

@@ -4,21 +4,21 @@ import { pauseEvents, pauseReport } from '../../../../src/node/reports/pause.ts'
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 
 const pause: SeenPause = { by: 'ann@db1', why: 'moving racks', untilMs: 7_200_000 };
-const silent = { code: 'deadline', message: 'no answer' } as const;
+const timeoutError = { code: 'deadline', message: 'no answer' } as const;
 const minuteMs = 60_000;
 
 test('logs a pause when it begins, every hour, and when it ends', () => {
   const run = settledVoter();
-  const tell = pauseEvents();
+  const eventsOf = pauseEvents();
   const told = (atMs: number, probe: Parameters<typeof probed>[0]) =>
-    tell({ atMs, snapshot: run.send(probed(probe)).snapshot }).map(({ news }) => news);
+    eventsOf({ atMs, snapshot: run.send(probed(probe)).snapshot }).map(({ news }) => news);
   expect(told(0, {})).toEqual([]);
   expect(told(1, { pause })).toEqual(['cluster.paused']);
   expect(told(59 * minuteMs, { pause })).toEqual([]);
   expect(told(61 * minuteMs, { pause })).toEqual(['cluster.paused']);
   // A different pause has replaced the first one.
   expect(told(62 * minuteMs, { pause: { ...pause, by: 'bob@db2' } })).toEqual(['cluster.paused']);
-  expect(told(63 * minuteMs, { linearizable: silent })).toEqual([]);
+  expect(told(63 * minuteMs, { linearizable: timeoutError })).toEqual([]);
   expect(told(64 * minuteMs, {})).toEqual(['cluster.resumed']);
   expect(told(65 * minuteMs, {})).toEqual([]);
 });
@@ -37,8 +37,8 @@ test('the message gives the remaining time, the operator and the reason', () => 
 
 test('the message says that a pause is indefinite, and when it was requested', () => {
   const at = '2026-12-20T09:00:00.000Z';
-  const endless = { ...pause, at, untilMs: null, isEndless: true } as const;
-  const { snapshot } = settledVoter().send(probed({ pause: endless }));
+  const indefinite = { ...pause, at, untilMs: null, isEndless: true } as const;
+  const { snapshot } = settledVoter().send(probed({ pause: indefinite }));
   const [told] = pauseEvents()({ atMs: 0, snapshot });
   expect(told?.sentence).toBe(
     `the cluster is paused indefinitely, requested ${at} by ann@db1 (moving racks). e2d ` +
@@ -55,5 +55,5 @@ test('a node without quorum reads does not report the pause state', () => {
     pause: { by, why, leftMs: null },
   });
   expect(report({})).toEqual({ pause: null });
-  expect(report({ linearizable: silent })).toEqual({});
+  expect(report({ linearizable: timeoutError })).toEqual({});
 });

@@ -11,8 +11,10 @@ test('the time in the running state is not reset by changes within that state', 
     since.note({ snapshot: run.snapshot, atMs });
   };
   note(0);
-  const silent = { code: 'deadline', message: 'no answer' };
-  run.send(probed({ status: silent, linearizable: silent, serializable: silent }));
+  const timeoutError = { code: 'deadline', message: 'no answer' };
+  run.send(
+    probed({ status: timeoutError, linearizable: timeoutError, serializable: timeoutError }),
+  );
   note(60_000);
   expect(since.ages()).toMatchObject({ stateSinceMs: 60_000, quorumSinceMs: 0 });
   run.send({ type: 'operator.stop.requested' });

@@ -58,14 +58,14 @@ test.each([
   const run = healthyThree();
   const members = ['a', 'b', 'c'].map((name) => member(name));
   run.send({ type: 'gossip.changed', atMs: 11_000, peers: [] });
-  const look = (now: number) =>
+  const suspicionsAt = (now: number) =>
     run.send(observed(now, { members, statuses: statuses('a', 'b') })).snapshot.context.suspicions;
-  look(12_000);
-  const [before] = look(13_000);
+  suspicionsAt(12_000);
+  const [before] = suspicionsAt(13_000);
   expect(before).toMatchObject({ memberId: 'mc', sinceMs: 12_000 });
   run.send({ type: 'members.unlisted', atMs: 14_000, fault, statuses: statuses('a') });
   expect(run.snapshot.context.suspicions).toEqual([before]);
-  expect(look(atMs)).toMatchObject([{ memberId: 'mc', sinceMs }]);
+  expect(suspicionsAt(atMs)).toMatchObject([{ memberId: 'mc', sinceMs }]);
 });
 
 test('S24: an earlier failure is reported with its age', () => {

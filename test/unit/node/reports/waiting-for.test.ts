@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { waitingFor } from '../../../../src/node/reports/waiting-for.ts';
-import { hostSurvey, identity, member, peer, status, statuses } from '../../../support/builders.ts';
+import { hostCheck, identity, member, peer, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 
-const silent = { code: 'deadline', message: 'no answer' } as const;
+const timeoutError = { code: 'deadline', message: 'no answer' } as const;
 
 /** A node whose own dead member is still listed by a responding cluster. */
 function replacing(): ChartRun {
@@ -65,7 +65,7 @@ describe('a waiting node reports the reason and the rule', () => {
   });
 
   test('for a failed membership change', () => {
-    const run = replacing().done('replaceMember', { kind: 'failed', fault: silent });
+    const run = replacing().done('replaceMember', { kind: 'failed', fault: timeoutError });
     expect(waitingFor(run.snapshot)).toMatchObject({
       rule: 'S12',
       sentence: expect.stringContaining('the last attempt failed: no answer'),
@@ -74,7 +74,7 @@ describe('a waiting node reports the reason and the rule', () => {
 
   describe('for quorum', () => {
     const three = [member('a'), member('b'), member('c')];
-    const back = { data: 'readable', clusterId: 'c1', status: 'starting' } as const;
+    const startingWithData = { data: 'readable', clusterId: 'c1', status: 'starting' } as const;
     const recover = expect.stringContaining('e2d recover');
     const gossip = (...peers: readonly Peer[]) =>
       ({ type: 'gossip.changed', atMs: 0, peers }) as const;
@@ -84,8 +84,9 @@ describe('a waiting node reports the reason and the rule', () => {
     const lost = (...answering: readonly string[]) =>
       settledVoter()
         .send(observed(0, { members: three, statuses: leaderless(...answering) }))
-        .send(probed({ status: status('a', { leaderId: null }), linearizable: silent }));
-    const hung = () => settledVoter().send(probed({ status: silent, linearizable: silent }));
+        .send(probed({ status: status('a', { leaderId: null }), linearizable: timeoutError }));
+    const hung = () =>
+      settledVoter().send(probed({ status: timeoutError, linearizable: timeoutError }));
 
     test('when a restarted etcd cannot serve without it', () => {
       const known = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
@@ -93,12 +94,14 @@ describe('a waiting node reports the reason and the rule', () => {
       const run = new ChartRun()
         .done('prepare', prepared({ identity: known, data }))
         .done('launchEtcd', { pid: 7 })
-        .send(probed({ status: silent, linearizable: silent }));
+        .send(probed({ status: timeoutError, linearizable: timeoutError }));
       const sentence = expect.stringMatching(
         /^etcd cannot serve until .*; no contact with the members at http:.*b:2380 and http:.*c:2380$/,
       );
       expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S10', sentence, command: recover });
-      run.send(gossip(peer('b', back), peer('c', { ...back, liveness: 'failed' })));
+      run.send(
+        gossip(peer('b', startingWithData), peer('c', { ...startingWithData, liveness: 'failed' })),
+      );
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringMatching(/is up; b is up with data; c is unreachable$/),
         command: null,
@@ -110,7 +113,7 @@ describe('a waiting node reports the reason and the rule', () => {
       });
       run.send(gossip(peer('b')));
       expect(waitingFor(run.snapshot)?.command).toContain('Start the machines that are down');
-      run.send(gossip(peer('b', { ...back, mayBeCopy: true })));
+      run.send(gossip(peer('b', { ...startingWithData, mayBeCopy: true })));
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringContaining('b is up with a copied disk, which e2d will not start'),
         command: expect.stringContaining('Start the machines that are down'),
@@ -123,8 +126,10 @@ describe('a waiting node reports the reason and the rule', () => {
       const run = new ChartRun()
         .done('prepare', prepared({ identity: known, data }))
         .done('launchEtcd', { pid: 7 })
-        .send(probed({ status: silent, linearizable: silent }))
-        .send(gossip(peer('b', { data: 'lost' }), peer('c', { ...back, wasRemoved: true })));
+        .send(probed({ status: timeoutError, linearizable: timeoutError }))
+        .send(
+          gossip(peer('b', { data: 'lost' }), peer('c', { ...startingWithData, wasRemoved: true })),
+        );
       expect(waitingFor(run.snapshot)).toMatchObject({
         sentence: expect.stringContaining('c is up, but removed from the cluster'),
         command: expect.stringMatching(/^Unless a machine .* run "e2d recover"\.$/),
@@ -161,21 +166,26 @@ describe('a waiting node reports the reason and the rule', () => {
     });
 
     test('when a restored cluster lost it before the last node had joined', () => {
-      const before = { ...back, clusterId: 'c0', lineage: 'l0' };
+      const before = { ...startingWithData, clusterId: 'c0', lineage: 'l0' };
       const restored = lost('a').send(gossip(peer('c', before)));
       expect(waitingFor(restored.snapshot)).toMatchObject({ command: recover });
-      const heir = { ...back, clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' };
-      const left = lost('a').send(gossip(peer('b', heir)));
+      const successorFields = {
+        ...startingWithData,
+        clusterId: 'c2',
+        lineage: 'l2',
+        parentLineage: 'l1',
+      };
+      const left = lost('a').send(gossip(peer('b', successorFields)));
       expect(waitingFor(left.snapshot)).toMatchObject({ command: recover });
     });
 
     test('without advising recovery while a majority is present', () => {
-      const returning = lost('a').send(gossip(peer('b', back)));
+      const returning = lost('a').send(gossip(peer('b', startingWithData)));
       expect(waitingFor(returning.snapshot)).toMatchObject({
         sentence: expect.stringContaining('e2d is running on b, and is handling etcd there'),
         command: null,
       });
-      const stuck = lost('a').send(gossip(peer('b', { ...back, needsOperator: true })));
+      const stuck = lost('a').send(gossip(peer('b', { ...startingWithData, needsOperator: true })));
       expect(waitingFor(stuck.snapshot)).toMatchObject({ command: recover });
       expect(waitingFor(lost('a', 'b').snapshot)).toMatchObject({
         sentence: expect.stringContaining('enough voters respond (a and b)'),
@@ -184,21 +194,24 @@ describe('a waiting node reports the reason and the rule', () => {
     });
 
     test('S24: without trusting a dead node’s status, which gossip repeats for a while', () => {
-      const last = gossip(peer('c', { ...back, status: 'running' }));
+      const last = gossip(peer('c', { ...startingWithData, status: 'running' }));
       expect(waitingFor(lost('a').send(last).snapshot)?.sentence).toMatch(/^quorum is lost/);
     });
 
     test('when the other members have it and only this node is affected', () => {
-      const serving = gossip(peer('c', { ...back, status: 'running' }), peer('b', back));
-      const word = 'The cluster still has quorum, according to c';
+      const serving = gossip(
+        peer('c', { ...startingWithData, status: 'running' }),
+        peer('b', startingWithData),
+      );
+      const quorumNote = 'The cluster still has quorum, according to c';
       const cases: readonly (readonly [ChartRun, string])[] = [
         [hung(), 'etcd on this node is unresponsive. e2d restarts it if it is hung'],
         [lost('a'), 'etcd on this node cannot reach its peers, and will catch up once it can'],
       ];
-      for (const [run, trouble] of cases) {
+      for (const [run, problem] of cases) {
         expect(waitingFor(run.send(serving).snapshot)).toEqual({
           rule: null,
-          sentence: `${trouble}. ${word}`,
+          sentence: `${problem}. ${quorumNote}`,
           command: null,
         });
       }
@@ -209,17 +222,17 @@ describe('a waiting node reports the reason and the rule', () => {
     const [movedFrom, data] = ['http://b:2380', 'readable'] as const;
     const known = identity('a', { movedFrom, memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
     const owner = { kind: 'readable', member: { memberId: 'ma', clusterId: 'c1' } } as const;
-    const commandBeside = (peerUrl: string) => {
+    const commandWithPeerAt = (peerUrl: string) => {
       const peers = [peer('b', { peerUrl, data, clusterId: 'c1', lineage: 'l1' })];
       const run = new ChartRun()
         .done('prepare', prepared({ identity: known, data: owner }))
         .send({ type: 'gossip.changed', atMs: 0, peers })
         .done('launchEtcd', { pid: 7 })
-        .send(probed({ linearizable: silent }));
+        .send(probed({ linearizable: timeoutError }));
       return waitingFor(run.snapshot)?.command;
     };
-    expect(commandBeside('http://c:2380')).toContain('ip addr add b ');
-    expect(commandBeside('http://b:2380')).toContain('this machine and b, which has b now');
+    expect(commandWithPeerAt('http://c:2380')).toContain('ip addr add b ');
+    expect(commandWithPeerAt('http://b:2380')).toContain('this machine and b, which has b now');
   });
 
   test('S24: for space in a full database, including during a retry', () => {
@@ -268,7 +281,7 @@ describe('a waiting node reports the reason and the rule', () => {
     const reason = { kind: 'port-taken', sentence: 'the port is taken' } as const;
     const run = replacing()
       .done('replaceMember', { kind: 'refused', refusal })
-      .looks(hostSurvey({ data: { kind: 'readable', member: null } }))
+      .looks(hostCheck({ data: { kind: 'readable', member: null } }))
       .elapse('refusalRetry')
       .done('launchEtcd', { pid: 7 })
       .send({ type: 'etcd.exited', atMs: 0, reason });

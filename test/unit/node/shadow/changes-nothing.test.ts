@@ -39,10 +39,10 @@ const answers: Readonly<Record<string, unknown>> = {
 };
 
 /** An etcd that accepts every call and records the method names. */
-function obligingEtcd(asked: Set<string>): EtcdEndpoint {
+function recordingEtcd(calls: Set<string>): EtcdEndpoint {
   const method = (name: string) => async (given?: unknown) => {
-    const isReading = name === 'transact' && !/"(put|delete)"/.test(JSON.stringify(given));
-    asked.add(isReading ? 'get' : name);
+    const isReadOnly = name === 'transact' && !/"(put|delete)"/.test(JSON.stringify(given));
+    calls.add(isReadOnly ? 'get' : name);
     return answers[name] ?? { succeeded: true, found: [], members, memberId: 'ma' };
   };
   return new Proxy({} as EtcdEndpoint, {
@@ -81,7 +81,7 @@ const anyInput = {
   reason: { rule: 'S11', sentence: 'it is missing' },
 };
 
-const asksOnly = ['get', 'linearizableRead', 'memberList', 'raftProgress', 'status'];
+const readOnlyMethods = ['get', 'linearizableRead', 'memberList', 'raftProgress', 'status'];
 
 test.each([
   { kind: 'gone' },
@@ -95,8 +95,8 @@ test.each([
 ] satisfies ObservedEtcd[])(
   'no effect changes anything when etcd’s state is $kind',
   async (now) => {
-    const asked = new Set<string>();
-    const etcd = obligingEtcd(asked);
+    const calls = new Set<string>();
+    const etcd = recordingEtcd(calls);
     const urls = { peerAdvertise: 'http://a:2380', clientAdvertise: 'http://a:2379' };
     const [dataDir, stateDir] = [join(folder, 'data'), join(folder, 'state')];
     const config = { dataDir, stateDir, urls, name: 'a', requiredSize: 1, host: 'a' } as never;
@@ -117,13 +117,13 @@ test.each([
       belonging: { clusterId: 'c1', lineage: null },
     } as unknown as ShadowResources;
     const effects = createShadowEffects(resources, () => undefined);
-    const over = AbortSignal.timeout(300);
-    setMaxListeners(0, over);
+    const abortSignal = AbortSignal.timeout(300);
+    setMaxListeners(0, abortSignal);
     // New effects are included automatically.
     const names = Object.keys(effectDescriptions) as (keyof typeof effects)[];
-    const carriedOut = names.map((name) => effects[name](anyInput as never, over));
-    await Promise.allSettled(carriedOut);
-    expect([...asked].filter((name) => !asksOnly.includes(name))).toEqual([]);
+    const results = names.map((name) => effects[name](anyInput as never, abortSignal));
+    await Promise.allSettled(results);
+    expect([...calls].filter((name) => !readOnlyMethods.includes(name))).toEqual([]);
     expect(files()).toEqual(before);
   },
 );

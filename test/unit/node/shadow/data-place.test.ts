@@ -14,38 +14,38 @@ const answers: ObservedEtcd = {
   owner: { memberId: 'ma', clusterId: 'c1' },
 };
 
-function folderIn(parent: string): string {
+function tempDirIn(parent: string): string {
   const folder = mkdtempSync(join(parent, 'e2d-place-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   return folder;
 }
 
 /** Returns a shadow next to a responding etcd, after it has recorded where the data is. */
-async function beside(dataDir: string) {
-  const stateDir = folderIn(tmpdir());
+async function startShadow(dataDir: string) {
+  const stateDir = tempDirIn(tmpdir());
   const notes = join(stateDir, 'shadow', 'data-place.json');
   const urls = { peerAdvertise: 'http://127.0.0.1:1', clientAdvertise: 'http://127.0.0.1:2' };
   const neighbour$ = new BehaviorSubject<ObservedEtcd>(answers);
   const host = new ShadowHost({ dataDir, stateDir, urls } as never, neighbour$);
   const said: unknown[] = [];
-  const following = host.follow({ warn: (sentence: unknown) => said.push(sentence) });
-  onTestFinished(() => following.unsubscribe());
+  const subscription = host.follow({ warn: (sentence: unknown) => said.push(sentence) });
+  onTestFinished(() => subscription.unsubscribe());
   const noted = () => JSON.parse(readFileSync(notes, 'utf8'));
-  const isNoted = () => {
+  const isRecorded = () => {
     try {
       return noted().dataDir === dataDir;
     } catch {
       return false;
     }
   };
-  await waitUntil(isNoted, { what: 'the location of the data is recorded', withinMs: 5_000 });
+  await waitUntil(isRecorded, { what: 'the location of the data is recorded', withinMs: 5_000 });
   return { host, neighbour$, said, notes, noted };
 }
 
 test('S1: a disk that is mounted late does not count as lost data', async () => {
-  const dataDir = join(folderIn('/dev/shm'), 'data');
+  const dataDir = join(tempDirIn('/dev/shm'), 'data');
   mkdirSync(join(dataDir, 'member'), { recursive: true });
-  const { host, neighbour$, notes, noted, said } = await beside(dataDir);
+  const { host, neighbour$, notes, noted, said } = await startShadow(dataDir);
   expect(noted()).toMatchObject({ mountPoint: '/dev/shm', isHere: true });
   expect(said).toEqual([]);
 
@@ -59,8 +59,8 @@ test('S1: a disk that is mounted late does not count as lost data', async () => 
 });
 
 test('S1: data that another manager keeps elsewhere does not count as lost', async () => {
-  const dataDir = folderIn(tmpdir());
-  const { host, neighbour$, said } = await beside(dataDir);
+  const dataDir = tempDirIn(tmpdir());
+  const { host, neighbour$, said } = await startShadow(dataDir);
   const sentence = `etcd is running, but its data is not in ${dataDir}: set --data-dir to the directory`;
   await waitUntil(() => said.length > 0, { what: 'the shadow logs a warning', withinMs: 5_000 });
   expect(said).toEqual([expect.stringContaining(sentence)]);

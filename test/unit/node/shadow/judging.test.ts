@@ -59,16 +59,16 @@ describe('a membership change', () => {
 });
 
 describe('because it never writes', () => {
-  const look = (commit: number, c: number) => ({ commit, match: { ma: commit, mc: c } });
+  const progress = (commit: number, c: number) => ({ commit, match: { ma: commit, mc: c } });
 
   test('a shadow extrapolates one write by another client to see which members follow', () => {
-    const written = afterOneWrite({ first: look(9, 9), second: look(9, 9) }, ['ma']);
+    const written = afterOneWrite({ first: progress(9, 9), second: progress(9, 9) }, ['ma']);
     expect(written?.second).toEqual({ commit: 10, match: { ma: 10, mc: 9 } });
     expect(written?.first.commit).toBe(10);
   });
 
   test('a shadow uses the real writes if there were any', () => {
-    expect(afterOneWrite({ first: look(9, 8), second: look(10, 8) }, ['ma'])).toBeNull();
+    expect(afterOneWrite({ first: progress(9, 8), second: progress(10, 8) }, ['ma'])).toBeNull();
   });
 });
 

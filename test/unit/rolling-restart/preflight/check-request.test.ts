@@ -7,7 +7,7 @@ import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts'
 const settings = { flags: { 'max-txn-ops': '9' } };
 const members = ['a', 'b', 'c'].map((name) => member(name));
 
-function answering(name: string) {
+function healthyEndpoint(name: string) {
   return scriptedEndpoint(member(name).clientUrls[0] ?? '', {
     memberList: async () => ({ clusterId: 'c1', members }),
     status: async () => ({ ...status(name), alarms: [] }),
@@ -20,10 +20,10 @@ test.for<[string, EtcdSettings]>([
   ['a version change', { ...settings, version: '3.6.14' }],
 ])('S28: an unhealthy member does not block %s', async ([, wantedSettings], { signal }) => {
   const before = { requiredSize: 3, settings };
-  const own = answering('a');
-  const parts = { own, endpoints: scriptedPool(own, answering('b')), signal };
+  const own = healthyEndpoint('a');
+  const deps = { own, endpoints: scriptedPool(own, healthyEndpoint('b')), signal };
   const request = { before, after: { ...before, wantedSettings } };
-  const findings = await checkRestarts(request, parts, async () => []);
+  const findings = await checkRestarts(request, deps, async () => []);
   expect(findings.filter(({ severity }) => severity === 'blocker')).toEqual([]);
   expect(findings[0]?.cause).toMatch(/^m?c is not healthy/);
 });

@@ -2,26 +2,26 @@ import { describe, expect, test } from 'vitest';
 import { AcknowledgedWrites } from '../../../../src/simulation/checkers/acknowledged-writes.ts';
 import type { EtcdDisk } from '../../../../src/simulation/etcd/disk.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { securedWorld } from './restored-world.ts';
-import { answerOf, clientOf, loseAll, machineAt, settledWorld } from './run-world.ts';
+import { backedUpWorld } from './restored-world.ts';
+import { clientOf, loseAllDisks, machineAt, resultOf, settledWorld } from './run-world.ts';
 
 async function worldWithWrites() {
   const run = await settledWorld();
   const client = clientOf(run.world, machineAt(run.world, 0));
-  await answerOf(run, client.put('a', '1'), 1_000);
-  await answerOf(run, client.put('a', '2'), 1_000);
-  await answerOf(run, client.put('b', '3'), 1_000);
+  await resultOf(run, client.put('a', '1'), 1_000);
+  await resultOf(run, client.put('a', '2'), 1_000);
+  await resultOf(run, client.put('b', '3'), 1_000);
   return run;
 }
 
 /** Drops the last write to `key`, as if the disk had never persisted it. */
-function forget({ data }: EtcdDisk, key: string): void {
+function dropWrite({ data }: EtcdDisk, key: string): void {
   const log = data?.log ?? [];
   const at = log.findLastIndex(({ command }) => JSON.stringify(command).includes(`"${key}"`));
   log.splice(at, 1);
 }
 
-function sentences(world: Awaited<ReturnType<typeof worldWithWrites>>['world']) {
+function violationsIn(world: Awaited<ReturnType<typeof worldWithWrites>>['world']) {
   const checker = new AcknowledgedWrites();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
@@ -32,13 +32,13 @@ test('accepts a run that lost nothing, including an overwritten key', async () =
   expect(world.etcd.acknowledged.map(({ key }) => key)).toEqual(
     expect.arrayContaining(['a', 'a', 'b']),
   );
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('reports a write that is gone from every disk', async () => {
   const { world } = await worldWithWrites();
-  for (const { disk } of world.machines) forget(disk, 'b');
-  expect(sentences(world)).toEqual([
+  for (const { disk } of world.machines) dropWrite(disk, 'b');
+  expect(violationsIn(world)).toEqual([
     expect.stringMatching(/^S1 1 acknowledged writes are lost, starting with b at revision \d+/),
   ]);
 });
@@ -46,15 +46,17 @@ test('reports a write that is gone from every disk', async () => {
 test('accepts a write that is still in the log that can win an election', async () => {
   const { world } = await worldWithWrites();
   const [one, two] = [machineAt(world, 0), machineAt(world, 1)];
-  forget(one.disk, 'b');
-  forget(two.disk, 'b');
-  expect(sentences(world)).toEqual([]);
+  dropWrite(one.disk, 'b');
+  dropWrite(two.disk, 'b');
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('reports the acknowledged writes when all disks are wiped', async () => {
   const { world } = await worldWithWrites();
   for (const { disk } of world.machines) disk.wipe();
-  expect(sentences(world)).toEqual([expect.stringMatching(/^S1 \d+ acknowledged writes are lost/)]);
+  expect(violationsIn(world)).toEqual([
+    expect.stringMatching(/^S1 \d+ acknowledged writes are lost/),
+  ]);
 });
 
 test('guarantees nothing once more disks were lost than quorum tolerates', async () => {
@@ -64,7 +66,7 @@ test('guarantees nothing once more disks were lost than quorum tolerates', async
     machine.disk.wipe();
   }
   expect(world.lostClusters.size).toBe(1);
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('one lost disk of three excuses nothing, even if it is lost again while empty', async () => {
@@ -74,40 +76,40 @@ test('one lost disk of three excuses nothing, even if it is lost again while emp
   machine.disk.wipe();
   world.recordDiskLoss(machine);
   expect(world.lostClusters.size).toBe(0);
-  for (const { disk } of world.machines) forget(disk, 'b');
-  expect(sentences(world)).toHaveLength(1);
+  for (const { disk } of world.machines) dropWrite(disk, 'b');
+  expect(violationsIn(world)).toHaveLength(1);
 });
 
 describe('after a restore', () => {
   async function restoredWithWrites() {
     const checker = new AcknowledgedWrites();
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     checker.look(run.world);
     const { world } = run;
     return { run, world, checker };
   }
 
-  function said(checker: AcknowledgedWrites, world: World) {
+  function violationsOf(checker: AcknowledgedWrites, world: World) {
     checker.finish(world);
     return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   }
 
   test('writes after the snapshot may be missing if all disks were lost', async () => {
     const { run, world, checker } = await restoredWithWrites();
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(40_000);
     expect([...world.etcd.clusterIds]).toHaveLength(2);
-    expect(said(checker, world)).toEqual([]);
+    expect(violationsOf(checker, world)).toEqual([]);
   });
 
   test('otherwise they may be missing only if an operator discarded the lineage', async () => {
     const { run, world, checker } = await restoredWithWrites();
     const lineage = machineAt(world, 0).identity?.lineage ?? null;
     const client = clientOf(world, machineAt(world, 0));
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(40_000);
     world.lostClusters.clear();
-    expect(said(checker, world)).toEqual([
+    expect(violationsOf(checker, world)).toEqual([
       expect.stringMatching(/^S1 \d+ acknowledged writes are lost/),
     ]);
     world.happened({
@@ -116,12 +118,12 @@ describe('after a restore', () => {
       order: { kind: 'goBack', snapshotId: null, lineage },
     });
     client.close();
-    expect(said(new AcknowledgedWrites(), world)).toEqual([]);
+    expect(violationsOf(new AcknowledgedWrites(), world)).toEqual([]);
   });
 
   test('writes before the snapshot must never be missing', async () => {
     const { run, world, checker } = await restoredWithWrites();
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(40_000);
     for (const { disk } of world.machines) {
       const entry = disk.data?.log[0];
@@ -129,7 +131,7 @@ describe('after a restore', () => {
       const keyspace = { ...entry.command.keyspace, writes: [] };
       disk.data?.log.splice(0, 1, { ...entry, command: { ...entry.command, keyspace } });
     }
-    expect(said(checker, world)).toEqual([
+    expect(violationsOf(checker, world)).toEqual([
       expect.stringMatching(/^S1 \d+ acknowledged writes are lost/),
     ]);
   });

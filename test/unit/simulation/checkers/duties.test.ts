@@ -4,16 +4,16 @@ import { BackgroundTasksChecker } from '../../../../src/simulation/checkers/duti
 import type { WorldEvent } from '../../../../src/simulation/events.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import {
-  answerOf,
   clientOf,
   machineAt,
+  resultOf,
   settledWorld,
   storeOf,
   type WorldRun,
   withStore,
 } from './run-world.ts';
 
-async function watched(): Promise<{
+async function checkedWorld(): Promise<{
   run: WorldRun;
   checker: BackgroundTasksChecker;
   said: () => readonly string[];
@@ -36,31 +36,31 @@ async function watched(): Promise<{
 }
 
 test('accepts a cluster that has its record and recent snapshots', async () => {
-  const { run, said } = await watched();
+  const { run, said } = await checkedWorld();
   const client = clientOf(run.world, machineAt(run.world, 0));
-  await answerOf(run, client.put('a', '1'), 10_000);
+  await resultOf(run, client.put('a', '1'), 10_000);
   expect(said()).toEqual([]);
 });
 
 test('reports endpoints that list only some of the members', async () => {
-  const { run, checker, said } = await watched();
+  const { run, checker, said } = await checkedWorld();
   const client = clientOf(run.world, machineAt(run.world, 0));
-  await answerOf(run, client.put('a', '1'), 10_000);
+  await resultOf(run, client.put('a', '1'), 10_000);
   const endpoints = [{ name: 'n1', clientUrl: 'http://10.0.0.1:2379', isReady: true }];
   checker.happened({ kind: 'endpointsPublished', machine: 'n1', endpoints });
   expect(said()).toEqual([expect.stringMatching(/are sent to http:..10.0.0.1:2379$/)]);
 });
 
 test('reports a missing cluster record', async () => {
-  const { run, said } = await watched();
+  const { run, said } = await checkedWorld();
   const client = clientOf(run.world, machineAt(run.world, 0));
   const success = [{ kind: 'delete', key: clusterRecordKey }] as const;
-  await answerOf(run, client.transact({ conditions: [], success }), 100);
+  await resultOf(run, client.transact({ conditions: [], success }), 100);
   expect(said()).toEqual([`${clusterRecordKey} is missing and was not written again`]);
 });
 
 test('reports a healthy cluster with no recent snapshot', async () => {
-  const { run, said } = await watched();
+  const { run, said } = await checkedWorld();
   storeOf(run.world).isDown = true;
   await run.pass(150_000);
   expect(said()).toEqual([

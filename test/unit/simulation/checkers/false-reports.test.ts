@@ -6,8 +6,8 @@ import { Client } from '../../../../src/simulation/client.ts';
 import { inject } from '../../../../src/simulation/faults.ts';
 import { isClusterHealthy, isExpected } from '../../../../src/simulation/health.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { securedWorld } from './restored-world.ts';
-import { loseAll, machineAt, settledWorld, storeOf } from './run-world.ts';
+import { backedUpWorld } from './restored-world.ts';
+import { loseAllDisks, machineAt, settledWorld, storeOf } from './run-world.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -43,11 +43,11 @@ async function rebuilt({ dropsGossip = false } = {}) {
   const run = await settledWorld();
   const { world } = run;
   const checkers = [new SingleLineageChecker(), new LivenessChecker()];
-  const look = () => {
+  const runCheckers = () => {
     for (const checker of checkers) checker.look(world);
-    world.time.setTimeout(look, 250);
+    world.time.setTimeout(runCheckers, 250);
   };
-  look();
+  runCheckers();
   new Client(world, world.random.fork());
   if (dropsGossip) {
     vi.spyOn(world.network, 'send').mockReturnValue();
@@ -149,9 +149,9 @@ describe('although every chart claims to be healthy and `contested`', () => {
   });
 
   test('an intact backup that is not restored is reported', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     storeOf(run.world).isDown = true;
-    await loseAll(run);
+    await loseAllDisks(run);
     await run.pass(10_000);
     claimContested(run.world);
     expect(livenessOf(run.world)).toEqual([

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { ServedWritesChecker } from '../../../../src/simulation/checkers/in-service.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
+import { clientOf, machineAt, resultOf, settledWorld } from './run-world.ts';
 
-function sentences(world: World): readonly string[] {
+function violationsIn(world: World): readonly string[] {
   const checker = new ServedWritesChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
@@ -13,12 +13,12 @@ function sentences(world: World): readonly string[] {
  * Two of three members lose a write that the third still has. They serve without it, because
  * nothing outside their disks records the write.
  */
-async function forgetful() {
+async function worldWithLostWrite() {
   const run = await settledWorld();
   const { world } = run;
-  const forgetting = [machineAt(world, 0), machineAt(world, 1)];
-  const copies = forgetting.map(({ disk }) => disk.copy());
-  await answerOf(run, clientOf(world, machineAt(world, 0)).put('a', '1'), 1_000);
+  const rolledBack = [machineAt(world, 0), machineAt(world, 1)];
+  const copies = rolledBack.map(({ disk }) => disk.copy());
+  await resultOf(run, clientOf(world, machineAt(world, 0)).put('a', '1'), 1_000);
   const starts = world.machines.map((machine) => machine.powerOff());
   for (const [at, copy] of copies.entries()) {
     const machine = machineAt(world, at);
@@ -32,28 +32,28 @@ async function forgetful() {
 
 test('accepts a cluster that serves all acknowledged writes', async () => {
   const run = await settledWorld();
-  await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
-  expect(sentences(run.world)).toEqual([]);
+  await resultOf(run, clientOf(run.world, machineAt(run.world, 0)).put('a', '1'), 1_000);
+  expect(violationsIn(run.world)).toEqual([]);
 });
 
 test('reports a write that is only on a disk, until a request replaces its cluster', async () => {
-  const { world } = await forgetful();
-  expect(sentences(world)).toEqual([
+  const { world } = await worldWithLostWrite();
+  expect(violationsIn(world)).toEqual([
     expect.stringMatching(
       /^S2 1 acknowledged writes are on an available disk .* starting with a at /,
     ),
   ]);
   world.givenUp.add(machineAt(world, 2).identity?.lineage ?? '');
-  expect(sentences(world)).toHaveLength(1);
+  expect(violationsIn(world)).toHaveLength(1);
   vi.spyOn(world, 'hasSuccessor').mockReturnValue(true);
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('reports nothing if no cluster serves or the disk is lost', async () => {
-  const { world } = await forgetful();
+  const { world } = await worldWithLostWrite();
   machineAt(world, 2).disk.wipe();
-  expect(sentences(world)).toEqual([]);
-  const other = await forgetful();
+  expect(violationsIn(world)).toEqual([]);
+  const other = await worldWithLostWrite();
   for (const machine of other.world.machines) machine.killEtcd();
-  expect(sentences(other.world)).toEqual([]);
+  expect(violationsIn(other.world)).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { restorableSources } from '../../../../src/simulation/checkers/restorabl
 import { inject } from '../../../../src/simulation/faults.ts';
 import { runE2d } from '../../../../src/simulation/operator/commands.ts';
 import { isOneHealthyCluster } from '../../../../src/simulation/repair.ts';
-import { answerOf, clientOf, machineAt, settledWorld, storeOf, withStore } from './run-world.ts';
+import { clientOf, machineAt, resultOf, settledWorld, storeOf, withStore } from './run-world.ts';
 
 /**
  * Returns a single-member cluster with a damaged disk. A later snapshot has a write that its first
@@ -16,13 +16,13 @@ async function damagedCluster() {
   const { world, pass } = run;
   const machine = machineAt(world, 0);
   const older = storeOf(world).entries[0]?.id ?? '';
-  await answerOf(run, clientOf(world, machine).put('backed-up', '1'), 12_000);
-  await answerOf(run, clientOf(world, machine).put('only-on-disk', '2'), 50);
+  await resultOf(run, clientOf(world, machine).put('backed-up', '1'), 12_000);
+  await resultOf(run, clientOf(world, machine).put('only-on-disk', '2'), 50);
   inject(world, { kind: 'database-damaged', atMs: 0, forMs: 0, machines: [0], strength: 0 })?.();
   await pass(15_000);
   world.happened({ kind: 'operatorArrived' });
   const recover = async (...flags: string[]) => {
-    await answerOf(run, runE2d(world, machine, ['recover', ...flags]), 15_000);
+    await resultOf(run, runE2d(world, machine, ['recover', ...flags]), 15_000);
     expect(isOneHealthyCluster(world)).toBe(true);
   };
   const verdict = () => {

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { LivenessChecker } from '../../../../src/simulation/checkers/liveness.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import {
-  answerOf,
   clientOf,
   emptyWorld,
-  holdE2d,
   machineAt,
   memberIdOf,
+  resultOf,
   settledWorld,
+  stopAllE2d,
   withStore,
 } from './run-world.ts';
 
@@ -100,9 +100,9 @@ test('reports nodes that all wait by a rule, unless they lost disks that they ne
 test('a cluster with a missing member is not healthy, even if its nodes are', async () => {
   const run = await settledWorld();
   const { world } = run;
-  holdE2d(world);
+  stopAllE2d(world);
   const gone = machineAt(world, 2);
-  await answerOf(run, clientOf(world, machineAt(world, 0)).remove(memberIdOf(gone)));
+  await resultOf(run, clientOf(world, machineAt(world, 0)).remove(memberIdOf(gone)));
   expect(verdict(world).isWell).toBe(false);
 });
 

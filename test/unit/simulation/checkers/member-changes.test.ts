@@ -4,33 +4,33 @@ import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.t
 import { inject } from '../../../../src/simulation/faults.ts';
 import type { ClusterSettings, World } from '../../../../src/simulation/world.ts';
 import {
-  answerOf,
-  calmDraft,
   clientOf,
-  holdE2d,
+  defaultSettings,
   machineAt,
   memberIdOf,
+  resultOf,
   settledWorld,
+  stopAllE2d,
   type WorldRun,
 } from './run-world.ts';
 
 /** A world with a checker that runs as often as it does in a simulation. */
 async function checkedWorld(draft: Partial<ClusterSettings> = {}) {
   const checker: MembershipChecker = new MembershipChecker(
-    { ...calmDraft, ...draft },
+    { ...defaultSettings, ...draft },
     () => run.world,
   );
   const run = await settledWorld([checker], draft);
-  const look = () => {
+  const runChecker = () => {
     checker.look(run.world);
-    run.world.time.setTimeout(look, 250);
+    run.world.time.setTimeout(runChecker, 250);
   };
-  look();
+  runChecker();
   await run.pass(500);
   return { ...run, checker };
 }
 
-function said({ violations }: MembershipChecker): readonly string[] {
+function violationsOf({ violations }: MembershipChecker): readonly string[] {
   return violations.map(({ rule, sentence }) => `${rule} ${sentence.replace(/^member \w+: /, '')}`);
 }
 
@@ -46,24 +46,26 @@ describe('changes made to the etcd model', () => {
     if (!wasAsked) run.world.askedToLeave.clear();
     await run.pass(20_000);
     expect(run.changes.map(({ kind }) => kind)).toContain('remove');
-    expect(said(run.checker)).toEqual(expected);
+    expect(violationsOf(run.checker)).toEqual(expected);
   });
 
   test('the log position that e2d remembers does not excuse a removal', async () => {
     const run = await checkedWorld();
-    holdE2d(run.world);
+    stopAllE2d(run.world);
     const machine = machineAt(run.world, 2);
     const memberId = memberIdOf(machine);
     machine.reach = { memberId, clusterId: run.world.clusterIds[0] ?? '', index: 1_000_000 };
     machine.killEtcd();
     await run.pass(2_000);
-    await answerOf(run, clientOf(run.world, machineAt(run.world, 0)).remove(memberId));
-    expect(said(run.checker)).toEqual([expect.stringMatching(/^S11 it still has its data /)]);
+    await resultOf(run, clientOf(run.world, machineAt(run.world, 0)).remove(memberId));
+    expect(violationsOf(run.checker)).toEqual([
+      expect.stringMatching(/^S11 it still has its data /),
+    ]);
   });
 
   test('accepts a cluster that forms and replaces a lost disk', async () => {
     const run = await checkedWorld();
-    expect(said(run.checker)).toEqual([]);
+    expect(violationsOf(run.checker)).toEqual([]);
     const lost = machineAt(run.world, 1);
     const start = lost.powerOff();
     lost.disk.wipe();
@@ -72,7 +74,7 @@ describe('changes made to the etcd model', () => {
     expect(run.changes.map(({ kind }) => kind)).toEqual(
       expect.arrayContaining(['remove', 'addLearner', 'promote']),
     );
-    expect(said(run.checker)).toEqual([]);
+    expect(violationsOf(run.checker)).toEqual([]);
   });
 
   test('accepts removing two of five members that were down for the whole timeout', async () => {
@@ -80,24 +82,24 @@ describe('changes made to the etcd model', () => {
     for (const index of [3, 4]) machineAt(run.world, index).powerOff();
     await run.pass(20_000);
     expect(run.changes.map(({ kind }) => kind)).toContain('remove');
-    expect(said(run.checker)).toEqual([]);
+    expect(violationsOf(run.checker)).toEqual([]);
   });
 
   test('reports a voter that is added directly under S13', async () => {
     const run = await checkedWorld();
     const client = clientOf(run.world, machineAt(run.world, 0));
-    await answerOf(run, client.addMember(['http://10.0.8.1:2380']));
-    expect(said(run.checker)).toEqual([
+    await resultOf(run, client.addMember(['http://10.0.8.1:2380']));
+    expect(violationsOf(run.checker)).toEqual([
       'S13 it was added as a voter without being a learner first',
     ]);
   });
 
   test('reports the removal of a healthy voter under S11, with each reason', async () => {
     const run = await checkedWorld();
-    holdE2d(run.world);
+    stopAllE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
-    await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
-    expect(said(run.checker)).toEqual([
+    await resultOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
+    expect(violationsOf(run.checker)).toEqual([
       'S11 the quorum margin drops from 1 to 0',
       'S11 it was removed while healthy',
       'S11 it still has its data and was unreachable for only 0 ms',
@@ -106,12 +108,12 @@ describe('changes made to the etcd model', () => {
 
   test('reports removing a member that was down for less than the timeout under S11', async () => {
     const run = await checkedWorld({ healthCheckTimeoutMs: 20_000 });
-    holdE2d(run.world);
+    stopAllE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
     gone.killEtcd();
     await run.pass(5_000);
-    await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
-    expect(said(run.checker)).toEqual([
+    await resultOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
+    expect(violationsOf(run.checker)).toEqual([
       expect.stringMatching(
         /^S11 it still has its data and was unreachable for only [45]\d\d\d ms$/,
       ),
@@ -120,26 +122,26 @@ describe('changes made to the etcd model', () => {
 
   test('an earlier pause of etcd does not make its running time count as downtime', async () => {
     const run = await checkedWorld({ healthCheckTimeoutMs: 5_000 });
-    holdE2d(run.world);
+    stopAllE2d(run.world);
     const [asked, gone] = [machineAt(run.world, 0), machineAt(run.world, 1)];
     gone.pauseEtcd()();
     await run.pass(20_000);
-    await answerOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
-    expect(said(run.checker)).toContain(
+    await resultOf(run, clientOf(run.world, asked).remove(memberIdOf(gone)));
+    expect(violationsOf(run.checker)).toContain(
       'S11 it still has its data and was unreachable for only 0 ms',
     );
   });
 
   test('reports a removal beyond the hourly cap under S14', async () => {
     const run = await checkedWorld({ size: 5, maxRemovalsPerHour: 1 });
-    holdE2d(run.world);
+    stopAllE2d(run.world);
     const client = clientOf(run.world, machineAt(run.world, 0));
     for (const index of [3, 4]) {
       machineAt(run.world, index).killEtcd();
       await run.pass(10_000);
-      await answerOf(run, client.remove(memberIdOf(machineAt(run.world, index))));
+      await resultOf(run, client.remove(memberIdOf(machineAt(run.world, index))));
     }
-    expect(said(run.checker)).toEqual([
+    expect(violationsOf(run.checker)).toEqual([
       'S14 1 members were already removed within the hour, and the limit is 1',
     ]);
   });
@@ -180,25 +182,28 @@ describe('changes that the model itself would refuse', () => {
     };
   }
 
-  function judged(...events: readonly ConfigChangeEvent[]): readonly string[] {
-    const checker = new MembershipChecker({ ...calmDraft, maxRemovalsPerHour: 1 }, () => world);
+  function violationsFor(...events: readonly ConfigChangeEvent[]): readonly string[] {
+    const checker = new MembershipChecker(
+      { ...defaultSettings, maxRemovalsPerHour: 1 },
+      () => world,
+    );
     for (const one of events) checker.configChanged(one);
-    return said(checker);
+    return violationsOf(checker);
   }
 
   test('accepts the removal of a member whose disk is lost', () => {
-    expect(judged(event())).toEqual([]);
+    expect(violationsFor(event())).toEqual([]);
   });
 
   test('reports a second learner under S13, but not the first', () => {
-    expect(judged(event({ kind: 'addLearner' }))).toEqual([]);
-    expect(judged(event({ kind: 'addLearner', learnersBefore: ['1'] }))).toEqual([
+    expect(violationsFor(event({ kind: 'addLearner' }))).toEqual([]);
+    expect(violationsFor(event({ kind: 'addLearner', learnersBefore: ['1'] }))).toEqual([
       'S13 it was added as a second learner',
     ]);
   });
 
   test('reports the removal of a voter while there is a learner under S14', () => {
-    expect(judged(event({ learnersBefore: ['1'] }))).toEqual([
+    expect(violationsFor(event({ learnersBefore: ['1'] }))).toEqual([
       'S14 it was removed while a learner was joining',
     ]);
   });
@@ -209,24 +214,26 @@ describe('changes that the model itself would refuse', () => {
     const added = event({ kind: 'addLearner', memberId, atMs: atMs - 2_000 });
     const learner = { votersBefore: votersBefore.filter((id) => id !== 'f00d'), memberId };
     const removed = event(learner);
-    expect(judged(added, removed)).toEqual(['S13 the learner had only 2000 ms to catch up']);
-    expect(judged({ ...added, atMs: atMs - calmDraft.learnerTimeoutMs }, removed)).toEqual([]);
-    expect(judged({ ...added, memberId: 'f00d' }, event({ ...learner, memberId: 'f00d' }))).toEqual(
-      [],
-    );
+    expect(violationsFor(added, removed)).toEqual(['S13 the learner had only 2000 ms to catch up']);
+    expect(
+      violationsFor({ ...added, atMs: atMs - defaultSettings.learnerTimeoutMs }, removed),
+    ).toEqual([]);
+    expect(
+      violationsFor({ ...added, memberId: 'f00d' }, event({ ...learner, memberId: 'f00d' })),
+    ).toEqual([]);
   });
 
   test('reports a promotion above the lag limit under S13, but not an unknown lag', () => {
-    expect(judged(event({ kind: 'promote', lagEntries: 1_001 }))).toEqual([
+    expect(violationsFor(event({ kind: 'promote', lagEntries: 1_001 }))).toEqual([
       'S13 the learner was promoted while 1001 entries behind',
     ]);
-    expect(judged(event({ kind: 'promote', lagEntries: 1_000 }))).toEqual([]);
-    expect(judged(event({ kind: 'promote', lagEntries: null }))).toEqual([]);
+    expect(violationsFor(event({ kind: 'promote', lagEntries: 1_000 }))).toEqual([]);
+    expect(violationsFor(event({ kind: 'promote', lagEntries: null }))).toEqual([]);
   });
 
   test('reports a change without quorum under S11', () => {
     const { leaderId } = event();
-    expect(judged(event({ healthyBefore: [leaderId] }))).toEqual([
+    expect(violationsFor(event({ healthyBefore: [leaderId] }))).toEqual([
       'S11 the cluster had no quorum before the removal',
       'S11 the quorum margin drops from -1 to -1',
     ]);
@@ -235,25 +242,25 @@ describe('changes that the model itself would refuse', () => {
   test('reports a removal that loses quorum under S11', () => {
     const { leaderId } = event();
     const two = { votersBefore: [leaderId, 'f00d'], healthyBefore: [leaderId, 'f00d'] };
-    expect(judged(event(two))).toEqual(['S11 it was removed while healthy']);
+    expect(violationsFor(event(two))).toEqual(['S11 it was removed while healthy']);
     const own = event({ ...two, memberId: leaderId, healthyBefore: [leaderId] });
-    expect(judged(own)).toContain('S11 the quorum margin drops from -1 to -1');
+    expect(violationsFor(own)).toContain('S11 the quorum margin drops from -1 to -1');
   });
 
   test('counts removals for one hour, and does not count those of learners', () => {
     const { atMs, votersBefore } = event();
     const later = event({ atMs: atMs + 3_600_001 });
     const learner = event({ votersBefore: votersBefore.filter((id) => id !== 'f00d') });
-    expect(judged(event(), later)).toEqual([]);
-    expect(judged(learner, learner, event())).toEqual([]);
+    expect(violationsFor(event(), later)).toEqual([]);
+    expect(violationsFor(learner, learner, event())).toEqual([]);
     const memberId = 'beef';
     const voters = [...votersBefore.filter((id) => id !== 'f00d'), memberId];
     const soon = event({ atMs: atMs + 3_599_999, memberId, votersBefore: voters });
     const elsewhere = { ...soon.member, peerUrls: ['http://10.0.0.99:2380'] };
-    expect(judged(event(), { ...soon, member: elsewhere })).toEqual([
+    expect(violationsFor(event(), { ...soon, member: elsewhere })).toEqual([
       'S14 1 members were already removed within the hour, and the limit is 1',
     ]);
     // The same disk is lost twice.
-    expect(judged(event(), soon)).toEqual([]);
+    expect(violationsFor(event(), soon)).toEqual([]);
   });
 });

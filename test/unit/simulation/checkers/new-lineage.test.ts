@@ -3,9 +3,9 @@ import { NewLineageChecker } from '../../../../src/simulation/checkers/new-linea
 import { inject } from '../../../../src/simulation/faults.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { restoredWorld } from './restored-world.ts';
-import { answerOf, clientOf, machineAt, settledWorld } from './run-world.ts';
+import { clientOf, machineAt, resultOf, settledWorld } from './run-world.ts';
 
-function sentences(world: World) {
+function violationsIn(world: World) {
   const checker = new NewLineageChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
@@ -18,7 +18,7 @@ async function restored() {
   const first = data?.log[0]?.command;
   if (data === null || first?.kind !== 'restored') throw new Error('nothing was restored');
   const put = (key: string, value: string) =>
-    answerOf(run, clientOf(run.world, machineAt(run.world, 0)).put(key, value), 1_000);
+    resultOf(run, clientOf(run.world, machineAt(run.world, 0)).put(key, value), 1_000);
   return { run, clusterId: data.clusterId, origin: first, put };
 }
 
@@ -32,20 +32,20 @@ function rewrite({ machines }: World, command: object): void {
 
 test('accepts a cluster that was never restored', async () => {
   const { world } = await settledWorld();
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('accepts a restored cluster that has settled', async () => {
   const { run } = await restored();
   expect(run.world.etcd.clusterIds).toBeDefined();
   expect([...run.world.etcd.clusterIds]).toHaveLength(2);
-  expect(sentences(run.world)).toEqual([]);
+  expect(violationsIn(run.world)).toEqual([]);
 });
 
 test('a record whose lineage differs from the plan violates S5', async () => {
   const { run, clusterId, origin, put } = await restored();
   await put('/_e2d/cluster', JSON.stringify({ lineage: 'theirs', requiredSize: 3 }));
-  expect(sentences(run.world)).toEqual([
+  expect(violationsIn(run.world)).toEqual([
     `S5 ${clusterId}: its record has lineage theirs, not ${origin.planId}`,
   ]);
 });
@@ -53,7 +53,7 @@ test('a record whose lineage differs from the plan violates S5', async () => {
 test('a restore marker for other content violates S5', async () => {
   const { run, clusterId, put } = await restored();
   await put('/_e2d/snapshot', JSON.stringify({ sha256: 'another' }));
-  expect(sentences(run.world)).toEqual([
+  expect(violationsIn(run.world)).toEqual([
     `S5 ${clusterId}: /_e2d/snapshot does not identify the restored snapshot`,
   ]);
 });
@@ -63,14 +63,14 @@ test('a missing marker is excused only after an operator has deleted all keys', 
   const { world } = run;
   const client = clientOf(world, machineAt(world, 0));
   const success = [{ kind: 'delete', key: '/_e2d/snapshot', end: '/_e2d/snapshou' }] as const;
-  await answerOf(run, client.transact({ conditions: [], success }), 1_000);
+  await resultOf(run, client.transact({ conditions: [], success }), 1_000);
   world.keysDeletedAtMs = world.time.nowMs();
-  expect(sentences(world)).toEqual([
+  expect(violationsIn(world)).toEqual([
     expect.stringContaining('does not identify the restored snapshot'),
   ]);
   inject(world, { kind: 'keys-deleted', atMs: 0, forMs: 0, machines: [0], strength: 0.1 });
   await run.pass(20_000);
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('an e2d key that was not cleared violates S5', async () => {
@@ -88,7 +88,7 @@ test('an e2d key that was not cleared violates S5', async () => {
       (success as unknown[]).splice(0, success.length, ...kept);
     }
   }
-  expect(sentences(run.world)).toContain(
+  expect(violationsIn(run.world)).toContain(
     `S5 ${clusterId}: /_e2dleft is left over from the snapshot's cluster`,
   );
 });
@@ -96,7 +96,7 @@ test('an e2d key that was not cleared violates S5', async () => {
 test('a revision that watchers have already seen violates S5', async () => {
   const { run, clusterId, origin } = await restored();
   rewrite(run.world, { ...origin, revision: 1 });
-  expect(sentences(run.world)).toContainEqual(
+  expect(violationsIn(run.world)).toContainEqual(
     expect.stringMatching(
       new RegExp(`^S5 ${clusterId} started at revision 1, but clients had already seen \\d+`),
     ),

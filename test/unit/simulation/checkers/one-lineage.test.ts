@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { SingleLineageChecker } from '../../../../src/simulation/checkers/one-lineage.ts';
 import { EtcdDisk } from '../../../../src/simulation/etcd/disk.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { securedWorld } from './restored-world.ts';
-import { loseAll, settledWorld } from './run-world.ts';
+import { backedUpWorld } from './restored-world.ts';
+import { loseAllDisks, settledWorld } from './run-world.ts';
 
-function sentences(world: World) {
+function violationsIn(world: World) {
   const checker = new SingleLineageChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
@@ -25,7 +25,7 @@ function formAnother({ etcd }: World) {
 test('accepts a single cluster', async () => {
   const { world } = await settledWorld();
   expect(world.etcd.clusters().size).toBe(1);
-  expect(sentences(world)).toEqual([]);
+  expect(violationsIn(world)).toEqual([]);
 });
 
 test('reports a second cluster, even if it never acknowledged a write', async () => {
@@ -35,7 +35,7 @@ test('reports a second cluster, even if it never acknowledged a write', async ()
   await run.pass(5_000);
   const written = run.world.etcd.acknowledged.map(({ clusterId }) => clusterId);
   expect([...new Set(written)]).toEqual(before);
-  expect(sentences(run.world)).toEqual([expect.stringMatching(/^S7 etcd ran in 2 clusters: /)]);
+  expect(violationsIn(run.world)).toEqual([expect.stringMatching(/^S7 etcd ran in 2 clusters: /)]);
 });
 
 test('still reports it after its process has exited', async () => {
@@ -44,12 +44,12 @@ test('still reports it after its process has exited', async () => {
   await run.pass(5_000);
   etcd.kill();
   await run.pass(5_000);
-  expect(sentences(run.world)).toHaveLength(1);
+  expect(violationsIn(run.world)).toHaveLength(1);
 });
 
 describe('after disks were lost', () => {
-  const looked = async (draft: Parameters<typeof settledWorld>[1]) => {
-    const { run } = await securedWorld([], draft);
+  const checkedWorld = async (draft: Parameters<typeof settledWorld>[1]) => {
+    const { run } = await backedUpWorld([], draft);
     const checker = new SingleLineageChecker();
     checker.look(run.world);
     const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
@@ -57,8 +57,8 @@ describe('after disks were lost', () => {
   };
 
   test('accepts a restored cluster that succeeds the first', async () => {
-    const { run, checker, said } = await looked({});
-    await loseAll(run);
+    const { run, checker, said } = await checkedWorld({});
+    await loseAllDisks(run);
     await run.pass(40_000);
     expect([...run.world.etcd.clusterIds]).toHaveLength(2);
     checker.finish(run.world);
@@ -66,8 +66,8 @@ describe('after disks were lost', () => {
   });
 
   test('accepts a new cluster if no trace of the first and no backup store exist', async () => {
-    const { run, checker, said } = await looked({ snapshots: null });
-    await loseAll(run, false);
+    const { run, checker, said } = await checkedWorld({ snapshots: null });
+    await loseAllDisks(run, false);
     await run.pass(40_000);
     expect([...run.world.etcd.clusterIds]).toHaveLength(2);
     checker.finish(run.world);
@@ -75,11 +75,11 @@ describe('after disks were lost', () => {
   });
 
   test('a new cluster violates S4 if a backup exists, and S7 if a node remembers', async () => {
-    const { run, checker, said } = await looked({});
+    const { run, checker, said } = await checkedWorld({});
     const { store } = run.world;
     const [first] = run.world.machines;
     const known = first?.identity ?? null;
-    await loseAll(run, false);
+    await loseAllDisks(run, false);
     for (const machine of run.world.machines) {
       const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = machine.config.urls;
       const { disk, address: host, name } = machine;
@@ -101,7 +101,7 @@ describe('after disks were lost', () => {
   });
 
   test('two clusters that alternately acknowledge writes violate S7', async () => {
-    const { run, checker, said } = await looked({});
+    const { run, checker, said } = await checkedWorld({});
     const { etcd, machines } = run.world;
     const write = { key: 'a', value: '1', revision: '9', atMs: 1 };
     const [before] = etcd.acknowledged;

@@ -7,7 +7,7 @@ import { machineAt, settledWorld } from './run-world.ts';
 
 const reason = { rule: 'S16', sentence: 'e2d was told to stop, and etcd with it' };
 
-let life: SimulatedE2dProcess;
+let e2dProcess: SimulatedE2dProcess;
 let entry: DriverEntry;
 
 beforeAll(async () => {
@@ -15,7 +15,7 @@ beforeAll(async () => {
   const { life: alive } = machineAt(world, 0);
   const last = alive?.entries.at(-1);
   if (alive === null || last === undefined) throw new Error('n1 is not running');
-  [life, entry] = [alive, last];
+  [e2dProcess, entry] = [alive, last];
 });
 
 test('every effect in a forming cluster has a reason', async () => {
@@ -35,7 +35,7 @@ test.each<[string, unknown]>([
 ])('an effect with %s is reported', (_, input) => {
   const effect: StepEffect = { kind: 'start', id: 'stop', src: 'stopEtcd', input };
   const checker = new EffectReasonChecker();
-  checker.stepped(life, { ...entry, effects: [effect] });
+  checker.stepped(e2dProcess, { ...entry, effects: [effect] });
   expect(checker.violations).toEqual([
     { rule: 'reason', sentence: 'n1 began stop without a reason', atMs: 10_000 },
   ]);
@@ -51,6 +51,6 @@ test('accepts an effect with a reason, and requires none of observers, timers or
     { kind: 'cancel', id: 'f' },
   ];
   const checker = new EffectReasonChecker();
-  checker.stepped(life, { ...entry, effects });
+  checker.stepped(e2dProcess, { ...entry, effects });
   expect(checker.violations).toEqual([]);
 });

@@ -21,7 +21,7 @@ describe('replay of the recorded steps', () => {
     machineAt(world, 1).life?.entries.splice(0, Number.POSITIVE_INFINITY, ...recorded);
   });
 
-  function sentences(): readonly string[] {
+  function replayViolations(): readonly string[] {
     const checker = new ReplayChecker(new Coverage());
     checker.finish(world);
     expect(new Set(checker.violations.map(({ rule }) => rule)).size).toBeLessThanOrEqual(1);
@@ -29,12 +29,12 @@ describe('replay of the recorded steps', () => {
   }
 
   /** Changes the first entry of n2 that matches the condition, and returns its sequence number. */
-  function doctor(
-    isMeant: (entry: DriverEntry) => boolean,
+  function editEntry(
+    matches: (entry: DriverEntry) => boolean,
     change: (entry: DriverEntry) => DriverEntry,
   ): number {
     const entries = machineAt(world, 1).life?.entries ?? [];
-    const at = entries.findIndex(isMeant);
+    const at = entries.findIndex(matches);
     const entry = entries[at];
     if (entry === undefined) throw new Error('there is no such entry');
     entries[at] = change(entry);
@@ -42,49 +42,51 @@ describe('replay of the recorded steps', () => {
   }
 
   const isFirstProbe = ({ event }: DriverEntry) => event.type === 'etcd.probed';
-  const begins = ({ effects }: DriverEntry) => effects.some(({ kind }) => kind === 'start');
+  const startsEffect = ({ effects }: DriverEntry) => effects.some(({ kind }) => kind === 'start');
   const later = (entry: DriverEntry) => entry.seq > 3;
 
   test('accepts an unmodified recording of every run of every node', () => {
     expect(machineAt(world, 0).lives).toHaveLength(2);
-    expect(sentences()).toEqual([]);
+    expect(replayViolations()).toEqual([]);
   });
 
   test('reports a different state, with the number of its entry', () => {
     const stale = machineAt(world, 1).life?.entries[0]?.snapshot;
-    const seq = doctor(
-      (entry) => entry.snapshot.value !== stale?.value && later(entry) && begins(entry),
+    const seq = editEntry(
+      (entry) => entry.snapshot.value !== stale?.value && later(entry) && startsEffect(entry),
       (entry) => ({ ...entry, snapshot: stale ?? entry.snapshot }),
     );
-    expect(sentences()).toEqual([expect.stringContaining(`replay n2 diverges at entry ${seq} `)]);
+    expect(replayViolations()).toEqual([
+      expect.stringContaining(`replay n2 diverges at entry ${seq} `),
+    ]);
   });
 
   test('reports one missing effect', () => {
-    const seq = doctor(begins, (entry) => ({ ...entry, effects: entry.effects.slice(1) }));
-    expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
+    const seq = editEntry(startsEffect, (entry) => ({ ...entry, effects: entry.effects.slice(1) }));
+    expect(replayViolations()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
   test('reports an entry whose effects are all missing', () => {
-    const without = doctor(begins, (entry) => ({ ...entry, effects: [] }));
-    expect(sentences()).toEqual([expect.stringContaining(`entry ${without} `)]);
+    const without = editEntry(startsEffect, (entry) => ({ ...entry, effects: [] }));
+    expect(replayViolations()).toEqual([expect.stringContaining(`entry ${without} `)]);
   });
 
   test('reports an extra effect', () => {
-    const seq = doctor(
+    const seq = editEntry(
       ({ effects }) => effects.length === 0,
       (entry) => ({ ...entry, effects: [{ kind: 'stop', id: 'invented' }] }),
     );
-    expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
+    expect(replayViolations()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
   test('reports an effect with a different input', () => {
-    const seq = doctor(begins, (entry) => ({
+    const seq = editEntry(startsEffect, (entry) => ({
       ...entry,
       effects: entry.effects.map((effect) =>
         effect.kind === 'start' ? { ...effect, input: { reason: 'another' } } : effect,
       ),
     }));
-    expect(sentences()).toEqual([expect.stringContaining(`entry ${seq} `)]);
+    expect(replayViolations()).toEqual([expect.stringContaining(`entry ${seq} `)]);
   });
 
   test('reports a missing event', () => {
@@ -92,7 +94,9 @@ describe('replay of the recorded steps', () => {
     const at = entries.findIndex(({ event }) => event.type === 'xstate.done.actor.prepare');
     expect(at).toBeGreaterThan(-1);
     entries.splice(at, 1);
-    expect(sentences()).toEqual([expect.stringMatching(/^replay n2 diverges at entry \d+ /)]);
+    expect(replayViolations()).toEqual([
+      expect.stringMatching(/^replay n2 diverges at entry \d+ /),
+    ]);
   });
 
   test('detects a changed event payload in the final context at the latest', () => {
@@ -102,7 +106,7 @@ describe('replay of the recorded steps', () => {
     if (entry === undefined) throw new Error('etcd was never probed');
     const event = JSON.parse(JSON.stringify(entry.event).replace(/"revision":\d+/, '"revision":1'));
     entries[at] = { ...entry, event };
-    expect(sentences()).toEqual(['replay n2 ends with a different context']);
+    expect(replayViolations()).toEqual(['replay n2 ends with a different context']);
   });
 
   test('reports values that are not plain data, because a recording cannot hold them', () => {
@@ -113,6 +117,6 @@ describe('replay of the recorded steps', () => {
     const { probe } = entry.snapshot.context;
     const context = { ...entry.snapshot.context, probe: { ...probe, alarms: new Set(['x']) } };
     entries.push({ ...entry, snapshot: Object.assign({}, entry.snapshot, { context }) });
-    expect(sentences()).toEqual(['replay n2 ends with a different context']);
+    expect(replayViolations()).toEqual(['replay n2 ends with a different context']);
   });
 });

@@ -1,18 +1,18 @@
 import type { BootstrapPlan, Identity } from '../../../../machines/facts.ts';
 import { Client } from '../../../../src/simulation/client.ts';
 import type { WorldEvent } from '../../../../src/simulation/events.ts';
-import { loseAll, settledWorld, type WorldRun, withStore } from './run-world.ts';
+import { loseAllDisks, settledWorld, type WorldRun, withStore } from './run-world.ts';
 
-type Watch = Parameters<typeof settledWorld>[0];
+type Checkers = Parameters<typeof settledWorld>[0];
 
 /** Returns a world that has taken snapshots, and its events. */
-export async function securedWorld(
-  checkers: NonNullable<Watch> = [],
-  draft: Parameters<typeof settledWorld>[1] = {},
+export async function backedUpWorld(
+  checkers: NonNullable<Checkers> = [],
+  settings: Parameters<typeof settledWorld>[1] = {},
 ): Promise<{ readonly run: WorldRun; readonly events: WorldEvent[] }> {
   const events: WorldEvent[] = [];
   const listener = { happened: (event: WorldEvent) => void events.push(event) };
-  const run = await settledWorld([...checkers, listener], { ...withStore, ...draft });
+  const run = await settledWorld([...checkers, listener], { ...withStore, ...settings });
   // A snapshot is taken only if something was written since the last one.
   new Client(run.world, run.world.random.fork());
   await run.pass(15_000);
@@ -20,9 +20,9 @@ export async function securedWorld(
 }
 
 /** Returns a world that lost all its disks and was restored from its backup store. */
-export async function restoredWorld(checkers: NonNullable<Watch> = []) {
-  const { run, events } = await securedWorld(checkers);
-  await loseAll(run);
+export async function restoredWorld(checkers: NonNullable<Checkers> = []) {
+  const { run, events } = await backedUpWorld(checkers);
+  await loseAllDisks(run);
   await run.pass(40_000);
   const installed = events.flatMap((event) => (event.kind === 'installed' ? [event] : []));
   return { run, events, installed };

@@ -7,21 +7,21 @@ import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import { restoredData } from '../../../../src/simulation/etcd/restored-data.ts';
 import type { SimulatedE2dProcess } from '../../../../src/simulation/life.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { boundBy, planOf, restoredWorld, securedWorld } from './restored-world.ts';
-import { loseAll, machineAt, type WorldRun } from './run-world.ts';
+import { backedUpWorld, boundBy, planOf, restoredWorld } from './restored-world.ts';
+import { loseAllDisks, machineAt, type WorldRun } from './run-world.ts';
 
 const content = withHash({ clusterId: 'c0', revision: 7, keys: [], leases: [], writes: [] });
 const other = withHash({ clusterId: 'c0', revision: 8, keys: [], leases: [], writes: [] });
 const pinned = { id: 'one', sha256: content.sha256, revision: 7 };
 
 /** Returns a world with snapshots and a checker for it. */
-async function watched() {
+async function checkedWorld() {
   let world: World | null = null;
   const checker = new RestoreChecker(() => {
     if (world === null) throw new Error('the world is not there yet');
     return world;
   });
-  const { run } = await securedWorld();
+  const { run } = await backedUpWorld();
   world = run.world;
   const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   return { run, checker, said };
@@ -39,24 +39,24 @@ function makeReady(run: WorldRun, plan: BootstrapPlan): void {
 
 /** Acts as if the first machine acknowledged a plan after last reading `fact` from the store. */
 function pin(run: WorldRun, checker: RestoreChecker, plan: BootstrapPlan, fact: Fact | null): void {
-  const life = machineAt(run.world, 0).lives.at(-1);
-  const entry = life?.entries.at(-1);
-  if (life === undefined || entry === undefined) throw new Error('n1 never ran');
-  const { identity } = life.machine;
+  const e2dProcess = machineAt(run.world, 0).lives.at(-1);
+  const entry = e2dProcess?.entries.at(-1);
+  if (e2dProcess === undefined || entry === undefined) throw new Error('n1 never ran');
+  const { identity } = e2dProcess.machine;
   const input = { identity: { ...identity, plan: { stage: 'acknowledged', plan } } };
   const effect: StepEffect = { kind: 'start', id: 'pin', src: 'writeIdentity', input };
   const read = { type: 'store.read', atMs: 1, reading: { fact, sentence: '' } };
   const entries = fact === null ? [] : [{ ...entry, event: read }];
-  const { machine, settings } = life;
-  const asIf = { machine, settings, entries } as unknown as SimulatedE2dProcess;
-  checker.stepped(asIf, { ...entry, effects: [effect] });
+  const { machine, settings } = e2dProcess;
+  const fakeProcess = { machine, settings, entries } as unknown as SimulatedE2dProcess;
+  checker.stepped(fakeProcess, { ...entry, effects: [effect] });
 }
 
 type Fact = StoreReading['fact'];
 
 describe('moving data aside for a restore', () => {
   test('violates S2 if the data is readable and no operator requested it', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     const plan = planOf(run, pinned);
     makeReady(run, plan);
     checker.happened({ kind: 'makingWay', machine: 'n1', plan });
@@ -68,7 +68,7 @@ describe('moving data aside for a restore', () => {
   });
 
   test('is accepted only after an operator discarded that exact lineage', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     const lineage = machineAt(run.world, 0).identity?.lineage ?? '';
     const plan = planOf(run, { ...pinned, replaces: lineage });
     makeReady(run, plan);
@@ -82,8 +82,8 @@ describe('moving data aside for a restore', () => {
   });
 
   test('violates S4 before the replacement is staged, or without a plan', async () => {
-    const { run, checker, said } = await watched();
-    await loseAll(run);
+    const { run, checker, said } = await checkedWorld();
+    await loseAllDisks(run);
     const plan = planOf(run, pinned);
     checker.happened({ kind: 'makingWay', machine: 'n1', plan });
     expect(said()).toEqual([
@@ -95,7 +95,7 @@ describe('moving data aside for a restore', () => {
 
 describe('the restored data', () => {
   test('must be the content that the plan specifies', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     const plan = planOf(run, pinned);
     const { disk, config } = machineAt(run.world, 0);
     for (const keyspace of [content, other]) {
@@ -112,7 +112,7 @@ describe('the restored data', () => {
   });
 
   test('is never an empty member of the restored cluster', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     const plan = planOf(run, pinned);
     const [first, second] = [machineAt(run.world, 0), machineAt(run.world, 1)];
     const data = restoredData(plan, content, first.config.urls.peerAdvertise);
@@ -129,14 +129,14 @@ describe('the restored data', () => {
   });
 
   test('a request that no operator made is reported', async () => {
-    const { checker, said } = await watched();
+    const { checker, said } = await checkedWorld();
     const order = { kind: 'rebuild', snapshotId: null, lineage: 'old' } as const;
     checker.happened({ kind: 'chosen', machine: 'n1', keyspace: content, snapshotId: 'a', order });
     expect(said()).toEqual(['S2 n1 acts on a request to rebuild that no operator made']);
   });
 
   test('must be the snapshot that the request names', async () => {
-    const { checker, said } = await watched();
+    const { checker, said } = await checkedWorld();
     const order = { kind: 'approve', snapshotId: 'two', lineage: null } as const;
     const choice = { kind: 'chosen', machine: 'n1', keyspace: content } as const;
     checker.happened({ kind: 'ordered', machine: 'n1', order });
@@ -149,15 +149,15 @@ describe('the restored data', () => {
 
 describe('agreeing to a plan', () => {
   const restore = 'S1 n1 agreed to restore one, although the backup store was';
-  const anew = 'S1 n1 agreed to create a new cluster, although the backup store was';
+  const bootstrap = 'S1 n1 agreed to create a new cluster, although the backup store was';
   test.each<[Fact | null, readonly string[]]>([
-    [null, [`${restore} null`, `${anew} null`]],
-    ['unreadable', [`${restore} unreadable`, `${anew} unreadable`]],
+    [null, [`${restore} null`, `${bootstrap} null`]],
+    ['unreadable', [`${restore} unreadable`, `${bootstrap} unreadable`]],
     ['empty', [`${restore} empty`]],
-    ['snapshot', [`${anew} snapshot`]],
-    ['ambiguous', [`${anew} ambiguous`]],
+    ['snapshot', [`${bootstrap} snapshot`]],
+    ['ambiguous', [`${bootstrap} ambiguous`]],
   ])('is checked against a backup store reading of %s (S1)', async (fact, expected) => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     const { snapshot, ...plan } = planOf(run, pinned);
     if (snapshot === undefined) throw new Error('it restores nothing');
     pin(run, checker, { ...plan, snapshot }, fact);
@@ -166,7 +166,7 @@ describe('agreeing to a plan', () => {
   });
 
   test('needs no backup store reading if the request names the lineage', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     run.world.givenUp.add('named');
     pin(run, checker, planOf(run, { ...pinned, replaces: 'named' }), null);
     expect(said()).toEqual([]);
@@ -177,18 +177,18 @@ describe('agreeing to a plan', () => {
 
 describe('data on a disk', () => {
   test('violates S3 if it disappears, unless moved aside or lost with the disk', async () => {
-    const { run, checker, said } = await watched();
+    const { run, checker, said } = await checkedWorld();
     checker.look(run.world);
     const [moved, lost, gone] = run.world.machines;
     moved?.disk.moveAside('test');
     lost?.disk.wipe();
     checker.look(run.world);
     expect(said()).toEqual([]);
-    const was = gone?.disk.data;
-    if (was === undefined || was === null) throw new Error('n3 has no data');
-    gone?.disk.format({ ...was });
+    const oldData = gone?.disk.data;
+    if (oldData === undefined || oldData === null) throw new Error('n3 has no data');
+    gone?.disk.format({ ...oldData });
     checker.look(run.world);
-    expect(said()).toEqual([`S3 the data of member ${was.memberId} is gone from n3`]);
+    expect(said()).toEqual([`S3 the data of member ${oldData.memberId} is gone from n3`]);
   });
 });
 
@@ -197,11 +197,11 @@ test('a cluster that is restored from its backup store violates no rule', async 
   const checker = new RestoreChecker(() => world as unknown as World);
   const late: Pick<RestoreChecker, 'happened' | 'stepped'> = {
     happened: (event) => world && checker.happened(event),
-    stepped: (life, entry) => world && checker.stepped(life, entry),
+    stepped: (e2dProcess, entry) => world && checker.stepped(e2dProcess, entry),
   };
-  const { run } = await securedWorld([late]);
+  const { run } = await backedUpWorld([late]);
   world = run.world;
-  await loseAll(run);
+  await loseAllDisks(run);
   await run.pass(40_000);
   checker.look(run.world);
   expect(run.world.machines.map(({ disk }) => disk.data?.log[0]?.command.kind)).toEqual([

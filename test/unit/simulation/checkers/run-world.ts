@@ -8,9 +8,9 @@ import {
 } from '../../../../src/simulation/world.ts';
 
 /** The address of a client that is not a node of the cluster. */
-const outside = '10.0.9.1';
+const externalAddress = '10.0.9.1';
 
-export const calmDraft: ClusterSettings = {
+export const defaultSettings: ClusterSettings = {
   size: 3,
   healthCheckTimeoutMs: 5_000,
   learnerTimeoutMs: 5_000,
@@ -41,14 +41,14 @@ export interface WorldRun {
   pass(ms: number): Promise<void>;
 }
 
-type Watching = Partial<Pick<Checker, keyof WorldWatcher>>;
+type CheckerHooks = Partial<Pick<Checker, keyof WorldWatcher>>;
 
 /** A world whose machines have all started and have had time to form their cluster. */
 export async function settledWorld(
-  checkers: readonly Watching[] = [],
-  draft: Partial<ClusterSettings> = {},
+  checkers: readonly CheckerHooks[] = [],
+  overrides: Partial<ClusterSettings> = {},
 ): Promise<WorldRun> {
-  const run = emptyWorld(checkers, draft);
+  const run = emptyWorld(checkers, overrides);
   for (const machine of run.world.machines) machine.startE2d();
   await run.pass(settledMs);
   return run;
@@ -56,16 +56,16 @@ export async function settledWorld(
 
 /** A world in which nothing runs yet. */
 export function emptyWorld(
-  checkers: readonly Watching[] = [],
-  draft: Partial<ClusterSettings> = {},
+  checkers: readonly CheckerHooks[] = [],
+  overrides: Partial<ClusterSettings> = {},
 ): WorldRun {
   const changes: ConfigChangeEvent[] = [];
   const watcher: WorldWatcher = {
-    onProcessStart: (life) => {
-      for (const checker of checkers) checker.onProcessStart?.(life);
+    onProcessStart: (e2dProcess) => {
+      for (const checker of checkers) checker.onProcessStart?.(e2dProcess);
     },
-    stepped: (life, entry) => {
-      for (const checker of checkers) checker.stepped?.(life, entry);
+    stepped: (e2dProcess, entry) => {
+      for (const checker of checkers) checker.stepped?.(e2dProcess, entry);
     },
     happened: (event) => {
       for (const checker of checkers) checker.happened?.(event);
@@ -75,7 +75,7 @@ export function emptyWorld(
       for (const checker of checkers) checker.configChanged?.(event);
     },
   };
-  const world = new World(7, { ...calmDraft, ...draft }, [watcher]);
+  const world = new World(7, { ...defaultSettings, ...overrides }, [watcher]);
   const pass = (ms: number) => world.time.runUntil(world.time.nowMs() + ms);
   return { world, changes, pass };
 }
@@ -93,11 +93,11 @@ export function memberIdOf({ disk, name }: SimulatedMachine): string {
 
 /** An external client of a machine's etcd. */
 export function clientOf({ etcd }: World, { config }: SimulatedMachine) {
-  return etcd.endpoint(outside, config.urls.clientAdvertise);
+  return etcd.endpoint(externalAddress, config.urls.clientAdvertise);
 }
 
 /** Advances virtual time by `ms`, then returns the result of the call. */
-export async function answerOf<T>({ pass }: WorldRun, call: Promise<T>, ms = 5_000): Promise<T> {
+export async function resultOf<T>({ pass }: WorldRun, call: Promise<T>, ms = 5_000): Promise<T> {
   const settled = call.then(
     (value) => () => value,
     (problem: unknown) => () => {
@@ -109,7 +109,7 @@ export async function answerOf<T>({ pass }: WorldRun, call: Promise<T>, ms = 5_0
 }
 
 /** Stops every e2d and keeps it stopped, so that only the test changes the cluster. */
-export function holdE2d({ machines }: World): void {
+export function stopAllE2d({ machines }: World): void {
   for (const machine of machines) {
     machine.stopService(false);
     machine.killE2d();
@@ -117,7 +117,7 @@ export function holdE2d({ machines }: World): void {
 }
 
 /** Wipes every disk at once, and starts the machines again a second later. */
-export async function loseAll({ world, pass }: WorldRun, keepsIdentity = true): Promise<void> {
+export async function loseAllDisks({ world, pass }: WorldRun, keepsIdentity = true): Promise<void> {
   const starts = world.machines.map((machine) => {
     const start = machine.powerOff();
     world.recordDiskLoss(machine);

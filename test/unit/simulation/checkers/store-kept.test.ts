@@ -4,13 +4,13 @@ import { dataKey, metaKey, recordKey } from '../../../../src/backup/catalogue/la
 import { BackupRetentionChecker } from '../../../../src/simulation/checkers/store-kept.ts';
 import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import type { StoredBody } from '../../../../src/simulation/store/stored-snapshot.ts';
-import { securedWorld } from './restored-world.ts';
+import { backedUpWorld } from './restored-world.ts';
 import { storeOf, withStore } from './run-world.ts';
 
 /** A newly started world, so all its snapshots are recent. */
-async function watched({ keepAllMs = 10_000 } = {}) {
+async function checkedWorld({ keepAllMs = 10_000 } = {}) {
   const snapshots = withStore.snapshots && { ...withStore.snapshots, keepAllMs };
-  const { run, events } = await securedWorld([], snapshots ? { snapshots } : {});
+  const { run, events } = await backedUpWorld([], snapshots ? { snapshots } : {});
   const checker = new BackupRetentionChecker(() => run.world);
   const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
   const entries = storeOf(run.world).entries.filter(isE2dEntry);
@@ -25,20 +25,20 @@ const removed = (id: string, lineage: string) =>
   ({ kind: 'objectRemoved', key: metaKey(id), lineage }) as const;
 
 test('accepts every object that the cluster stored', async () => {
-  const { checker, events, said } = await watched();
+  const { checker, events, said } = await checkedWorld();
   expect(events.some(({ kind }) => kind === 'objectCreated')).toBe(true);
   for (const event of events) checker.happened(event);
   expect(said()).toEqual([]);
 });
 
 test('a snapshot that is visible before it is complete violates S6', async () => {
-  const { checker, said } = await watched();
+  const { checker, said } = await checkedWorld();
   checker.happened(created('nowhere', 'any'));
   expect(said()).toEqual(['S6 nowhere is listed but incomplete']);
 });
 
 test('a snapshot stored under another lineage than its cluster’s violates S6', async () => {
-  const { checker, said, newest, store } = await watched();
+  const { checker, said, newest, store } = await checkedWorld();
   const { lineage } = newest.record;
   checker.happened(created(newest.id, lineage));
   expect(said()).toEqual([]);
@@ -51,7 +51,7 @@ test('a snapshot stored under another lineage than its cluster’s violates S6',
 });
 
 test('a record that does not match the content violates S6', async () => {
-  const { checker, said, newest, store } = await watched();
+  const { checker, said, newest, store } = await checkedWorld();
   const data = store.objects.get(dataKey(newest.id));
   if (data?.kind !== 'data') throw new Error('it has no data');
   const keyspace = withHash({ ...data.keyspace, revision: 1 });
@@ -61,7 +61,7 @@ test('a record that does not match the content violates S6', async () => {
 });
 
 test('only a snapshot’s own lineage may prune it, and never the newest one', async () => {
-  const { checker, said, newest, older } = await watched();
+  const { checker, said, newest, older } = await checkedWorld();
   const { lineage } = newest.record;
   checker.happened(removed(older.id, lineage));
   expect(said()).toEqual([]);
@@ -74,7 +74,7 @@ test('only a snapshot’s own lineage may prune it, and never the newest one', a
 });
 
 test('S21: one wrong clock must not prune a recent snapshot; two may, by a day', async () => {
-  const { checker, said, newest, older, run } = await watched({ keepAllMs: 3_600_000 });
+  const { checker, said, newest, older, run } = await checkedWorld({ keepAllMs: 3_600_000 });
   const { lineage } = newest.record;
   const [one, other] = run.world.machines;
   if (one === undefined || other === undefined) throw new Error('too few machines');
@@ -87,7 +87,7 @@ test('S21: one wrong clock must not prune a recent snapshot; two may, by a day',
 });
 
 test('the newest restore-tested snapshot must be kept, however old it is', async () => {
-  const { checker, said, older, store } = await watched();
+  const { checker, said, older, store } = await checkedWorld();
   const { lineage } = older.record;
   store.put(`${older.id}/e2d.proof-20260101T000000Z.json`, {
     kind: 'proof',

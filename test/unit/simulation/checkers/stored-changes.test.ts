@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
 import { applyChanges } from '../../../../src/simulation/store/make-again.ts';
-import { changingWorld } from '../changing-world.ts';
+import { continuousBackupWorld } from '../changing-world.ts';
 import { storeOf } from './run-world.ts';
 
 /**
  * A cluster with four segments. `choose` simulates a restore that replays only the given changes.
  */
-async function watched() {
-  const world = await changingWorld();
+async function checkedWorld() {
+  const world = await continuousBackupWorld();
   const { run, write, state, stored } = world;
   await write(4);
   state.look(run.world);
@@ -17,8 +17,8 @@ async function watched() {
   const data = store.objects.get(dataKey(snapshotId));
   if (data?.kind !== 'data') throw new Error('no snapshot was taken');
   const changes = store.segments.flatMap(([, segment]) => segment.changes);
-  const choose = (taken: typeof changes) => {
-    const keyspace = applyChanges(data.keyspace, taken);
+  const choose = (replayed: typeof changes) => {
+    const keyspace = applyChanges(data.keyspace, replayed);
     const choice = { machine: 'n1', snapshotId, keyspace, shown: store.shownSegments };
     for (const one of [state, stored]) one.happened({ kind: 'chosen', ...choice, order: null });
   };
@@ -26,7 +26,7 @@ async function watched() {
 }
 
 test('accepts a complete change log and a restore of all of it', async () => {
-  const { run, stored, changes, choose, said } = await watched();
+  const { run, stored, changes, choose, said } = await checkedWorld();
   await run.pass(3_000);
   choose(changes);
   stored.finish(run.world);
@@ -34,13 +34,13 @@ test('accepts a complete change log and a restore of all of it', async () => {
 });
 
 test('reports a restore that skips a change, giving a state that never existed', async () => {
-  const { changes, choose, said } = await watched();
+  const { changes, choose, said } = await checkedWorld();
   choose(changes.toSpliced(1, 1));
   expect(said()).toContainEqual(expect.stringMatching(/^n1 chose keys that the cluster never had/));
 });
 
 test('reports a restore that ends early, even at a gap', async () => {
-  const { changes, choose, said, strike } = await watched();
+  const { changes, choose, said, strike } = await checkedWorld();
   choose(changes.slice(0, -1));
   strike('segment-missing', 0.02);
   choose(changes.slice(0, -2));
@@ -49,7 +49,7 @@ test('reports a restore that ends early, even at a gap', async () => {
 });
 
 test('reports a write that is not backed up in time, and one that follows a gap', async () => {
-  const { run, store, stored, write, said } = await watched();
+  const { run, store, stored, write, said } = await checkedWorld();
   store.isFull = true;
   await write(1, 3_500);
   stored.finish(run.world);

@@ -2,17 +2,17 @@ import { expect, test } from 'vitest';
 import { UnrelatedClusterChecker } from '../../../../src/simulation/checkers/strangers.ts';
 import { startUnrelatedEtcd } from '../../../../src/simulation/neighbour.ts';
 import type { World } from '../../../../src/simulation/world.ts';
-import { answerOf, machineAt, settledWorld } from './run-world.ts';
+import { machineAt, resultOf, settledWorld } from './run-world.ts';
 
 const clientUrl = 'http://10.0.8.1:2379';
 
-function sentences(world: World): readonly string[] {
+function violationsIn(world: World): readonly string[] {
   const checker = new UnrelatedClusterChecker();
   checker.finish(world);
   return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
 }
 
-async function besideStranger() {
+async function withUnrelatedCluster() {
   const run = await settledWorld();
   const options = { host: '10.0.8.1', clientUrl, token: 'theirs' };
   const { clusterId } = startUnrelatedEtcd(run.world, options);
@@ -21,26 +21,28 @@ async function besideStranger() {
 }
 
 test('accepts writes by others to their own cluster', async () => {
-  const { run, endpoint } = await besideStranger();
-  await answerOf(run, endpoint.put('/registry/pods', '1'));
-  expect(sentences(run.world)).toEqual([]);
+  const { run, endpoint } = await withUnrelatedCluster();
+  await resultOf(run, endpoint.put('/registry/pods', '1'));
+  expect(violationsIn(run.world)).toEqual([]);
 });
 
 test('reports an e2d key or a new member in a foreign cluster', async () => {
-  const { run, clusterId, endpoint } = await besideStranger();
-  await answerOf(run, endpoint.put('/_e2d/cluster', '{}'));
+  const { run, clusterId, endpoint } = await withUnrelatedCluster();
+  await resultOf(run, endpoint.put('/_e2d/cluster', '{}'));
   const written = `S22 cluster ${clusterId} is an unrelated cluster, but /_e2d/cluster was written into it`;
-  expect(sentences(run.world)).toEqual([written]);
-  const other = await besideStranger();
-  await answerOf(other.run, other.endpoint.addLearner(['http://10.0.0.9:2380']));
-  expect(sentences(other.run.world)).toEqual([expect.stringMatching(/its members were changed$/)]);
+  expect(violationsIn(run.world)).toEqual([written]);
+  const other = await withUnrelatedCluster();
+  await resultOf(other.run, other.endpoint.addLearner(['http://10.0.0.9:2380']));
+  expect(violationsIn(other.run.world)).toEqual([
+    expect.stringMatching(/its members were changed$/),
+  ]);
 });
 
 test('reports a node that considers itself a member of a foreign cluster', async () => {
-  const { run, clusterId } = await besideStranger();
+  const { run, clusterId } = await withUnrelatedCluster();
   const machine = machineAt(run.world, 1);
   machine.identity = machine.identity && { ...machine.identity, clusterId };
-  expect(sentences(run.world)).toEqual([
+  expect(violationsIn(run.world)).toEqual([
     expect.stringMatching(/^S22 n2 considers itself a member/),
   ]);
 });

@@ -38,15 +38,15 @@ export class TestClock {
   }
 
   /** Runs until the condition holds or the time is up. Returns whether the condition holds. */
-  async run(ms: number, isEnough: () => boolean = () => false): Promise<boolean> {
+  async run(ms: number, isDone: () => boolean = () => false): Promise<boolean> {
     const untilMs = this.#nowMs + ms;
     for (;;) {
-      await settled();
-      if (isEnough()) return true;
+      await flushPromises();
+      if (isDone()) return true;
       if (!this.step(untilMs)) break;
     }
     this.#nowMs = untilMs;
-    return isEnough();
+    return isDone();
   }
 
   /** Runs the next timer that is due by `untilMs`. */
@@ -64,7 +64,7 @@ export class TestClock {
 }
 
 /** Resolves once all pending promise callbacks have run. */
-function settled(): Promise<void> {
+function flushPromises(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 

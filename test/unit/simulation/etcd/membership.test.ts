@@ -210,15 +210,17 @@ describe('e2d’s cluster changes', () => {
   test('add and promote a learner under the lock', async () => {
     const cluster = await formed('ab');
     const by = cluster.leader.name;
-    const around = deps(cluster, by, [peer('b'), peer('c')]);
-    const add = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('c') }, around);
+    const dependencies = deps(cluster, by, [peer('b'), peer('c')]);
+    const add = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('c') }, dependencies);
     const added = await cluster.ask(add);
     expect(added).toMatchObject({ kind: 'done' });
     expect(await cluster.ask(cluster.leader.endpoint.get(lockKey))).toBeNull();
     const { memberId } = added as { memberId: string };
     cluster.start('c', cluster.launch('abc', existing));
     await cluster.clock.run(3_000);
-    const promoted = await cluster.ask(changeMembership({ kind: 'promote', memberId }, around));
+    const promoted = await cluster.ask(
+      changeMembership({ kind: 'promote', memberId }, dependencies),
+    );
     expect(promoted).toMatchObject({ kind: 'done', memberId });
     expect((await members(cluster)).filter(({ learner }) => !learner)).toHaveLength(3);
   });
@@ -236,14 +238,14 @@ describe('e2d’s cluster changes', () => {
     const peers = others.map((other) =>
       peer(other, other === name ? { data: 'lost', peerUrl } : { status: 'running' }),
     );
-    const around = deps(cluster, by, peers);
-    const replaced = await cluster.ask(replaceMember({ memberId, peerUrl }, around));
+    const dependencies = deps(cluster, by, peers);
+    const replaced = await cluster.ask(replaceMember({ memberId, peerUrl }, dependencies));
     expect(replaced).toMatchObject({ kind: 'done' });
     cluster.start(name, cluster.launch('abc', existing));
     await cluster.clock.run(3_000);
     const learner = (replaced as { memberId: string }).memberId;
     const promoted = await cluster.ask(
-      changeMembership({ kind: 'promote', memberId: learner }, around),
+      changeMembership({ kind: 'promote', memberId: learner }, dependencies),
     );
     expect(promoted).toMatchObject({ kind: 'done' });
     expect(await cluster.clock.run(500, () => cluster.isSettled('abc'))).toBe(true);
@@ -253,9 +255,11 @@ describe('e2d’s cluster changes', () => {
 
   test('wait for at least the full duration of a cluster pause', async () => {
     const cluster = await formed('ab');
-    const around = () => deps(cluster, cluster.leader.name, [peer('b'), peer('c')]);
+    const dependencies = () => deps(cluster, cluster.leader.name, [peer('b'), peer('c')]);
     const add = () =>
-      cluster.ask(changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('c') }, around()));
+      cluster.ask(
+        changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('c') }, dependencies()),
+      );
     const { endpoint } = cluster.followers[0]!;
     const order = { by: 'ann', why: 'moving racks', at: new Date(0), lastsMs: 60_000 };
     expect(await cluster.ask(beginPause(endpoint, order, {}))).toEqual({
@@ -295,20 +299,20 @@ describe('e2d’s cluster changes', () => {
   test('get increasing edition numbers, even after an old record was written back', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.leader;
-    const ordered = async (size: number) => {
+    const resize = async (size: number) => {
       const order = { by: 'ann', size, at: new Date(0) };
-      const ordered = await cluster.ask(requestResize(endpoint, order, {}));
-      return typeof ordered === 'string' ? 0 : (ordered.record.edition ?? 0);
+      const resize = await cluster.ask(requestResize(endpoint, order, {}));
+      return typeof resize === 'string' ? 0 : (resize.record.edition ?? 0);
     };
     const first = { lineage: 'l1', requiredSize: 3 };
     await cluster.ask(writeClusterRecord(endpoint, first));
-    const three = await ordered(3);
+    const three = await resize(3);
     const old = await cluster.ask(readClusterRecord(endpoint));
-    const five = await ordered(5);
+    const five = await resize(5);
     expect(five).toBeGreaterThan(three);
     for (const record of [first, old]) {
       await cluster.ask(endpoint.put(clusterRecordKey, JSON.stringify(record)));
-      expect(await ordered(5)).toBeGreaterThan(five);
+      expect(await resize(5)).toBeGreaterThan(five);
     }
   });
 
@@ -334,14 +338,14 @@ describe('e2d’s cluster changes', () => {
     const again = requestResize(endpoint, order, {}).catch(({ code }) => ({ code }));
     expect(await cluster.ask(again)).toEqual({ code: 'E2D_SUPERSEDED' });
     const { signal } = new AbortController();
-    const concluded = async (size = 3) => {
+    const completeResize = async (size = 3) => {
       await cluster.ask(concludeSize({ endpoint, nodeName }, { size, at: new Date(0) }, signal));
       return (await cluster.ask(readClusterRecord(endpoint))) as ClusterRecord;
     };
     const held = await cluster.ask(acquireLock(endpoint, { node: 'b', change: 'x' }, {}));
-    expect(await concluded()).toMatchObject({ wantedSize: 3 });
+    expect(await completeResize()).toMatchObject({ wantedSize: 3 });
     await cluster.ask(releaseLock(endpoint, (held as LockAttempt & { kind: 'held' }).lock));
-    expect(await concluded()).not.toHaveProperty('wantedSize');
+    expect(await completeResize()).not.toHaveProperty('wantedSize');
   });
 
   test('to another version start from the running version, not the recorded one', async () => {
@@ -394,7 +398,7 @@ describe('e2d’s cluster changes', () => {
   test('leave the turn to restart to one at a time, and to none while another is away', async () => {
     const cluster = await formed('abc');
     const [one, other] = cluster.followers.map(({ name }) => name);
-    const turn = (by = one, refused: string | null = null) =>
+    const requestRestartLock = (by = one, refused: string | null = null) =>
       cluster.ask(
         takeTurn({
           ...deps(
@@ -409,19 +413,21 @@ describe('e2d’s cluster changes', () => {
           }),
         }),
       );
-    expect(await turn(other, 'b shows what is refused')).toMatchObject({ kind: 'refused' });
-    const granted = await turn();
+    expect(await requestRestartLock(other, 'b shows what is refused')).toMatchObject({
+      kind: 'refused',
+    });
+    const granted = await requestRestartLock();
     expect(granted).toMatchObject({ kind: 'granted', untilMs: expect.any(Number) });
-    expect(await turn(other)).toMatchObject({ kind: 'busy', holder: one });
+    expect(await requestRestartLock(other)).toMatchObject({ kind: 'busy', holder: one });
     const { leaseId } = granted as { leaseId: string };
-    const around = deps(cluster, other!, [peer('a'), peer('b'), peer('c')]);
-    const change = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('d') }, around);
+    const dependencies = deps(cluster, other!, [peer('a'), peer('b'), peer('c')]);
+    const change = changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('d') }, dependencies);
     expect(await cluster.ask(change)).toMatchObject({ kind: 'busy' });
 
     // The restart outlasts its lock. No other member may restart while this one is down.
     cluster.node(one!).process.kill();
     await cluster.clock.run(60_000);
-    expect(await turn(other)).toMatchObject({
+    expect(await requestRestartLock(other)).toMatchObject({
       kind: 'refused',
       refusal: { sentence: expect.stringContaining('only one member may be down at a time') },
     });
@@ -431,6 +437,6 @@ describe('e2d’s cluster changes', () => {
     expect(await cluster.ask(yieldTurn(cluster.node(one!).endpoint, leaseId, signal))).toBe(
       undefined,
     );
-    expect(await turn(other)).toMatchObject({ kind: 'granted' });
+    expect(await requestRestartLock(other)).toMatchObject({ kind: 'granted' });
   });
 });

@@ -116,19 +116,19 @@ describe('a member that lost its data', () => {
   test('can cause the loss of acknowledged writes by voting', async () => {
     const cluster = await formed('abc');
     const { leader } = cluster;
-    const [amnesiac, behind] = cluster.followers;
+    const [wiped, behind] = cluster.followers;
     const rest = 'abc'.replace(behind!.name, '');
     cluster.partition(behind!.name, rest);
     expect(await cluster.ask(leader.endpoint.put('/k', 'v'))).toMatch(/^\d+$/);
     const [clusterId = ''] = [...cluster.model.clusters().keys()];
     const written = writeName('/k', 'v');
     expect(cluster.model.durableWrites(clusterId).has(written)).toBe(true);
-    amnesiac!.process.kill();
-    amnesiac!.disk.wipe();
+    wiped!.process.kill();
+    wiped!.disk.wipe();
     leader.process.kill();
     // No peer is reachable while it starts, so it does not learn that it was already a member.
     cluster.partition('a', 'b', 'c');
-    cluster.start(amnesiac!.name, cluster.launch('abc'));
+    cluster.start(wiped!.name, cluster.launch('abc'));
     await cluster.clock.run(5_000);
     cluster.heal();
     await cluster.clock.run(5_000);
@@ -150,16 +150,16 @@ describe('a call', () => {
       const answer = await cluster.ask(call);
       return [answer, Math.round(cluster.clock.nowMs() - startMs)];
     };
-    const nobody = cluster.model.endpoint('a', 'http://b:9999');
-    const [code, tookMs] = await timed(nobody.status());
+    const closedPort = cluster.model.endpoint('a', 'http://b:9999');
+    const [code, tookMs] = await timed(closedPort.status());
     expect(code).toBe('unavailable');
     expect(tookMs).toBeLessThan(5);
     cluster.node('b').process.pause();
     expect(await timed(a.status({ timeoutMs: 300 }))).toEqual(['deadline', 300]);
     expect(await timed(a.status())).toEqual(['deadline', 2_000]);
-    const given = new AbortController();
-    const call = a.status({ signal: given.signal, timeoutMs: 9_000 });
-    given.abort();
+    const controller = new AbortController();
+    const call = a.status({ signal: controller.signal, timeoutMs: 9_000 });
+    controller.abort();
     expect(await timed(call)).toEqual(['aborted', 0]);
     const waiting = a.status({ timeoutMs: 9_000 });
     await cluster.clock.run(1_000);
@@ -185,9 +185,9 @@ describe('a call', () => {
   test('may take effect even if no response arrives', async () => {
     const cluster = await formed('abc');
     const { endpoint } = cluster.node('a');
-    const far = cluster.model.endpoint('client', 'http://a:2379');
+    const remote = cluster.model.endpoint('client', 'http://a:2379');
     cluster.cut.add('a>client');
-    expect(await cluster.ask(far.put('/k', 'v'))).toBe('deadline');
+    expect(await cluster.ask(remote.put('/k', 'v'))).toBe('deadline');
     expect(await cluster.ask(endpoint.get('/k'))).toMatchObject({ value: 'v' });
     expect(cluster.model.acknowledged).toEqual([]);
   });
@@ -235,8 +235,8 @@ describe('keys', () => {
       revision: '3',
       found: [[{ key: '/k', value: '2' }]],
     });
-    const right = { ...guarded, conditions: [{ key: '/k', modRevision: '3' }] };
-    expect(await cluster.ask(endpoint.transact(right))).toMatchObject({
+    const matching = { ...guarded, conditions: [{ key: '/k', modRevision: '3' }] };
+    expect(await cluster.ask(endpoint.transact(matching))).toMatchObject({
       succeeded: true,
       revision: '4',
     });

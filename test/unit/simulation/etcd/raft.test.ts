@@ -51,14 +51,14 @@ describe('a leader', () => {
   test('stays leader when a follower can send but not receive', async () => {
     const cluster = await formed('abc');
     const leader = cluster.leader.name;
-    const [deaf] = cluster.followers;
-    cluster.cut.add(`${leader}>${deaf?.name}`);
+    const [cutOffFollower] = cluster.followers;
+    cluster.cut.add(`${leader}>${cutOffFollower?.name}`);
     cluster.model.linksChanged();
     const { term } = cluster.view(leader);
     await cluster.clock.run(20_000);
     expect(cluster.leader.name).toBe(leader);
     expect(cluster.view(leader).term).toBe(term);
-    expect(cluster.view(deaf?.name ?? '').leaderId).toBeNull();
+    expect(cluster.view(cutOffFollower?.name ?? '').leaderId).toBeNull();
   });
 
   test('that was paused does not answer reads as if it were still the leader', async () => {
@@ -186,9 +186,9 @@ describe('the log', () => {
     await cluster.ask(alone!.endpoint.put('/k', '1'));
     cluster.partition(alone!.name, 'abc'.replace(alone!.name, ''));
     const { endpoint } = alone!;
-    const late = { timeoutMs: 500 };
-    expect(await cluster.ask(endpoint.linearizableRead(late))).toBe('deadline');
-    expect(await cluster.ask(endpoint.put('/k', '2', late))).toBe('deadline');
+    const shortTimeout = { timeoutMs: 500 };
+    expect(await cluster.ask(endpoint.linearizableRead(shortTimeout))).toBe('deadline');
+    expect(await cluster.ask(endpoint.put('/k', '2', shortTimeout))).toBe('deadline');
     await cluster.clock.run(3_000);
     expect(await cluster.ask(endpoint.linearizableRead())).toBe('no-leader');
     expect(await cluster.ask(endpoint.memberList())).toBe('no-leader');

@@ -5,7 +5,7 @@ import {
   SimulatedStore,
   type StoreChange,
 } from '../../../../src/simulation/store/simulated-store.ts';
-import { securedWorld } from '../checkers/restored-world.ts';
+import { backedUpWorld } from '../checkers/restored-world.ts';
 import { storeOf } from '../checkers/run-world.ts';
 
 const begun = { kind: 'begun' } as const;
@@ -37,12 +37,12 @@ describe('the simulated backup store', () => {
   });
 
   test('lists a directory as a snapshot once its last object exists', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const store = storeOf(run.world);
     const [newest] = store.entries;
     if (newest === undefined) throw new Error('nothing was taken');
     const { caller } = open();
-    await shown(run, store.remove(metaKey(newest.id), caller));
+    await resultOf(run, store.remove(metaKey(newest.id), caller));
     expect(store.entries.map(({ id }) => id)).not.toContain(newest.id);
     expect([...store.objects.keys()]).toContain(dataKey(newest.id));
     store.put(metaKey(newest.id), { kind: 'meta' });
@@ -50,16 +50,18 @@ describe('the simulated backup store', () => {
   });
 
   test('a stale listing omits newer snapshots until it is refreshed', async () => {
-    const { run } = await securedWorld();
+    const { run } = await backedUpWorld();
     const store = storeOf(run.world);
     const { caller } = open();
     store.freeze();
     const before = store.entries.map(({ id }) => id);
     await run.pass(15_000);
     expect(store.entries.length).toBeGreaterThan(before.length);
-    expect(idsOf(await shown(run, store.list(caller)))).toEqual(before);
+    expect(idsOf(await resultOf(run, store.list(caller)))).toEqual(before);
     store.thaw();
-    expect(idsOf(await shown(run, store.list(caller)))).toEqual(store.entries.map(({ id }) => id));
+    expect(idsOf(await resultOf(run, store.list(caller)))).toEqual(
+      store.entries.map(({ id }) => id),
+    );
   });
 
   test('an empty listing is never stale', async () => {
@@ -102,7 +104,7 @@ describe('the simulated backup store', () => {
 });
 
 /** Advances virtual time so that the call can finish, and returns its result. */
-async function shown<T>(run: { pass(ms: number): Promise<void> }, call: Promise<T>): Promise<T> {
+async function resultOf<T>(run: { pass(ms: number): Promise<void> }, call: Promise<T>): Promise<T> {
   await run.pass(100);
   return call;
 }

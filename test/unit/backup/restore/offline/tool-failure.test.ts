@@ -4,9 +4,9 @@ import {
   toolFailureReason,
 } from '../../../../../src/backup/restore/offline/tool-failure.ts';
 
-const end = { code: 1, signal: null, stdout: '' };
-const codeOf = (stderr: string, over = {}) =>
-  toolFailure('/bin/etcdutl', '/tmp/s.db', { ...end, ...over, stderr }).code;
+const exitResult = { code: 1, signal: null, stdout: '' };
+const codeOf = (stderr: string, overrides = {}) =>
+  toolFailure('/bin/etcdutl', '/tmp/s.db', { ...exitResult, ...overrides, stderr }).code;
 
 describe('the tool’s error output', () => {
   test.each([
@@ -22,8 +22,8 @@ describe('the tool’s error output', () => {
     ],
     ['', 'exit code 1'],
     [`Error: ${'x'.repeat(1_000)}`, /^x{199}…$/],
-  ])('%j becomes one short message', (stderr, sentence) => {
-    expect(toolFailureReason({ ...end, stderr })).toMatch(sentence);
+  ])('%j becomes one short message', (stderr, message) => {
+    expect(toolFailureReason({ ...exitResult, stderr })).toMatch(message);
   });
 });
 
