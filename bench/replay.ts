@@ -7,7 +7,7 @@ import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
-import type { StoredRevision } from '../machines/backup/chain.ts';
+import type { StoredRevision } from '../machines/backup/change-log-segments.ts';
 import { replayChanges } from '../src/backup/restore/offline/replay-changes.ts';
 import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
 import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { snapshotSourceOf } from '../src/backup/snapshots/source-of.ts';
+import { snapshotSourceOf } from '../src/backup/snapshots/member-snapshot-source.ts';
 import { openStore } from '../src/backup/store/open-store.ts';
 import { saveSnapshot } from '../src/backup/taking/save-snapshot.ts';
 import { createEtcdEndpoint } from '../src/etcd/client/create-endpoint.ts';

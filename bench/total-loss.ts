@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { metaKey } from '../src/backup/catalogue/layout.ts';
-import { readMachineMarker } from '../src/disk/machine-mark.ts';
+import { readMachineMarker } from '../src/disk/machine-marker.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { healthyView } from '../test/support/healthy-view.ts';
 import { presumeLost } from '../test/support/snapshot-library.ts';

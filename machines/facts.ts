@@ -1,6 +1,6 @@
 /** Every fact that a node can know, as plain JSON. `atMs` is the node's own monotonic clock. */
 
-import type { ClusterDesiredState, EtcdSettings } from './cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from './desired-state.ts';
 import type { Ancestor, LineageParent } from './lineage-facts.ts';
 import type { FailedSettings } from './rolling-restart/fallback.ts';
 import type { VersionCopy } from './version-copy.ts';

@@ -1,6 +1,6 @@
-import type { ClusterDesiredState } from './cluster-orders.ts';
+import type { ClusterDesiredState } from './desired-state.ts';
 import type { ClusterRecord, ErrorInfo, MemberStatus } from './facts.ts';
-import type { DataVerdict } from './membership/judge-data.ts';
+import type { DataVerdict } from './membership/compare-data-hashes.ts';
 import type { SeenPause } from './pause-facts.ts';
 
 /** One probe of the node's own etcd. A check that failed has its error in its field. */

@@ -1,8 +1,8 @@
 import { defectOf, isSnapshotTruncated, snapshotVersionBlocker } from './defects.ts';
 import { currentLineage, lineageFrom, lineagesSince, type RankedSnapshot } from './lineages.ts';
-import { mayBeNewer } from './past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from './snapshot-entry.ts';
 import type { E2dEntry } from './snapshot-order.ts';
+import { mayBeNewer } from './stored-lineage.ts';
 
 export interface CandidatesRequest {
   readonly entries: readonly SnapshotEntry[];

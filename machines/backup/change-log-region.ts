@@ -1,6 +1,6 @@
 import { onObserverError, withError, withField, withOutput } from '../runtime/params.ts';
+import { followRequest, storeChangesRequest } from './continuous-backup.ts';
 import { backupSetup } from './setup.ts';
-import { followRequest, storeChangesRequest } from './storing-changes.ts';
 
 /** Continuous backup runs on the node that takes the snapshots. Its failures stay here (S19). */
 export const changeLogRegion = backupSetup.createStateConfig({

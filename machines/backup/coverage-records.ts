@@ -1,4 +1,4 @@
-import type { ChainPoint } from './chain.ts';
+import type { ChainPoint } from './change-log-segments.ts';
 
 /**
  * A fact about a change log that its segments cannot show. It is stored alongside them, and all of

@@ -1,6 +1,6 @@
 import { formatExactDuration } from '../durations.ts';
 import { defectOf } from './defects.ts';
-import { rollBacksIn } from './roll-back.ts';
+import { rollBacksIn } from './rollbacks.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { utcSeconds } from './snapshot-id.ts';
 import { byHistory, type E2dEntry, isE2dEntry, takenAtMs } from './snapshot-order.ts';

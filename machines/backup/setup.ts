@@ -3,6 +3,15 @@ import { chartSetup } from '../runtime/chart-setup.ts';
 import { replacementPauseMs } from './change-log.ts';
 import { backupContext } from './context.ts';
 import {
+  changeLogIsDue,
+  changeLogMustStop,
+  changesAreReady,
+  forgetFollowed,
+  recordChangesError,
+  recordFollowedChanges,
+  recordStoredChanges,
+} from './continuous-backup.ts';
+import {
   noLongerStandsIn,
   snapshotsAreNotOurs,
   snapshotsAreOurs,
@@ -17,15 +26,6 @@ import {
   restoreTestPauseMs,
   restoreTestsAreOurs,
 } from './restore-tests.ts';
-import {
-  changeLogIsDue,
-  changeLogMustStop,
-  changesAreReady,
-  forgetFollowed,
-  recordChangesError,
-  recordFollowedChanges,
-  recordStoredChanges,
-} from './storing-changes.ts';
 import {
   forgetSnapshots,
   logIsSuperseded,

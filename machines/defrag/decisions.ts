@@ -2,7 +2,7 @@ import type { ErrorInfo, MemberId } from '../facts.ts';
 import { isResponsibleNode, isSettled, observedPause } from '../member/status.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { ownDueRemoval } from '../membership/due-removal.ts';
-import { servingVoters } from '../membership/signs-of-life.ts';
+import { servingVoters } from '../membership/liveness.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { DefragContext, DefragUpdate } from './context.ts';

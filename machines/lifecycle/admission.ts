@@ -1,5 +1,5 @@
 import type { Member } from '../facts.ts';
-import { nodeWithDataOf } from '../membership/signs-of-life.ts';
+import { nodeWithDataOf } from '../membership/liveness.ts';
 import { desiredSizeOf, mustStandByAfterLeaving, sizeOfCluster } from '../membership/size.ts';
 import { isSameAddress, memberAt, memberName, votersOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';

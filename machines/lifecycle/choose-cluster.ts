@@ -5,8 +5,8 @@ import { runCommand, takeAction } from '../remedy.ts';
 import { type Ancestry, descentOf, haveCommonOrigin } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
+import { isStranger } from './foreign-nodes.ts';
 import { cite, type LifecycleFacts, lostMemberOf, namesOf } from './lifecycle-facts.ts';
-import { isStranger } from './strangers.ts';
 
 /** A node that is looking for its cluster. */
 export type ClusterQuery = Ancestry &

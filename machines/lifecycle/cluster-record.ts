@@ -1,6 +1,6 @@
-import { desiredStateIn } from '../cluster-orders.ts';
+import { desiredStateIn } from '../desired-state.ts';
 import type { ClusterRecord, Identity, Peer } from '../facts.ts';
-import type { ClusterAffiliation } from './strangers.ts';
+import type { ClusterAffiliation } from './foreign-nodes.ts';
 
 /**
  * S22: tells whether the record in our cluster belongs to another cluster, which is the case if

@@ -14,7 +14,6 @@ import {
 } from './ancestry.ts';
 import { restoreAfterShutdown, waitForMissing } from './clean-shutdown.ts';
 import type { CitedFacts, Decision } from './decision.ts';
-import { isBoundByRollback, isCalledBack } from './going-back.ts';
 import {
   bootstrapPeers,
   cite,
@@ -26,7 +25,8 @@ import {
   presentNodes,
   type ReachableAnswer,
 } from './lifecycle-facts.ts';
-import { rebuiltElsewhere } from './succession.ts';
+import { rebuiltElsewhere } from './rival-clusters.ts';
+import { isBoundByRollback, isCalledBack } from './rollback.ts';
 
 /**
  * S4: a node that acknowledged a restore is bound by it, whatever its data dir holds. If the plan

@@ -2,7 +2,7 @@ import type { ClusterSummary, Peer } from '../facts.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
-import { hazardWithMembers, versionConflictWithData } from '../versions/fit.ts';
+import { hazardWithMembers, versionConflictWithData } from '../versions/version-conflicts.ts';
 import { decideAdmission } from './admission.ts';
 import { waitForAllClusters, waitForOwnCluster } from './choose-cluster.ts';
 import { waitForShutdownClaim } from './clean-shutdown.ts';
@@ -15,7 +15,8 @@ import {
   resumeRestore,
 } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
-import { rollbackLacksQuorum } from './going-back.ts';
+import { decideWithSecondDisk } from './duplicate-disk.ts';
+import { applicableAnswer } from './foreign-nodes.ts';
 import {
   cite,
   dataClaim,
@@ -26,17 +27,15 @@ import {
   presentNodes,
   type ReachableAnswer,
 } from './lifecycle-facts.ts';
-import { decideNewAddress } from './new-address.ts';
-import { decideWithFormerData, decideWithOlderData, describeOlderCopy } from './older-copy.ts';
-import { askForOtherSize } from './other-size.ts';
-import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './other-tls.ts';
 import {
   askForeignData,
   memberOfData,
   refuseLostAddress,
   waitForAddress,
   waitForOwnData,
-} from './own-disk.ts';
+} from './local-disk.ts';
+import { decideNewAddress } from './new-address.ts';
+import { decideWithFormerData, decideWithOlderData, describeOlderCopy } from './older-copy.ts';
 import {
   rejoinAfterFailedRollback,
   rejoinRebuilt,
@@ -52,8 +51,9 @@ import {
   askForReachedSize,
   waitForDiscovery,
 } from './remembered-cluster.ts';
-import { decideWithSecondDisk } from './second-disk.ts';
-import { applicableAnswer } from './strangers.ts';
+import { rollbackLacksQuorum } from './rollback.ts';
+import { askForOtherSize } from './size-mismatch.ts';
+import { askForOneScheme, askForTrust, askForUser, certificateRemedy } from './tls-mismatch.ts';
 
 /** The lifecycle decision table. The first matching row wins. It is pure and always decides. */
 export function decide(given: LifecycleFacts): Decision {

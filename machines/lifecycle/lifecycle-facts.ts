@@ -10,7 +10,7 @@ import type {
   OperatorRestoreRequest,
   Peer,
 } from '../facts.ts';
-import { mayBeMember } from '../member-marks.ts';
+import { mayBeMember } from '../member-hashes.ts';
 import { isSameScheme } from '../schemes.ts';
 import type { ShutdownCheck } from '../shutdown/facts.ts';
 import type { CitedFacts } from './decision.ts';

@@ -2,7 +2,7 @@ import { isListedAt, quorumOf } from '../quorum.ts';
 import { advise, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
-import { memberOfData } from './own-disk.ts';
+import { memberOfData } from './local-disk.ts';
 
 /**
  * Decides what to do with data whose member the cluster lists at another address. Either the

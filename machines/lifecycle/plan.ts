@@ -20,7 +20,7 @@ import {
   isOtherCluster,
   isTrustedForCommit,
 } from './plan-witnesses.ts';
-import { rebuiltElsewhere } from './succession.ts';
+import { rebuiltElsewhere } from './rival-clusters.ts';
 
 /**
  * The next step towards a unanimous plan (S7), using a two-phase commit over gossip. A plan creates

@@ -2,7 +2,7 @@ import type { OwnData } from '../disk-facts.ts';
 import type { ClusterAnswer, Member, ReplacementCluster, Successor } from '../facts.ts';
 import { isLoopbackPeerUrl, memberAt, memberName, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
-import { sourcesThatMissedWrites } from './absentees.ts';
+import { sourcesThatMissedWrites } from './absent-voters.ts';
 import { decideAdmission } from './admission.ts';
 import { lineageOfNode, wasDiscardedFor } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
@@ -14,7 +14,7 @@ import {
   namesOf,
   type ReachableAnswer,
 } from './lifecycle-facts.ts';
-import { certificateRemedy } from './other-tls.ts';
+import { certificateRemedy } from './tls-mismatch.ts';
 
 /** S15: handles a reachable cluster that was restored from ours, or rebuilt from another node. */
 export function rejoinRebuilt(facts: LifecycleFacts, answer: ReachableAnswer): Decision {

@@ -2,11 +2,11 @@ import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData, withField } from '../runtime/params.ts';
 import { memberContext } from './context.ts';
 import { etcdRegion } from './etcd-region.ts';
-import { hangDetectionRegion } from './pulse-region.ts';
+import { hangDetectionRegion } from './hang-detection-region.ts';
+import { memberRoleRegion } from './member-role-region.ts';
 import { quorumRegion } from './quorum-region.ts';
 import { memberSetup } from './setup.ts';
-import { memberRoleRegion } from './standing-region.ts';
-import { splitBrainRegion } from './succession-region.ts';
+import { splitBrainRegion } from './split-brain-region.ts';
 
 /**
  * These regions form one chart because they share evidence, and each must be able to stop all of

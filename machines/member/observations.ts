@@ -1,6 +1,6 @@
 import type { NodeContext } from '../context.ts';
 import type { Member, MembersObservation } from '../facts.ts';
-import { isRollbackOrphaned } from '../lifecycle/going-back.ts';
+import { isRollbackOrphaned } from '../lifecycle/rollback.ts';
 import type { ChangeOutcome } from '../membership/effects.ts';
 import { updateSuspicions } from '../membership/suspicions.ts';
 import { message } from '../messages.ts';

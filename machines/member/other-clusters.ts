@@ -2,14 +2,14 @@ import type { ClusterView } from '../context.ts';
 import type { ClusterAnswer, Member } from '../facts.ts';
 import { areRivalReplacements, descendsFromAny } from '../lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
-import { isLostAgain, isNeededByOldCluster, rollbackLacksQuorum } from '../lifecycle/going-back.ts';
+import { applicableAnswer } from '../lifecycle/foreign-nodes.ts';
 import { hasReplacedOurCluster, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
-import { applicableAnswer } from '../lifecycle/strangers.ts';
-import { rivalsOf } from '../lifecycle/succession.ts';
+import { rivalsOf } from '../lifecycle/rival-clusters.ts';
+import { isLostAgain, isNeededByOldCluster, rollbackLacksQuorum } from '../lifecycle/rollback.ts';
 import { isListedAt, isNodeOfMember } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext } from './context.ts';
-import { secondDiskSeen } from './own-log.ts';
+import { secondDiskSeen } from './local-raft-log.ts';
 import { quorumIsHeld } from './status.ts';
 
 /**

@@ -42,6 +42,13 @@ import {
   restartIsAllowed,
 } from './launch.ts';
 import {
+  desiredStateHasChanged,
+  growsFromOne,
+  hasCaughtUp,
+  recordSettled,
+  recordSettleError,
+} from './member-role.ts';
+import {
   clearObservations,
   distrustObservations,
   forgetEtcd,
@@ -64,13 +71,6 @@ import {
   rivalsAreWithstood,
   rivalsWereMissed,
 } from './other-clusters.ts';
-import {
-  desiredStateHasChanged,
-  growsFromOne,
-  hasCaughtUp,
-  recordSettled,
-  recordSettleError,
-} from './standing.ts';
 import {
   clusterIsForeign,
   etcdServes,

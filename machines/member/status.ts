@@ -1,6 +1,6 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { Identity, Member, MemberStatus, Peer } from '../facts.ts';
-import { isBoundByRollback } from '../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../lifecycle/rollback.ts';
 import { isSteward } from '../membership/steward.ts';
 import type { SeenPause } from '../pause-facts.ts';
 import { committedIndex, isListedAt, runsWithQuorum } from '../quorum.ts';

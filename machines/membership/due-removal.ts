@@ -1,8 +1,8 @@
-import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView } from '../context.ts';
+import { desiredStateIn } from '../desired-state.ts';
 import { isResponsibleNode, observedPause } from '../member/status.ts';
 import type { MembershipChange } from './evidence.ts';
-import type { MembershipView } from './refuse-vain-removal.ts';
+import type { MembershipView } from './refuse-useless-removal.ts';
 import { departingMember } from './size.ts';
 import { dueRemoval, type KeptMember, keptMember } from './suspicions.ts';
 

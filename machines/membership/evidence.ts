@@ -1,4 +1,4 @@
-import type { LeavingMember } from '../cluster-orders.ts';
+import type { LeavingMember } from '../desired-state.ts';
 import type { ClusterId, Member, MemberId, MemberStatus, Peer, RaftProgress } from '../facts.ts';
 import type { Pause } from '../pause-facts.ts';
 import type { NodeZone } from './zones.ts';

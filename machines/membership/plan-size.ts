@@ -1,6 +1,6 @@
 import type { Member, MemberId } from '../facts.ts';
 import { memberName, quorumMargin, votersOf } from '../quorum.ts';
-import { servingVoters } from './signs-of-life.ts';
+import { servingVoters } from './liveness.ts';
 import { departingMember, desiredSizeOf, type ResizeFacts } from './size.ts';
 
 /** One step of a resize. */

@@ -15,11 +15,6 @@ import { advise, takeAction } from '../remedy.ts';
 import type { Refusal } from '../rules.ts';
 import { refuseOtherScheme } from '../schemes.ts';
 import type { ClusterEvidence, MembershipChange, MembershipPolicy } from './evidence.ts';
-import { refuseCapped } from './refuse-capped.ts';
-import { refuseMove, refuseRelisting } from './refuse-move.ts';
-import { refusePaused } from './refuse-paused.ts';
-import { refuseRepeatedAddition, refuseTwoMemberCluster } from './refuse-vain-addition.ts';
-import { refuseUselessRemoval } from './refuse-vain-removal.ts';
 import {
   aliveInGossip,
   followsLeader,
@@ -28,7 +23,12 @@ import {
   nodeWithDataOf,
   servingVoters,
   unreachableForAll,
-} from './signs-of-life.ts';
+} from './liveness.ts';
+import { refuseCapped } from './refuse-capped.ts';
+import { refuseMove, refuseRelisting } from './refuse-move.ts';
+import { refusePaused } from './refuse-paused.ts';
+import { refuseRepeatedAddition, refuseTwoMemberCluster } from './refuse-repeated-addition.ts';
+import { refuseUselessRemoval } from './refuse-useless-removal.ts';
 import { desiredSizeOf, refuseDeparture } from './size.ts';
 
 type Removal = Extract<MembershipChange, { kind: 'remove' }>;

@@ -1,7 +1,7 @@
 import type { Member } from '../facts.ts';
 import { committedIndex, memberName, usualLagEntries, votersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
-import { blockedBy } from '../versions/known.ts';
+import { blockedBy } from '../versions/known-problems.ts';
 import type { ClusterEvidence } from './evidence.ts';
 
 type MemberView = Pick<ClusterEvidence, 'members' | 'statuses'>;

@@ -2,8 +2,8 @@ import type { Member } from '../facts.ts';
 import { isListedAt, isSameAddress, memberName } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence, MembershipChange } from './evidence.ts';
+import { followsLeader, hasData, nodeOf } from './liveness.ts';
 import { refuseUpdateOf } from './refuse-hazard.ts';
-import { followsLeader, hasData, nodeOf } from './signs-of-life.ts';
 
 /**
  * S22: a copy of a member looks like a member that has moved, and two instances would vote twice.

@@ -1,6 +1,6 @@
-import type { ClusterDesiredState } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../desired-state.ts';
 import type { ClusterId, Member, MemberId, Peer } from '../facts.ts';
-import { mayBeMember } from '../member-marks.ts';
+import { mayBeMember } from '../member-hashes.ts';
 import {
   committedIndex,
   isNodeOfMember,
@@ -13,7 +13,7 @@ import {
 } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { ClusterEvidence } from './evidence.ts';
-import { servingVoters } from './signs-of-life.ts';
+import { servingVoters } from './liveness.ts';
 import { zoneOf } from './zones.ts';
 
 /** Returns the number of seats in the cluster: the desired size, or else the current one. */

@@ -2,8 +2,8 @@ import type { Member, MemberId, MemberStatus, Peer } from '../facts.ts';
 import { learnersOf } from '../quorum.ts';
 import type { Refusal } from '../rules.ts';
 import type { MembershipChange, MembershipPolicy, RaftProgressPair } from './evidence.ts';
-import { type MembershipView, refuseUselessRemoval } from './refuse-vain-removal.ts';
-import { hasAdvanced, isSilent } from './signs-of-life.ts';
+import { hasAdvanced, isSilent } from './liveness.ts';
+import { type MembershipView, refuseUselessRemoval } from './refuse-useless-removal.ts';
 
 /**
  * A member that may have to be removed, and how long the evidence has held without interruption.

@@ -2,7 +2,7 @@ import type { StoreReading } from '../backup/snapshot-facts.ts';
 import type { NodeContext } from '../context.ts';
 import type { HostCheck, OwnData } from '../disk-facts.ts';
 import type { ErrorInfo } from '../facts.ts';
-import { withoutNeedlessRestore } from '../lifecycle/going-back.ts';
+import { withoutNeedlessRestore } from '../lifecycle/rollback.ts';
 import { firstLaunchNeverServed } from '../member/status.ts';
 import { message } from '../messages.ts';
 import type { MachinePlacement } from '../probe-facts.ts';

@@ -1,9 +1,9 @@
-import { desiredStateIn } from '../cluster-orders.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
+import { desiredStateIn } from '../desired-state.ts';
 import type { ClusterRecord, Identity } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import type { ClusterQuery } from '../lifecycle/choose-cluster.ts';
-import { isBoundByRollback } from '../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../lifecycle/rollback.ts';
 import { ownStatus } from '../member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 

@@ -1,7 +1,7 @@
 import type { ClusterAnswer, Identity, KnownCluster, Peer } from '../facts.ts';
 import { takeoverOf } from '../lifecycle/clean-shutdown.ts';
+import { applicableAnswer } from '../lifecycle/foreign-nodes.ts';
 import { rivalIn, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
-import { applicableAnswer } from '../lifecycle/strangers.ts';
 import { fitsSize } from '../membership/size.ts';
 import { memberName } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';

@@ -1,8 +1,8 @@
 import type { NodeContext } from '../context.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../facts.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
-import { withoutUnconfirmedPlans } from '../lifecycle/going-back.ts';
 import { initialClusterOf, type PlanStep, planStep } from '../lifecycle/plan.ts';
+import { withoutUnconfirmedPlans } from '../lifecycle/rollback.ts';
 import { message } from '../messages.ts';
 import { formerMembersIn, withClusterRecord } from '../node/identities.ts';
 import { settingsAfterRestore } from '../rolling-restart/next-settings.ts';

@@ -1,7 +1,7 @@
 import type { OperatorRestoreRequest } from '../facts.ts';
-import { isNodeOfReportedMember } from '../membership/untended.ts';
+import { isNodeOfReportedMember } from '../membership/members-without-e2d.ts';
 import type { StatusReport } from '../status-report.ts';
-import { stepBetween, versionConflictWithData } from '../versions/fit.ts';
+import { stepBetween, versionConflictWithData } from '../versions/version-conflicts.ts';
 import { checkDiskSpace } from './disk-space.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 

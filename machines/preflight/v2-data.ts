@@ -1,4 +1,4 @@
-import { stepBetween } from '../versions/fit.ts';
+import { stepBetween } from '../versions/version-conflicts.ts';
 import { blocker, type Finding } from './finding.ts';
 
 /** What a member's data directory still holds of etcd's v2 API. */

@@ -1,6 +1,11 @@
-import type { ClusterDesiredState, EtcdSettings } from '../cluster-orders.ts';
-import { hasDowngrade, minorOf, versionConflictWithData, versionOfData } from '../versions/fit.ts';
-import { knownProblemsOf, notesOn } from '../versions/known.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../desired-state.ts';
+import { knownProblemsOf, notesOn } from '../versions/known-problems.ts';
+import {
+  hasDowngrade,
+  minorOf,
+  versionConflictWithData,
+  versionOfData,
+} from '../versions/version-conflicts.ts';
 import { blocker, type Finding, warning } from './finding.ts';
 
 /** One launch of etcd: the cluster-wide flags, and the version if the cluster has set one. */

@@ -1,7 +1,7 @@
 import type { StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
-import { joinWithAnd } from '../in-series.ts';
+import { joinWithAnd } from '../join-with-and.ts';
 import { lineageOfNode } from '../lifecycle/ancestry.ts';
 import { dataClaim } from '../lifecycle/lifecycle-facts.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';

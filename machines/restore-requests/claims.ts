@@ -1,6 +1,6 @@
 import type { NodeContext } from '../context.ts';
 import type { Peer } from '../facts.ts';
-import { proposesToReplace } from '../lifecycle/going-back.ts';
+import { proposesToReplace } from '../lifecycle/rollback.ts';
 
 /**
  * After this many failures, the other nodes need not wait for this one. A brief outage of the

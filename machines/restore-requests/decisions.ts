@@ -1,6 +1,6 @@
 import { clusterView } from '../context.ts';
 import type { ErrorInfo, Peer } from '../facts.ts';
-import { proposesToReplace } from '../lifecycle/going-back.ts';
+import { proposesToReplace } from '../lifecycle/rollback.ts';
 import { quorumIsHeld } from '../member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';

@@ -1,4 +1,4 @@
-import { isCalledBack } from '../lifecycle/going-back.ts';
+import { isCalledBack } from '../lifecycle/rollback.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { withError } from '../runtime/params.ts';
 import {

@@ -2,7 +2,7 @@ import { etcdHasOutdatedCas } from '../certificates/decisions.ts';
 import type { NodeContext } from '../context.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
-import { minorOf } from '../versions/fit.ts';
+import { minorOf } from '../versions/version-conflicts.ts';
 import type { RestartContext } from './context.ts';
 import { nextSettings } from './next-settings.ts';
 import {

@@ -1,4 +1,4 @@
-import type { EtcdSettings } from '../cluster-orders.ts';
+import type { EtcdSettings } from '../desired-state.ts';
 import type { ChangeOutcome, ChangeRequest } from '../membership/effects.ts';
 import type { PlanToConfirm } from '../paths/restore-from-snapshot/effects.ts';
 import type { LaunchStep } from '../preflight/versions.ts';

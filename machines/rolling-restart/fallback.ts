@@ -1,4 +1,4 @@
-import type { ClusterDesiredState } from '../cluster-orders.ts';
+import type { ClusterDesiredState } from '../desired-state.ts';
 
 /** Requested settings that failed on this node, so that it returned to the previous ones (S27). */
 export interface FailedSettings {

@@ -1,4 +1,4 @@
-import type { ClusterDesiredState, EtcdSettings } from '../cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../desired-state.ts';
 import { digestOf } from '../digest.ts';
 import type { VersionCopy } from '../version-copy.ts';
 

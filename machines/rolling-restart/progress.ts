@@ -1,10 +1,10 @@
-import type { EtcdSettings } from '../cluster-orders.ts';
 import type { ClusterView, NodeContext } from '../context.ts';
+import type { EtcdSettings } from '../desired-state.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
 import { ownStatus } from '../member/status.ts';
 import { healthyVoters, isNodeOfMember, memberName } from '../quorum.ts';
 import type { RestartReport } from '../status-report.ts';
-import { hasDowngrade, minorOf, versionConflictOfMember } from '../versions/fit.ts';
+import { hasDowngrade, minorOf, versionConflictOfMember } from '../versions/version-conflicts.ts';
 import type { SettingsView } from './context.ts';
 import { describeFallback, type Fallback, withdrawalAdvice, withFullStop } from './fallback.ts';
 import { nextSettings, noSettingsHash, settingsHash } from './next-settings.ts';

@@ -1,4 +1,4 @@
-import type { EtcdSettings } from '../cluster-orders.ts';
+import type { EtcdSettings } from '../desired-state.ts';
 import { timeoutsIn } from './next-settings.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { changeLogIsEnabled } from '../backup/change-log.ts';
-import { storeChangesRequest } from '../backup/storing-changes.ts';
+import { storeChangesRequest } from '../backup/continuous-backup.ts';
 import { type ClusterView, clusterView } from '../context.ts';
 import type { HostCheck } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';

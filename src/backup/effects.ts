@@ -1,6 +1,6 @@
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { requireBackupStore } from './snapshots/store-of.ts';
+import { requireBackupStore } from './snapshots/require-backup-store.ts';
 import { takeSnapshot } from './snapshots/take-snapshot.ts';
 
 export function backupEffects(resources: NodeResources) {

@@ -4,7 +4,7 @@ import type { NodeEvent } from '../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { Observers } from '../runtime/driver.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-fault.ts';
+import { toFault } from '../runtime/to-error-data.ts';
 import { withCleanShutdown } from '../shutdown/take-over.ts';
 
 const storeReadEveryMs = 2_000;

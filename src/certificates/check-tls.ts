@@ -1,7 +1,7 @@
 import type { EtcdUrls, KeyPairFiles, NodeConfig, TlsFiles } from '../config/node-config.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { readTlsFile } from '../errors/tls-file.ts';
-import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import type { Log } from '../log/create-log.ts';
 import {

@@ -1,4 +1,4 @@
-import { rejectOnAbort } from '../clock/end-of.ts';
+import { rejectOnAbort } from '../clock/reject-on-abort.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 

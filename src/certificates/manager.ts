@@ -21,8 +21,8 @@ import {
   readTrustedCas,
   refusedCertificates,
   type TrustedCas,
-} from './trusted-authorities.ts';
-import { keepUserRegistered, type UserRegistrationDeps } from './user-register.ts';
+} from './trusted-cas.ts';
+import { keepUserRegistered, type UserRegistrationDeps } from './user-registration.ts';
 import type { CertificateWatch } from './watch.ts';
 
 export interface CertificateManagerDeps {

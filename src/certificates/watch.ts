@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { type Observable, ReplaySubject } from 'rxjs';
 import type { CertificateReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';

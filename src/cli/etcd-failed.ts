@@ -1,5 +1,5 @@
 import { E2dError } from '../errors/e2d-error.ts';
-import type { EtcdFault } from '../etcd/client/etcd-fault.ts';
+import type { EtcdFault } from '../etcd/client/etcd-error.ts';
 
 /** Converts a failed etcd request into an error for the operator. */
 export function etcdFailedError(error: EtcdFault): E2dError {

@@ -1,9 +1,9 @@
-import type { RawOption } from '../config/given.ts';
 import type { CommandLine } from '../config/load-config.ts';
 import type { Option } from '../config/option.ts';
+import type { RawOption } from '../config/raw-values.ts';
 import { didYouMean } from '../config/suggest.ts';
 import { deprecationWarning } from '../config/variables.ts';
-import { truncateText } from '../errors/shown.ts';
+import { truncateText } from '../errors/sanitize.ts';
 
 export interface ReadArguments extends CommandLine {
   readonly positionals: readonly string[];

@@ -1,6 +1,6 @@
 import { cac } from 'cac';
 import { didYouMean } from '../config/suggest.ts';
-import { explainDiskError } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { commands } from './commands.ts';
@@ -10,7 +10,7 @@ import { ownFlagProblems } from './own-flags.ts';
 import { presentError } from './present-error.ts';
 import { readArguments, withTwoDashes } from './read-arguments.ts';
 import { withRepeatedKeys } from './repeated-keys.ts';
-import { terminalWithNodeFlags } from './status/lead-here.ts';
+import { terminalWithNodeFlags } from './status/node-flags.ts';
 
 const leadingSwitch = /^(-v|--verbose|-h|--help)$/;
 const helpSwitch = /^(-h|--help)$/;

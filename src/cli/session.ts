@@ -2,7 +2,7 @@ import { type HostEnvironment, realHostEnvironment } from '../config/host-enviro
 import { loadValues } from '../config/load-config.ts';
 import type { OptionValues } from '../config/options.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { EtcdFault } from '../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../etcd/client/etcd-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { etcdFailedError } from './etcd-failed.ts';
 import { helpOf } from './own-flags.ts';

@@ -1,6 +1,6 @@
 import { E2dError } from '../errors/e2d-error.ts';
-import { truncateText } from '../errors/shown.ts';
-import type { Findings, MutableFindings } from './given.ts';
+import { truncateText } from '../errors/sanitize.ts';
+import type { Findings, MutableFindings } from './raw-values.ts';
 
 /**
  * Throws a single error that lists all problems, or returns if there are none.

@@ -1,7 +1,7 @@
 import { parseDocument } from 'yaml';
-import { truncateText } from '../errors/shown.ts';
-import type { MutableFindings, RawOption } from './given.ts';
+import { truncateText } from '../errors/sanitize.ts';
 import { findOption, optionNames, optionOf } from './options.ts';
+import type { MutableFindings, RawOption } from './raw-values.ts';
 import { didYouMean } from './suggest.ts';
 import { deprecationWarning } from './variables.ts';
 

@@ -1,9 +1,9 @@
 import { resolve as resolvePath } from 'node:path';
 import { hostPort, isUnspecified } from './address.ts';
-import type { MutableFindings } from './given.ts';
 import { type ListenerRequest, resolve } from './hosts.ts';
 import type { Listeners } from './listeners.ts';
 import type { RemoteControlConfig, TlsFiles } from './node-config.ts';
+import type { MutableFindings } from './raw-values.ts';
 import { reportUnreadable } from './tls-files.ts';
 import { optionLabel } from './values.ts';
 

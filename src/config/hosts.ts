@@ -1,10 +1,10 @@
 import { isIP } from 'node:net';
 import { textOf } from '../errors/e2d-error.ts';
 import { isLinkLocal, isLoopback, isUnspecified, parseAddress } from './address.ts';
-import type { MutableFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { TlsFiles } from './node-config.ts';
 import type { OptionValues } from './options.ts';
+import type { MutableFindings } from './raw-values.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';
 

@@ -1,8 +1,8 @@
 import { formatUrl, hostPort, isLoopback, isUnspecified } from './address.ts';
-import type { MutableFindings } from './given.ts';
 import type { Host, ListenerName, ListenerRequest } from './hosts.ts';
 import { chooseHost, listenerNames, resolve } from './hosts.ts';
 import type { EtcdUrls, GossipConfig } from './node-config.ts';
+import type { MutableFindings } from './raw-values.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';
 

@@ -3,15 +3,20 @@ import { textOf } from '../errors/e2d-error.ts';
 import type { Address } from './address.ts';
 import { isUnspecified } from './address.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
+import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
 import { decideRemoteControl } from './control-config.ts';
-import { createFindings, type Findings, type MutableFindings, type RawOption } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { decideListeners } from './listeners.ts';
 import type { Endpoint, NodeConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
-import { type ChosenFile, chooseConfigFile } from './own-file.ts';
 import type { Paths } from './paths.ts';
 import { controlSocketOf, resolvePaths, socketPathFits } from './paths.ts';
+import {
+  createFindings,
+  type Findings,
+  type MutableFindings,
+  type RawOption,
+} from './raw-values.ts';
 import { checkDiscoveryHasSize, checkRules } from './rules.ts';
 import { withScheduleInterval } from './schedule.ts';
 import { asShadow, checkShadow, withShadowDefaults } from './shadow.ts';

@@ -1,7 +1,7 @@
 import { extraArgumentProblems, parseExtraArguments } from '../etcd/flags/extra-arguments.ts';
 import { formatDuration } from './durations.ts';
-import type { MutableFindings } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
+import type { MutableFindings } from './raw-values.ts';
 import { checkSnapshots } from './snapshot-rules.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';

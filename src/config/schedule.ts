@@ -1,5 +1,5 @@
-import type { MutableFindings } from './given.ts';
 import type { SnapshotConfig } from './node-config.ts';
+import type { MutableFindings } from './raw-values.ts';
 import { snapshotOptions } from './snapshot-options.ts';
 import { type Origins, optionLabel } from './values.ts';
 

@@ -1,8 +1,8 @@
 import { relative } from 'node:path';
-import type { MutableFindings } from './given.ts';
 import type { NodeConfig } from './node-config.ts';
 import type { OptionValues } from './options.ts';
 import type { Paths } from './paths.ts';
+import type { MutableFindings } from './raw-values.ts';
 import type { Origins } from './values.ts';
 
 /** A regular e2d on the same machine uses the default gossip port. */

@@ -2,9 +2,9 @@ import { resolve } from 'node:path';
 import type { AccessKey, S3Settings } from '../backup/store/store-settings.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
-import { createFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from './node-config.ts';
+import { createFindings } from './raw-values.ts';
 import type { SnapshotValues } from './snapshot-rules.ts';
 import { checkSnapshots } from './snapshot-rules.ts';
 

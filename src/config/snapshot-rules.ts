@@ -1,7 +1,7 @@
 import { parseStoreUrl, type StoreLocation } from '../backup/store/store-url.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import type { MutableFindings } from './given.ts';
 import type { OptionName, OptionValues } from './options.ts';
+import type { MutableFindings } from './raw-values.ts';
 import { snapshotOptionNames, type snapshotOptions } from './snapshot-options.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';

@@ -1,9 +1,9 @@
 import { resolve } from 'node:path';
 import { textOf } from '../errors/e2d-error.ts';
-import type { MutableFindings } from './given.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import type { KeyPairFiles, TlsFiles } from './node-config.ts';
 import type { OptionValues } from './options.ts';
+import type { MutableFindings } from './raw-values.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';
 

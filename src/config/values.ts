@@ -1,7 +1,7 @@
-import { truncateText } from '../errors/shown.ts';
-import type { MutableFindings, RawOption } from './given.ts';
+import { truncateText } from '../errors/sanitize.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
+import type { MutableFindings, RawOption } from './raw-values.ts';
 import { withoutUser } from './redact.ts';
 
 /** The maximum number of characters of a value to quote in a problem. */

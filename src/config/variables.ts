@@ -1,6 +1,6 @@
-import { truncateText } from '../errors/shown.ts';
-import type { MutableFindings, RawOption } from './given.ts';
+import { truncateText } from '../errors/sanitize.ts';
 import { optionNames, optionOf, variableOf } from './options.ts';
+import type { MutableFindings, RawOption } from './raw-values.ts';
 import { didYouMean } from './suggest.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,13 +1,13 @@
 import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
-import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { writeAgreedSpec } from '../etcd/membership/agreed-spec.ts';
 import {
   readClusterRequests,
   requestResize,
   requestSettings,
-} from '../etcd/membership/member-orders.ts';
+} from '../etcd/membership/cluster-requests.ts';
 import { enforcePreflight } from '../preflight/enforce.ts';
 import { changeToVersion, planVersion } from '../rolling-restart/plan-version.ts';
 import { checkRestarts, checkSize } from '../rolling-restart/preflight/check-request.ts';

@@ -5,12 +5,12 @@ import type { NodeObservers } from '../../machines/effects.ts';
 import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
-import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { readAgreedSpec } from '../etcd/membership/agreed-spec.ts';
-import { readClusterRequests } from '../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../etcd/membership/cluster-requests.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-fault.ts';
+import { toFault } from '../runtime/to-error-data.ts';
 import { readControl } from './files/read-control.ts';
 
 /** An operator should see within a minute that a command has been picked up. */

@@ -1,7 +1,7 @@
 import { chmod, rm } from 'node:fs/promises';
 import { createServer, type Server, type Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { explainDiskError } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-errors.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { isToken, tokenPathOf, writeToken } from './control-token.ts';
 import { serveJsonRequest } from './line-exchange.ts';

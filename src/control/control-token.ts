@@ -1,7 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isDiskUnwritable } from '../errors/disk-trouble.ts';
+import { isDiskUnwritable } from '../errors/disk-errors.ts';
 
 /** Returns the path of the token that belongs to a control socket. */
 export function tokenPathOf(socketPath: string): string {

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { sanitize } from '../errors/shown.ts';
-import { ConnectionLimiter, type ConnectionLimits } from './fair-share.ts';
+import { sanitize } from '../errors/sanitize.ts';
+import { ConnectionLimiter, type ConnectionLimits } from './connection-limiter.ts';
 import { type ExchangeLimits, exchangeLimits, serveJsonRequest } from './line-exchange.ts';
 import { type ErrorResponse, refusal } from './refusal.ts';
 import {

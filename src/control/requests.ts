@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { namePattern, sanitize, truncateText } from '../errors/shown.ts';
-import { copyKeysKind } from './order-to-send.ts';
+import { namePattern, sanitize, truncateText } from '../errors/sanitize.ts';
 import { type ErrorResponse, refusal } from './refusal.ts';
 import { authorize, type Caller, needsOperator } from './roles.ts';
+import { copyKeysKind } from './wire-request.ts';
 
 /** Names in a request are restricted, because they are written to the log and the response. */
 const name = z.string().regex(namePattern);

@@ -12,21 +12,21 @@ import {
   refuseDefragmentationNow,
 } from '../../machines/preflight/defragmentation.ts';
 import { type Finding, findingText } from '../../machines/preflight/finding.ts';
-import { startPolling } from '../clock/keep-looking.ts';
 import { pause } from '../clock/pause.ts';
+import { startPolling } from '../clock/polling.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
-import { type EtcdCluster, probeCluster } from '../etcd/membership/hand-over.ts';
+import { plainErrorOf } from '../etcd/client/etcd-error.ts';
 import { attemptLock, type ClusterDeps, stepOptionsOf } from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
 import { desiredStateReader } from '../etcd/membership/pause.ts';
+import { type EtcdCluster, probeCluster } from '../etcd/membership/transfer-leadership.ts';
 import {
   defragmentMember,
   type MaintenanceView,
   observeVoters,
   refuseOnLowDisk,
   type Voter,
-} from './give-back.ts';
+} from './defragment-member.ts';
 import { readDefragStats, writeDefragStats } from './latest-defragmentation.ts';
 
 /** How much longer than the longest stall the lock lasts if its holder dies. */

@@ -1,5 +1,5 @@
 import type { NodeDisk } from '../../machines/defrag/disk-space.ts';
-import { readmitClients } from '../etcd/membership/shut-out.ts';
+import { readmitClients } from '../etcd/membership/client-lockout.ts';
 import { type LockRequest, lockDeps } from '../membership/lock-deps.ts';
 import type { Effects } from '../runtime/driver.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';

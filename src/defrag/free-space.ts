@@ -7,7 +7,7 @@ import type { Refusal } from '../../machines/rules.ts';
 import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import { pause } from '../clock/pause.ts';
 import type { Alarm, EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../etcd/client/etcd-error.ts';
 import { attemptLock, type ClusterDeps, stepOptionsOf } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
 import {
@@ -16,7 +16,7 @@ import {
   observeVoters,
   refuseOnLowDisk,
   type Voter,
-} from './give-back.ts';
+} from './defragment-member.ts';
 import { largestPrefixes } from './largest-prefixes.ts';
 
 /** The maximum usable fraction of the quota. Above it, the alarm would soon return. */

@@ -2,11 +2,11 @@ import type { NodeContext } from '../../machines/context.ts';
 import { databaseUse, isFragmented } from '../../machines/defrag/defragmentation.ts';
 import type { DefragmentationFacts } from '../../machines/defrag/facts.ts';
 import type { DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
-import { joinWithAnd } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { formatDuration } from '../config/durations.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import type { LogEvent } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/log-events.ts';
 import { skippedDefragmentations } from './disk-space.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>;

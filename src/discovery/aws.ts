@@ -15,9 +15,9 @@ import { limitResponseBody } from '../backup/store/s3-answers.ts';
 import { reasonOf } from '../backup/store/s3-errors.ts';
 import { deadline } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { send } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
+import { send } from './request-json.ts';
 
 const metadataTimeoutMs = 1_000;
 /** The time limit for all pages together. Without it, a very slow response might never end. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { type Label, parseLabels } from './labels.ts';
+import { requestJson } from './request-json.ts';
 
 /** The base URLs of the instance metadata service and the Resource Manager. */
 export interface AzureUrls {

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { E2dError } from '../errors/e2d-error.ts';
-import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
+import { requestJson } from './request-json.ts';
 
 /** The base URLs of the droplet metadata service and the API. */
 export interface DigitalOceanUrls {

@@ -1,5 +1,5 @@
 import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import { hostPort, parseAddress } from '../config/address.ts';
 import type { DiscoveryMethod } from '../config/discovery.ts';
 import { textWithRemedy } from '../errors/e2d-error.ts';

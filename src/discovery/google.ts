@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { E2dError } from '../errors/e2d-error.ts';
-import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
 import { parseLabels } from './labels.ts';
+import { requestJson } from './request-json.ts';
 
 /** The base URLs of the instance metadata server and Compute Engine. */
 export interface GoogleCloudUrls {

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { requestJson } from './ask-service.ts';
 import type { FindPeers } from './find-peers.ts';
+import { requestJson } from './request-json.ts';
 
 const service = 'https://api.hetzner.cloud';
 

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { z } from 'zod';
-import { requestJson, requestJsonOrNull, type ServiceRequest } from './ask-service.ts';
 import { type ApiServer, readKubeconfig } from './kubeconfig.ts';
+import { requestJson, requestJsonOrNull, type ServiceRequest } from './request-json.ts';
 
 export interface KubernetesEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,6 @@
 import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import type { DiscoveryMethod } from '../config/discovery.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';

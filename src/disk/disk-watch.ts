@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { leftoverRemover } from '../etcd/data-dir/defrag-leftovers.ts';
 import type { Log } from '../log/create-log.ts';
 import { freeBytesIn } from '../preflight/free-space.ts';
-import { throttledLogger } from '../runtime/tell-once.ts';
+import { throttledLogger } from '../runtime/throttled-logger.ts';
 
 const checkEveryMs = 3_000;
 

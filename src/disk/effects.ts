@@ -1,7 +1,7 @@
 import type { Effects } from '../runtime/driver.ts';
 import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { expireMovedAside } from './expire-moved-aside.ts';
-import { rememberReach } from './remember-reach.ts';
+import { rememberReach } from './record-log-position.ts';
 
 export function diskEffects(resources: NodeResources) {
   const { host } = resources;

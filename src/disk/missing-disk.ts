@@ -10,7 +10,7 @@ import {
   readAllMarkers,
   readMachineMarker,
   writeMachineMarker,
-} from './machine-mark.ts';
+} from './machine-marker.ts';
 import { isAtOrAbove, missingMount, mountPointOf, readMounts, realPathOf } from './mounts.ts';
 
 /** The fields of a marker that describe the data dir's disk. */

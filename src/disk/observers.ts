@@ -2,7 +2,7 @@ import { distinctUntilChanged, from, map, type Observable, of, switchMap } from 
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { withCheck$ } from './with-check.ts';
+import { withCheck$ } from './with-data-check.ts';
 
 const hostCheckIntervalMs = 1_000;
 

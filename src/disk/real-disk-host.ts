@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { HostCheck } from '../../machines/disk-facts.ts';
-import { hasLeftLineage } from '../../machines/lifecycle/going-back.ts';
+import { hasLeftLineage } from '../../machines/lifecycle/rollback.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
@@ -11,18 +11,18 @@ import { clearAbandonedStart, prepareFirstStart } from '../etcd/data-dir/first-s
 import { readIdentity, writeIdentity } from '../etcd/data-dir/identity-file.ts';
 import { moveAside } from '../etcd/data-dir/move-aside.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
-import { hasLastEtcdEnded } from '../etcd/process/last-etcd-ended.ts';
+import { hasLastEtcdEnded } from '../etcd/process/last-etcd-exited.ts';
 import type { Log } from '../log/create-log.ts';
-import type { EtcdSelector } from '../member/chosen-etcd.ts';
+import type { EtcdSelector } from '../member/etcd-selector.ts';
 import type { Host } from '../runtime/host.ts';
+import { unknownDataResult } from './disk-inspector.ts';
+import { withDiskTimeout } from './disk-timeout.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { disputeFile } from './dispute-file.ts';
-import { withDuplicateMember } from './find-twin.ts';
-import type { MarkerLocation } from './machine-mark.ts';
+import { withDuplicateMember } from './duplicate-member.ts';
+import type { LogPositionRecorder } from './log-position-recorder.ts';
+import type { MarkerLocation } from './machine-marker.ts';
 import { recordDisk } from './missing-disk.ts';
-import { withDiskTimeout } from './patient-look.ts';
-import type { LogPositionRecorder } from './reach-memory.ts';
-import { unknownDataResult } from './survey-disk.ts';
 
 interface DiskHostParts {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 import { formatAddress, type SocketAddress } from './address.ts';
 import type { AddressResolver } from './address-resolver.ts';
 import { backOffMs } from './back-off.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import { isGone, type MemberRecord, sameAddress } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { PushPullNode } from './messages.ts';

@@ -1,4 +1,4 @@
-import { retransmitLimit } from './spreading.ts';
+import { retransmitLimit } from './gossip-scaling.ts';
 
 interface Broadcast {
   /** A newer update replaces an older one with the same key. Only a node's latest state matters. */

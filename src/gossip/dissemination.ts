@@ -1,5 +1,5 @@
 import { BroadcastQueue, type PacketSpace } from './broadcast-queue.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import type { MemberRecord } from './member-record.ts';
 import { shuffled } from './random.ts';
 

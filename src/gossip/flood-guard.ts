@@ -1,7 +1,7 @@
 import type { Timers } from '../clock/clock.ts';
 import { formatAddress, type SocketAddress } from './address.ts';
-import { BoundedMap, TokenBucket } from './allowance.ts';
 import type { Problems } from './problems.ts';
+import { BoundedMap, TokenBucket } from './token-bucket.ts';
 
 /**
  * The budget for unreadable packets, in packets of 1 KiB. Reading that many costs about 1% of a

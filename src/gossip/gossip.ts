@@ -1,6 +1,6 @@
 import { Subject } from 'rxjs';
 import { type SocketAddress, sameBytes } from './address.ts';
-import type { GossipDeps } from './foundation.ts';
+import type { GossipDeps } from './core-parts.ts';
 import { checkedMeta, type GossipConfig } from './gossip-config.ts';
 import { GossipError } from './gossip-error.ts';
 import { createParts, type NodeParts } from './node-parts.ts';

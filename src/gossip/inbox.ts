@@ -1,5 +1,5 @@
 import type { SocketAddress } from './address.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import type { Membership } from './membership.ts';
 import type { PacketMessage, StreamMessage } from './messages.ts';
 import type { Responder } from './responder.ts';

@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress } from './address.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import {
   evaluateAlive,
   evaluateDead,

@@ -1,8 +1,8 @@
 import { AddressResolver, systemResolveHost } from './address-resolver.ts';
 import { Bootstrapper } from './bootstrapper.ts';
+import { createCoreParts, type GossipDeps, type NodeOutputs } from './core-parts.ts';
 import { Dissemination } from './dissemination.ts';
 import { FailureDetector } from './failure-detector.ts';
-import { createCoreParts, type GossipDeps, type NodeOutputs } from './foundation.ts';
 import type { GossipConfig } from './gossip-config.ts';
 import { Inbox } from './inbox.ts';
 import { Membership } from './membership.ts';

@@ -1,5 +1,5 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import type { MemberRecord } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { IndirectPing, Ping } from './messages.ts';

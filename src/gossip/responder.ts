@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
 import type { Ack, IndirectPing, MessageSource, Ping } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 

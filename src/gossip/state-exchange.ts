@@ -1,9 +1,9 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './foundation.ts';
+import type { CoreParts } from './core-parts.ts';
+import { pushPullDelayMs } from './gossip-scaling.ts';
 import type { Membership } from './membership.ts';
 import type { PushPull, PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
-import { pushPullDelayMs } from './spreading.ts';
 import type { StreamClient } from './stream-client.ts';
 
 export interface StateExchangeDeps extends CoreParts {

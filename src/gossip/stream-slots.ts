@@ -1,5 +1,5 @@
 import type { Timers } from '../clock/clock.ts';
-import { BoundedMap, TokenBucket } from './allowance.ts';
+import { BoundedMap, TokenBucket } from './token-bucket.ts';
 
 /** Each address's budget for streams without a readable request. A valid request costs nothing. */
 const UNREADABLE_STREAM_BUDGET = { burst: 128, perSecond: 32 };

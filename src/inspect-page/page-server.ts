@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { anySignal } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { SessionGate } from './door.ts';
 import { type FetchReport, followReports } from './live-reports.ts';
 import type { PageFile } from './page-files.ts';
+import { SessionGate } from './session-gate.ts';
 
 const host = '127.0.0.1';
 const pollMs = 250;

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { nullIfMissing } from '../files/missing.ts';
-import { syncDirectory } from '../files/sync-folder.ts';
+import { syncDirectory } from '../files/sync-directory.ts';
 import { compressedSuffix, parseSegmentName } from './segment-name.ts';
 
 export interface ArchiveOptions {

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { truncateText } from '../errors/shown.ts';
+import { truncateText } from '../errors/sanitize.ts';
 import {
   entrySchema,
   formatName,

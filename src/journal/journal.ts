@@ -8,7 +8,7 @@ import { decisionRevision, formatName, formatVersion, type Header } from './entr
 import { EntryEncoder, type RecordedStep } from './entry-encoder.ts';
 import { type FileCalls, SegmentFile } from './segment-file.ts';
 import { segmentName } from './segment-name.ts';
-import { describeSystemError } from './system-failure.ts';
+import { describeSystemError } from './system-error.ts';
 
 /** The event log of one run of e2d. It never throws. `onTrouble` and `report` expose problems. */
 export interface Journal {

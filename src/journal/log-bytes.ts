@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { E2dError } from '../errors/e2d-error.ts';
 import { compressedSuffix } from './segment-name.ts';
-import { describeSystemError } from './system-failure.ts';
+import { describeSystemError } from './system-error.ts';
 
 /** A file path, or a byte stream with a name for messages. */
 export type LogSource = string | NamedBytes;

@@ -5,7 +5,7 @@ import type { Entry, Header } from './entry.ts';
 import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 import { type LogNote, type ReadOptions, readLog, UnfinishedSegment } from './read-log.ts';
 import { parseSegmentName } from './segment-name.ts';
-import { describeSystemError } from './system-failure.ts';
+import { describeSystemError } from './system-error.ts';
 
 /** The recorded events of one run of e2d, from the segments that are available. */
 export interface RecordedRun {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Clock } from '../clock/clock.ts';
-import { pollUntilAborted } from '../clock/keep-looking.ts';
+import { pollUntilAborted } from '../clock/polling.ts';
 import { isDnsLabel } from '../config/discovery.ts';
 import {
   type KubernetesApi,

@@ -1,8 +1,8 @@
 import type { DestinationStream, Logger } from 'pino';
 import { pino } from 'pino';
 import type { LogFormat, LogLevel } from '../config/node-config.ts';
-import { sanitizeOutput } from '../errors/shown.ts';
-import { formatLogLine } from './line-for-people.ts';
+import { sanitizeOutput } from '../errors/sanitize.ts';
+import { formatLogLine } from './format-log-line.ts';
 
 /**
  * e2d's log. Use a short fixed message, put variable values into fields, and put an error under

@@ -1,6 +1,9 @@
 import type { Member, MemberId, MemberStatus } from '../../machines/facts.ts';
-import { joinWithAnd } from '../../machines/in-series.ts';
-import { compareDataHashes, type DataVerdict } from '../../machines/membership/judge-data.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import {
+  compareDataHashes,
+  type DataVerdict,
+} from '../../machines/membership/compare-data-hashes.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { queryMembers } from '../etcd/membership/member-statuses.ts';

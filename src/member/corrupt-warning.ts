@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../machines/context.ts';
 import { writesAreBlockedForRestore } from '../../machines/defrag/quota.ts';
-import { joinWithAnd } from '../../machines/in-series.ts';
-import { type DataVerdict, isUndecided } from '../../machines/membership/judge-data.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { type DataVerdict, isUndecided } from '../../machines/membership/compare-data-hashes.ts';
 import { describePossibleCopies } from './compare-members.ts';
 
 const manualRemedy =

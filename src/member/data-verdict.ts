@@ -3,7 +3,7 @@ import {
   type DataVerdict,
   isUndecided,
   matchesMajorityHash,
-} from '../../machines/membership/judge-data.ts';
+} from '../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import type { Host } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';

@@ -6,7 +6,7 @@ import {
   stepBetween,
   versionConflictWithData,
   versionOfData,
-} from '../../machines/versions/fit.ts';
+} from '../../machines/versions/version-conflicts.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readDataVersion } from '../etcd/data-dir/data-version.ts';

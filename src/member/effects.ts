@@ -1,5 +1,5 @@
-import { EtcdFault } from '../etcd/client/etcd-fault.ts';
-import { transferOwnLeadership } from '../etcd/membership/hand-over.ts';
+import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { transferOwnLeadership } from '../etcd/membership/transfer-leadership.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { EtcdProcess } from '../runtime/host.ts';
 import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';

@@ -2,7 +2,7 @@ import type { NodeEffects } from '../../machines/effects.ts';
 import { refusePaused } from '../../machines/membership/refuse-paused.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
+import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import { attemptLock, stepTimeoutMs } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
 import type { VitalSigns } from '../runtime/host.ts';

@@ -2,10 +2,10 @@ import type { HostCheck } from '../../machines/disk-facts.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import { refuseNeedlessRebuild, refuseSecondCluster } from '../backup/restore/second-cluster.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { firstWithQuorum } from '../etcd/client/quorum-of.ts';
+import { firstWithQuorum } from '../etcd/client/require-quorum.ts';
 import { cancelDowngrade } from '../rolling-restart/downgrade.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { arePeersServing } from './others-serve.ts';
+import { arePeersServing } from './peers-serving.ts';
 
 /** Short, because no client has used that etcd yet. */
 const abandonedGraceMs = 5_000;

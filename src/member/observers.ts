@@ -11,7 +11,7 @@ import {
 import { roundFreeBytes } from '../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
-import { probeOwn$ } from '../etcd/probes/probe-own.ts';
+import { probeOwn$ } from '../etcd/probes/probe-local-etcd.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { probeTiming } from '../runtime/probe-timing.ts';
 import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';

@@ -3,22 +3,22 @@ import type { EtcdLaunch } from '../../machines/facts.ts';
 import { requestedVersions } from '../../machines/rolling-restart/next-settings.ts';
 import type { RestoreStaging } from '../backup/restore/staging.ts';
 import { etcdTlsFlags } from '../certificates/tls.ts';
-import { readTrustedCas } from '../certificates/trusted-authorities.ts';
+import { readTrustedCas } from '../certificates/trusted-cas.ts';
 import { lackFinder } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { overriddenOptionWarnings, withClusterSettings } from '../etcd/flags/cluster-settings.ts';
 import { etcdArguments } from '../etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../etcd/flags/etcd-environment.ts';
-import { overriddenOptionWarnings, withClusterSettings } from '../etcd/flags/with-shared.ts';
 import { adoptEtcd } from '../etcd/process/adopt.ts';
 import { launchEtcd } from '../etcd/process/launch.ts';
+import { conditionOf, respondsTo } from '../etcd/process/process-condition.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
-import { conditionOf, respondsTo } from '../etcd/process/vital-signs.ts';
 import type { Log } from '../log/create-log.ts';
 import type { EtcdProcess, Host } from '../runtime/host.ts';
-import type { EtcdSelector } from './chosen-etcd.ts';
-import { withRedactedExit, wrapAdoptedEtcd } from './discreet-etcd.ts';
+import type { EtcdSelector } from './etcd-selector.ts';
+import { withRedactedExit, wrapAdoptedEtcd } from './redacted-exit.ts';
 
 const probeTimeoutMs = 3_000;
 

@@ -1,20 +1,20 @@
 import type { ChangeOutcome } from '../../machines/membership/effects.ts';
 import { requestedVersions } from '../../machines/rolling-restart/next-settings.ts';
 import type { Refusal } from '../../machines/rules.ts';
-import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
+import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import { changeMembership, replaceMember } from '../etcd/membership/change-membership.ts';
 import { readClusterRecord } from '../etcd/membership/cluster-record.ts';
 import { readClusterVersions } from '../etcd/membership/cluster-versions.ts';
-import { concludeSize } from '../etcd/membership/conclude.ts';
+import { concludeSize } from '../etcd/membership/complete-requests.ts';
 import { leaderTimeoutMs, type MembershipDeps } from '../etcd/membership/locked-work.ts';
 import { writeRestoredRecord } from '../etcd/membership/restored-record.ts';
 import { cancelRestoredDowngrade } from '../rolling-restart/downgrade.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-fault.ts';
-import { keepRecord, recordCluster } from './keep-record.ts';
+import { toFault } from '../runtime/to-error-data.ts';
 import { leaveCluster } from './leave-cluster.ts';
 import { type LockRequest, lockDeps, lockHolderName } from './lock-deps.ts';
+import { keepRecord, recordCluster } from './maintain-cluster-record.ts';
 
 type Change = (deps: MembershipDeps) => Promise<ChangeOutcome>;
 

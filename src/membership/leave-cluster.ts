@@ -1,7 +1,7 @@
 import type { MemberId } from '../../machines/facts.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { orderDeparture, readClusterRequests } from '../etcd/membership/member-orders.ts';
+import { orderDeparture, readClusterRequests } from '../etcd/membership/cluster-requests.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 const pollIntervalMs = 250;

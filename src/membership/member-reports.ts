@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { Member } from '../../machines/facts.ts';
-import { joinWithAnd } from '../../machines/in-series.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
 import { zoneOf } from '../../machines/membership/zones.ts';
 import { isListedAt, leaderStatus } from '../../machines/quorum.ts';
 import type { MemberReport } from '../../machines/status-report.ts';

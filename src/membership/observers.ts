@@ -3,14 +3,14 @@ import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
 import type { ClusterQuery } from '../../machines/lifecycle/choose-cluster.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
-import { firstAvailableLister, probeMembers$ } from '../etcd/probes/probe-members.ts';
 import {
   type ClusterProbeTarget,
   probeClusters$,
   probeClustersOnce$,
-} from '../etcd/probes/survey-cluster.ts';
-import { probeIntervalFor } from '../runtime/cadence.ts';
+} from '../etcd/probes/probe-cluster.ts';
+import { firstAvailableLister, probeMembers$ } from '../etcd/probes/probe-members.ts';
 import type { Observers } from '../runtime/driver.ts';
+import { probeIntervalFor } from '../runtime/probe-intervals.ts';
 import { probeTimeoutMs, probeTiming } from '../runtime/probe-timing.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 

@@ -1,7 +1,7 @@
 import { BehaviorSubject } from 'rxjs';
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { Member } from '../../machines/facts.ts';
-import { affiliationOf } from '../../machines/lifecycle/strangers.ts';
+import { affiliationOf } from '../../machines/lifecycle/foreign-nodes.ts';
 import { announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { votersOf } from '../../machines/quorum.ts';
@@ -11,15 +11,15 @@ import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { withOwnEtcd } from '../etcd/client/own-endpoint.ts';
 import { FormerMembers } from '../peers/former-members.ts';
 import type { PeerGossip } from '../peers/peer-gossip.ts';
+import { Driver, type DriverOptions } from '../runtime/driver.ts';
+import type { EtcdProcess, Host, ReadOnlyHost } from '../runtime/host.ts';
+import { hostOf } from '../runtime/host-of.ts';
 import {
   memberListUrls,
   membersProbeEveryMs,
   ownProbeEveryMs,
   probeIntervalFor,
-} from '../runtime/cadence.ts';
-import { Driver, type DriverOptions } from '../runtime/driver.ts';
-import type { EtcdProcess, Host, ReadOnlyHost } from '../runtime/host.ts';
-import { hostOf } from '../runtime/host-of.ts';
+} from '../runtime/probe-intervals.ts';
 import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 /** The parts of a node. The host and the network may be real or simulated. */

@@ -5,18 +5,18 @@ import { isSecure } from '../../machines/schemes.ts';
 import {
   type CertificateRejectionWatch,
   watchCertificateRejection,
-} from '../certificates/distrust.ts';
+} from '../certificates/certificate-rejection.ts';
 import { FileCertificateManager, type KnownMembers } from '../certificates/manager.ts';
 import { RotationFollower } from '../certificates/rotation/follow-rotation.ts';
 import { nodeFilesOf } from '../certificates/rotation/node-files.ts';
-import { logAuthRejections } from '../certificates/user-register.ts';
+import { logAuthRejections } from '../certificates/user-registration.ts';
 import { CertificateWatch } from '../certificates/watch.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool, type EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { Log } from '../log/create-log.ts';
-import { localDialOverrides } from '../member/dialled-own.ts';
+import { localDialOverrides } from '../member/local-dial-overrides.ts';
 import { ownVoter } from '../member/own-voter.ts';
 
 export interface ConnectionParts {

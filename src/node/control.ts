@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { formatWholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { systemClock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import { schemesOf } from '../config/listeners.ts';
 import type { LocalAccessConfig } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -19,8 +19,8 @@ import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts
 import { pathExists } from '../files/is-file.ts';
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
-import { openWithRetry } from './keep-open.ts';
-import { clearLastExit, writeLastExit } from './last-end.ts';
+import { clearLastExit, writeLastExit } from './last-exit.ts';
+import { openWithRetry } from './open-with-retry.ts';
 
 /** A node's admin methods, which always include `status`. */
 type OwnMethods = ControlMethods & { readonly status: () => StatusReport };

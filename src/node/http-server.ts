@@ -4,7 +4,7 @@ import type { StatusReport } from '../../machines/status-report.ts';
 import { systemClock } from '../clock/clock.ts';
 import { hostPort } from '../config/address.ts';
 import type { Endpoint } from '../config/node-config.ts';
-import { ConnectionLimiter } from '../control/fair-share.ts';
+import { ConnectionLimiter } from '../control/connection-limiter.ts';
 import { serveRequest } from '../control/line-exchange.ts';
 import {
   type RemoteControlFiles,
@@ -14,10 +14,10 @@ import {
 import { commonTlsOptions as context } from '../control/remote-server.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
 import { type BackupParts, handleBackupRequest } from './backup-service.ts';
+import type { EtcdCondition } from './etcd-condition.ts';
 import { httpResponse } from './http-text.ts';
 import { healthOf } from './reports/health.ts';
 import { metricsText, metricsWhileWaiting } from './reports/metrics-text.ts';
-import type { EtcdCondition } from './stands-now.ts';
 
 export interface HttpServer {
   /** The listen address, as `host:port`. */

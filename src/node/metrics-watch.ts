@@ -4,10 +4,10 @@ import { ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
 import { memberName } from '../../machines/quorum.ts';
 import type { MemberMetricsReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { Log } from '../log/create-log.ts';
-import type { LogEvent } from '../runtime/news.ts';
+import type { LogEvent } from '../runtime/log-events.ts';
 import { MetricsHistory } from './metrics-history.ts';
 import { electionWarning, slowDiskWarning } from './reports/causes.ts';
 

@@ -1,23 +1,23 @@
 import type { OwnData } from '../../machines/disk-facts.ts';
 import type { Identity } from '../../machines/facts.ts';
 import {
-  hasLeftLineage,
-  identityAfterUndo,
-  withoutNeedlessRestore,
-  withoutStaleRollback,
-} from '../../machines/lifecycle/going-back.ts';
-import {
   identityAtStart,
   newIdentity,
   withIdsOfData,
 } from '../../machines/lifecycle/identity-at-start.ts';
+import {
+  hasLeftLineage,
+  identityAfterUndo,
+  withoutNeedlessRestore,
+  withoutStaleRollback,
+} from '../../machines/lifecycle/rollback.ts';
 import { desiredSizeOf } from '../../machines/membership/size.ts';
 import { beforeLaunch } from '../../machines/node/identities.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../clock/deadline.ts';
-import { explainDiskError } from '../errors/disk-trouble.ts';
+import { explainDiskError } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { currentGossipState } from '../peers/unheard.ts';
+import { currentGossipState } from '../peers/peerless-etcds.ts';
 import type { FoundEtcd, Host } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 

@@ -2,21 +2,21 @@ import { asyncScheduler } from 'rxjs';
 import type { LogPosition } from '../../machines/backup/snapshot-order.ts';
 import type { Identity, OperatorRestoreRequest } from '../../machines/facts.ts';
 import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
-import { removeStaleScratch } from '../backup/restore/offline/scratch-folder.ts';
-import { clearRestoreTestDir } from '../backup/restore/proving-folder.ts';
+import { removeStaleScratch } from '../backup/restore/offline/scratch-directory.ts';
+import { clearRestoreTestDir } from '../backup/restore/restore-test-dir.ts';
 import { checkTls } from '../certificates/check-tls.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
-import { type DatabaseUsageWatch, watchDatabaseUsage } from '../defrag/database-room.ts';
+import { type DatabaseUsageWatch, watchDatabaseUsage } from '../defrag/database-usage.ts';
 import type { OwnMachine } from '../discovery/own-machine.ts';
-import { markerLocationOf } from '../disk/machine-mark.ts';
+import { markerLocationOf } from '../disk/machine-marker.ts';
 import { type MissingDisk, waitForDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
-import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { Log } from '../log/create-log.ts';
 import { compareMembers } from '../member/compare-members.ts';
@@ -25,18 +25,18 @@ import type { PeerGossip } from '../peers/peer-gossip.ts';
 import type { RealPeersOptions } from '../peers/real-peers.ts';
 import { prepareWhileGossiping, type WaitOptions } from '../peers/wait-in-gossip.ts';
 import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
-import { knownClientUrls } from '../runtime/cadence.ts';
 import type { Driver, DriverEntry } from '../runtime/driver.ts';
-import { ResourceStack } from '../runtime/owned.ts';
+import { knownClientUrls } from '../runtime/probe-intervals.ts';
+import { ResourceStack } from '../runtime/resource-stack.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-fault.ts';
-import { checkMigrationStep } from '../tls-migration/admit-step.ts';
+import { toFault } from '../runtime/to-error-data.ts';
+import { checkMigrationStep } from '../tls-migration/check-migration-step.ts';
 import { activeNodeActors } from './actors.ts';
 import type { BackupParts } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
-import { stopLeftoverEtcd } from './end-left-over.ts';
+import { standsNow } from './etcd-condition.ts';
 import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
@@ -52,7 +52,7 @@ import {
   randomStartValues,
   whenAborted,
 } from './run-parts.ts';
-import { standsNow } from './stands-now.ts';
+import { stopLeftoverEtcd } from './stop-leftover-etcd.ts';
 
 /** The signals that stop the process: first cleanly, then immediately. */
 export interface StopSignals {

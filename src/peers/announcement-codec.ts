@@ -9,7 +9,7 @@ import type {
   Salvage,
 } from '../../machines/facts.ts';
 import type { Announcement } from '../../machines/node/announcement.ts';
-import { namePattern } from '../errors/shown.ts';
+import { namePattern } from '../errors/sanitize.ts';
 
 /** memberlist's size limit for a node's metadata. */
 export const metadataLimitBytes = 512;

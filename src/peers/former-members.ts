@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FormerMember } from '../../machines/facts.ts';
-import { startPolling } from '../clock/keep-looking.ts';
+import { startPolling } from '../clock/polling.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 

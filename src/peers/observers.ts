@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { distinctUntilChanged, map, merge, NEVER, type Observable, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { currentGossipState, probePeerlessEtcds$ } from './unheard.ts';
+import { currentGossipState, probePeerlessEtcds$ } from './peerless-etcds.ts';
 
 /** Includes the gossip keys: a separate observer would break the replay of older event logs. */
 export function observePeers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {

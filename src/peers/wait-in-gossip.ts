@@ -5,10 +5,10 @@ import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { Announcement } from '../../machines/node/announcement.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { explainDiskError, isDiskUnwritable } from '../errors/disk-trouble.ts';
+import { explainDiskError, isDiskUnwritable } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { inspectDataDir } from '../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
 import type { Log } from '../log/create-log.ts';
 import type { GossipKeys } from './gossip-keys.ts';
 

@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { syncDirectory } from '../files/sync-folder.ts';
+import { syncDirectory } from '../files/sync-directory.ts';
 import type { KeyPair } from './authority.ts';
 import { pkiError } from './failure.ts';
 

@@ -3,14 +3,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Member } from '../../machines/facts.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { ClientProxy } from './client-door.ts';
+import { ClientProxy } from './client-proxy.ts';
+import { describeLogLine } from './describe-log-line.ts';
 import type { FeedLine } from './feed.ts';
-import { KeptDirectory } from './kept-folder.ts';
-import { describeLogLine } from './log-news.ts';
+import { KeptDirectory } from './kept-directory.ts';
 import { type Listeners, loopbackListeners } from './loopback.ts';
 import { IsolatedNetwork, partitionBlocker } from './network.ts';
 import { PlaygroundNode } from './playground-node.ts';
-import { eventsBetween } from './report-news.ts';
+import { eventsBetween } from './report-events.ts';
 import { Sandbox } from './sandbox.ts';
 import { Writer } from './writer.ts';
 

@@ -1,6 +1,6 @@
 import { blockersIn, type Finding, findingText } from '../../machines/preflight/finding.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { sanitize } from '../errors/shown.ts';
+import { sanitize } from '../errors/sanitize.ts';
 
 /**
  * S27: prints the warnings of a preflight, and throws if it found a blocker. Call it before the

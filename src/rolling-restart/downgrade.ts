@@ -1,8 +1,8 @@
-import { minorOf } from '../../machines/versions/fit.ts';
+import { minorOf } from '../../machines/versions/version-conflicts.ts';
 import type { Timers } from '../clock/clock.ts';
 import { pause } from '../clock/pause.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault } from '../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../etcd/client/etcd-error.ts';
 
 const callTimeoutMs = 2_000;
 const pollIntervalMs = 250;

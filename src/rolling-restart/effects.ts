@@ -1,14 +1,14 @@
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { RestartLockOutcome } from '../../machines/rolling-restart/effects.ts';
 import { confirmRestoreRequest } from '../backup/restore/effects.ts';
-import { concludeSettings } from '../etcd/membership/conclude.ts';
+import { concludeSettings } from '../etcd/membership/complete-requests.ts';
 import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { CertificateManager } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { cancelDowngrade, lowerStorage } from './downgrade.ts';
 import { checkFetched, restartGate } from './preflight/before-restart.ts';
-import { takeTurn, yieldTurn } from './restart-turn.ts';
+import { takeTurn, yieldTurn } from './restart-lock.ts';
 
 export function rollingRestartEffects(resources: NodeResources) {
   const { host, own, clock } = resources;

@@ -1,8 +1,12 @@
-import type { EtcdSettings } from '../../machines/cluster-orders.ts';
-import { joinWithAnd } from '../../machines/in-series.ts';
-import { compareDataHashes } from '../../machines/membership/judge-data.ts';
-import { hasDowngrade, minorOf, versionConflictOfMember } from '../../machines/versions/fit.ts';
-import { type VersionPath, versionPathBetween } from '../../machines/versions/way.ts';
+import type { EtcdSettings } from '../../machines/desired-state.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { compareDataHashes } from '../../machines/membership/compare-data-hashes.ts';
+import {
+  hasDowngrade,
+  minorOf,
+  versionConflictOfMember,
+} from '../../machines/versions/version-conflicts.ts';
+import { type VersionPath, versionPathBetween } from '../../machines/versions/version-path.ts';
 import { readCache } from '../etcd/binaries/cache.ts';
 import {
   compareVersions,
@@ -14,8 +18,8 @@ import {
 import { releasedVersions } from '../etcd/binaries/releases.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { plainErrorOf } from '../etcd/client/etcd-fault.ts';
-import { probeCluster } from '../etcd/membership/hand-over.ts';
+import { plainErrorOf } from '../etcd/client/etcd-error.ts';
+import { probeCluster } from '../etcd/membership/transfer-leadership.ts';
 import { compareMembers } from '../member/compare-members.ts';
 import { requestDowngrade } from './downgrade.ts';
 import { versionRefused } from './version-refused.ts';

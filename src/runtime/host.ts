@@ -32,11 +32,14 @@ import type { Finding } from '../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../machines/preflight/versions.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
-import type { ClusterVersions, VersionConflict } from '../../machines/versions/fit.ts';
-import type { LogOwner } from '../backup/change-log/change-keeper.ts';
+import type {
+  ClusterVersions,
+  VersionConflict,
+} from '../../machines/versions/version-conflicts.ts';
+import type { LogOwner } from '../backup/change-log/continuous-backup.ts';
 import type { ObjectStore } from '../backup/store/object-store.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import type { ProcessCondition } from '../etcd/process/vital-signs.ts';
+import type { ProcessCondition } from '../etcd/process/process-condition.ts';
 import type { ShutdownHost } from '../shutdown/shutdown-host.ts';
 
 export interface ChosenSnapshot {

@@ -1,7 +1,7 @@
 import type { BehaviorSubject, Observable, SchedulerLike } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity, Member, Peer } from '../../machines/facts.ts';
-import { type ClusterAffiliation, isStranger } from '../../machines/lifecycle/strangers.ts';
+import { type ClusterAffiliation, isStranger } from '../../machines/lifecycle/foreign-nodes.ts';
 import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';

@@ -1,9 +1,9 @@
 import type { NodeEffects } from '../../machines/effects.ts';
 import { shutdownRecordOf } from '../../machines/lifecycle/clean-shutdown.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
-import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { requireQuorumOf } from '../etcd/client/quorum-of.ts';
+import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { readBackupEnd, type ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';

@@ -4,7 +4,7 @@ import type { ShutdownRecord, StopReport, Takeover } from '../../machines/shutdo
 import { ObjectReader } from '../backup/catalogue/object-reader.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../backup/store/object-store.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { namePattern } from '../errors/shown.ts';
+import { namePattern } from '../errors/sanitize.ts';
 
 /** Released versions ignore everything this deep in the backup store. */
 export const shutdownDirectory = 'e2d.shutdown';

@@ -3,7 +3,7 @@ import type { NodeEffects } from '../../machines/effects.ts';
 import { isClaimOf } from '../../machines/lifecycle/clean-shutdown.ts';
 import type { CleanShutdown } from '../../machines/shutdown/facts.ts';
 import { confirmAbsence } from '../backup/restore/confirm-loss.ts';
-import { requireBackupStore } from '../backup/snapshots/store-of.ts';
+import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { pause } from '../clock/pause.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { NodeResources } from '../runtime/resources.ts';

@@ -1,4 +1,4 @@
-import { nameOfSegment, parseSegmentName } from '../../machines/backup/chain.ts';
+import { nameOfSegment, parseSegmentName } from '../../machines/backup/change-log-segments.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { type Inject, noop } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';

@@ -1,7 +1,7 @@
 import { type RuleId, rules } from '../../machines/rules.ts';
 import { type CoverageData, guardNames, stateNames, transitionNames } from './coverage.ts';
 import { type FaultKind, faultKinds } from './faults.ts';
-import { coverByInjectedEvents } from './reach-by-hand.ts';
+import { coverByInjectedEvents } from './injected-event-coverage.ts';
 
 /** The totals of a campaign. */
 export interface CampaignTotals {

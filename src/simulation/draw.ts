@@ -1,7 +1,7 @@
 import { changeKinds } from './change-faults.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { faultKinds } from './faults.ts';
-import { requestFaultKinds } from './order-faults.ts';
+import { requestFaultKinds } from './request-faults.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { ClusterSettings } from './world.ts';
 

@@ -1,15 +1,15 @@
 import { adoptMembers } from './adoption.ts';
-import { caRotationFault } from './certificates/authority-change.ts';
+import { caRotationFault } from './certificates/ca-rotation.ts';
 import { tlsMigration } from './certificates/tls-migration.ts';
 import { changeFaults, changeKinds } from './change-faults.ts';
 import { diskFaults, diskKinds } from './disk-faults.ts';
 import type { DrawnFault } from './drawn-fault.ts';
 import { combineCleanups, noop, targetMachine } from './injection.ts';
-import { persistentFaultKinds, persistentFaults } from './lasting-faults.ts';
 import type { Links } from './links.ts';
 import { neighbourFaults, neighbourKinds } from './neighbour-faults.ts';
-import { requestFaultKinds, requestFaults } from './order-faults.ts';
+import { persistentFaultKinds, persistentFaults } from './persistent-faults.ts';
 import { recoveryFaults, recoveryKinds } from './recovery-faults.ts';
+import { requestFaultKinds, requestFaults } from './request-faults.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { World } from './world.ts';
 

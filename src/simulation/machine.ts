@@ -5,7 +5,7 @@ import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { SeenSnapshot } from '../disk/machine-mark.ts';
+import type { SeenSnapshot } from '../disk/machine-marker.ts';
 import type { UngossipedEtcd } from '../runtime/host.ts';
 import type { CertificateFiles } from './certificates/trust.ts';
 import type { EtcdDisk } from './etcd/disk.ts';

@@ -7,14 +7,14 @@ import type {
 } from '../../machines/disk-facts.ts';
 import type { EtcdExitKind } from '../../machines/exit-facts.ts';
 import type { BootstrapPlan, EtcdLaunch, Identity } from '../../machines/facts.ts';
-import { withAbsentVoters } from '../../machines/lifecycle/absentees.ts';
+import { withAbsentVoters } from '../../machines/lifecycle/absent-voters.ts';
 import { withHighWaterMark, withLastMember } from '../../machines/lifecycle/older-copy.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import {
   type ClusterVersions,
   type VersionConflict,
   versionConflictWithCluster,
-} from '../../machines/versions/fit.ts';
+} from '../../machines/versions/version-conflicts.ts';
 import { seenByRestore } from '../backup/snapshots/read-store.ts';
 import type {
   CertificateManager,

@@ -5,16 +5,16 @@ import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts'
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { SeenSnapshot } from '../disk/machine-mark.ts';
+import type { SeenSnapshot } from '../disk/machine-marker.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { UngossipedEtcd } from '../runtime/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
 import { type CertificateFiles, oldCaFiles } from './certificates/trust.ts';
 import { EtcdDisk } from './etcd/disk.ts';
 import type { EtcdProcess } from './etcd/process.ts';
-import { SimulatedE2dProcess } from './life.ts';
 import type { CrashPoint, Machine, SharedWorld } from './machine.ts';
 import type { SeededRandom } from './seeded-random.ts';
+import { SimulatedE2dProcess } from './simulated-e2d-process.ts';
 
 interface MachineOptions {
   readonly random: SeededRandom;

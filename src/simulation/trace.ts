@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { statePath } from '../../machines/state-path.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { ConfigChangeEvent } from './etcd/events.ts';
-import type { SimulatedE2dProcess } from './life.ts';
 import type { SharedWorld } from './machine.ts';
+import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';
 import type { WorldWatcher } from './world.ts';
 
 /** The number of transitions that the report of a failure shows. */

@@ -7,7 +7,7 @@ import { rules } from '../../machines/rules.ts';
 import { commands } from '../../src/cli/commands.ts';
 import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { renderStatus } from '../../src/cli/status/render.ts';
-import { createFindings } from '../../src/config/given.ts';
+import { createFindings } from '../../src/config/raw-values.ts';
 import { readValues } from '../../src/config/values.ts';
 import { degraded } from '../unit/cli/status-example.ts';
 import { projectDirectory, readFiles, readProjectFile } from './project-files.ts';

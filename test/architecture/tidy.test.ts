@@ -12,7 +12,7 @@ import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from
 const CLOCKS = /^src\/(clock\/clock|gossip\/random)\.ts$|^src\/cli\//;
 /** Files that need wall time for external interfaces: file ages and gRPC deadlines. */
 const WALL_TIME =
-  /^src\/clock\/clock\.ts$|^src\/cli\/|^src\/etcd\/(binaries\/admit|client\/connection)\.ts$|^src\/e2db\/(etcd|store)\.ts$/;
+  /^src\/clock\/clock\.ts$|^src\/cli\/|^src\/etcd\/(binaries\/install-to-cache|client\/connection)\.ts$|^src\/e2db\/(etcd|store)\.ts$/;
 
 const bans: readonly Ban[] = [
   {

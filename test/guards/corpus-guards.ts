@@ -13,7 +13,7 @@ export const corpusGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a node makes no decision while its data cannot be inspected',
     prevents: 'A healthy member is removed while its disk is still being mounted.',
-    file: 'machines/lifecycle/own-disk.ts',
+    file: 'machines/lifecycle/local-disk.ts',
     find: "  if (data.kind !== 'unknown') return null;",
     without: "  if (data.kind !== 'unknown' || data.problem) return null;",
     caughtBy: inCorpus('A disk that came some seconds after e2d was taken for a lost one'),

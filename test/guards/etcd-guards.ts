@@ -285,11 +285,11 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S18',
     guard: 'files from an interrupted first start do not count as data',
     prevents: 'A member resumes an incomplete WAL and stays isolated permanently.',
-    file: 'src/etcd/data-dir/own-data.ts',
+    file: 'src/etcd/data-dir/inspect-data-dir.ts',
     find: "if (wal.kind === 'unused') return abandoned;",
     without: '',
     caughtBy: {
-      file: 'test/unit/etcd/data-dir/own-data.test.ts',
+      file: 'test/unit/etcd/data-dir/inspect-data-dir.test.ts',
       test: 'a log without a single entry or vote',
     },
   },

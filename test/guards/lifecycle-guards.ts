@@ -336,10 +336,13 @@ export const lifecycleGuards: readonly Guard[] = [
     rule: 'S23',
     guard: 'a known etcd bug on any member blocks an upgrade',
     prevents: 'A member on 3.6 receives a corrupt member list from one on an early 3.5 release.',
-    file: 'machines/versions/fit.ts',
+    file: 'machines/versions/version-conflicts.ts',
     find: 'return hazardWithMembers(own, members);',
     without: 'return null;',
-    caughtBy: { file: 'test/unit/machines/versions/fit.test.ts', test: 'does not join' },
+    caughtBy: {
+      file: 'test/unit/machines/versions/version-conflicts.test.ts',
+      test: 'does not join',
+    },
   },
   {
     id: 'S23-learner-urls',

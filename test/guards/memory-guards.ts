@@ -34,7 +34,7 @@ export const memoryGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'a node cancels a restore of lost data when its data returns',
     prevents: 'All disks are intact, but no etcd starts.',
-    file: 'machines/lifecycle/going-back.ts',
+    file: 'machines/lifecycle/rollback.ts',
     find: "if (!isLoss || data.kind !== 'readable') return identity;",
     without: 'return identity;',
     caughtBy: {

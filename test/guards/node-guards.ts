@@ -223,7 +223,7 @@ export const nodeGuards: readonly Guard[] = [
     rule: 'S13',
     guard: 'a learner stays within the lag limit for the configured time before promotion',
     prevents: 'A learner is promoted although it caught up only briefly.',
-    file: 'machines/member/standing.ts',
+    file: 'machines/member/member-role.ts',
     find: 'atMs - steadySinceMs >= settings.learnerSteadyMs',
     without: 'true',
     caughtBy: caughtBy('a learner is promoted once it has stayed within the lag for the stated'),

@@ -36,7 +36,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'a member is defragmented only if its disk can hold a copy of its data',
     prevents: 'The disk fills up, and etcd exits on the next write.',
-    file: 'src/defrag/give-back.ts',
+    file: 'src/defrag/defragment-member.ts',
     find: 'return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);',
     without: 'return null;',
     caughtBy: {

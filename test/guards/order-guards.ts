@@ -17,7 +17,7 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'a rollback request is dropped if its e2d exited before any data was moved',
     prevents: 'The cluster rolls back hours after the request, and loses all writes since.',
-    file: 'machines/lifecycle/going-back.ts',
+    file: 'machines/lifecycle/rollback.ts',
     find: 'return { ...withoutVersion(identity), ...data.member, lineage: replaces, plan: null };',
     without: 'return identity;',
     caughtBy: {
@@ -63,11 +63,11 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'restored data is replaced by its snapshot only if it never had a leader',
     prevents: 'The next restore loses the writes of a restored cluster.',
-    file: 'src/backup/restore/way-back.ts',
+    file: 'src/backup/restore/undo-restore.ts',
     find: '(data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm',
     without: 'false',
     caughtBy: {
-      file: 'test/unit/backup/restore/way-back.test.ts',
+      file: 'test/unit/backup/restore/undo-restore.test.ts',
       test: 'S2: what may have taken writes stays, and a person is told what to do',
     },
   },
@@ -76,7 +76,7 @@ export const orderGuards: readonly Guard[] = [
     rule: 'S2',
     guard: 'nodes that rolled back rejoin the others only if they are a minority',
     prevents: 'A member moves its data aside while peers are about to restore the same snapshot.',
-    file: 'machines/lifecycle/going-back.ts',
+    file: 'machines/lifecycle/rollback.ts',
     find: 'return 1 + followers.length < quorumOf(plan.members.length);',
     without: 'return true;',
     caughtBy: inRestores('the same, while another node still follows the plan'),
@@ -87,7 +87,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a node reverts to its old data only if no majority follows the restore',
     prevents:
       'A restored cluster accepts writes, and loses a member to the cluster that it replaced.',
-    file: 'machines/lifecycle/going-back.ts',
+    file: 'machines/lifecycle/rollback.ts',
     find: '1 + followers.length < needed && ',
     without: '',
     caughtBy: {
@@ -127,7 +127,7 @@ export const orderGuards: readonly Guard[] = [
     find: 'waitForSuccessor(facts) ?? ',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/lifecycle/succession.test.ts',
+      file: 'test/unit/machines/lifecycle/rival-clusters.test.ts',
       test: 'is not served after a restart, even if no peer announces the successor',
     },
   },
@@ -160,11 +160,11 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a machine is not new while the data of a stopped etcd exists in another directory',
     prevents:
       'An empty cluster is created next to intact data whose directory and address changed.',
-    file: 'src/disk/machine-mark.ts',
+    file: 'src/disk/machine-marker.ts',
     find: 'return a === b || !',
     without: 'return a === b && !',
     caughtBy: {
-      file: 'test/unit/disk/machine-mark.test.ts',
+      file: 'test/unit/disk/machine-marker.test.ts',
       test: 'a member whose data dir has a new name is found',
     },
   },

@@ -1,9 +1,9 @@
 import type { Guard } from './guard.ts';
 
-const strangers = 'machines/lifecycle/strangers.ts';
+const strangers = 'machines/lifecycle/foreign-nodes.ts';
 const inDecide = (test: string) => ({ file: 'test/unit/machines/lifecycle/decide.test.ts', test });
 const inStrangers = (test: string) => ({
-  file: 'test/unit/machines/lifecycle/strangers.test.ts',
+  file: 'test/unit/machines/lifecycle/foreign-nodes.test.ts',
   test,
 });
 const record = 'machines/lifecycle/cluster-record.ts';
@@ -20,7 +20,7 @@ const besideSecondDisk = (test: string) => ({
   file: 'test/unit/machines/member/second-disk.test.ts',
   test,
 });
-const inSurvey = (test: string) => ({ file: 'test/unit/etcd/probes/survey-cluster.test.ts', test });
+const inSurvey = (test: string) => ({ file: 'test/unit/etcd/probes/probe-cluster.test.ts', test });
 
 /** Guards against mistaking one node, member or cluster for another. */
 export const peerGuards: readonly Guard[] = [
@@ -116,7 +116,7 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'the etcd at a peer’s address must belong to the cluster that the peer announces',
     prevents: 'A node joins whichever etcd is at a peer’s address.',
-    file: 'src/etcd/probes/survey-cluster.ts',
+    file: 'src/etcd/probes/probe-cluster.ts',
     find: 'if (clusterId === null || clusterId === cluster.clusterId) return cluster;',
     without: 'if (cluster) return cluster;',
     caughtBy: inSurvey('S22: an answer of another cluster than the node says it is of is none'),
@@ -126,7 +126,7 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'a node joins no cluster if it cannot tell which one is its own',
     prevents: 'A new machine joins the wrong cluster.',
-    file: 'src/etcd/probes/survey-cluster.ts',
+    file: 'src/etcd/probes/probe-cluster.ts',
     find: "if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };",
     without: '',
     caughtBy: inSurvey('S22: where nothing tells them apart, it names them all'),
@@ -283,11 +283,11 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'a disk that was copied while its etcd was running does not replace the member',
     prevents: 'A copy replaces a partitioned member, which later returns.',
-    file: 'src/etcd/process/last-etcd-ended.ts',
+    file: 'src/etcd/process/last-etcd-exited.ts',
     find: 'return record.machineId === machineId;',
     without: 'return true;',
     caughtBy: {
-      file: 'test/unit/etcd/process/last-etcd-ended.test.ts',
+      file: 'test/unit/etcd/process/last-etcd-exited.test.ts',
       test: 'S22: nobody knows what became of an etcd of another machine',
     },
   },

@@ -138,7 +138,7 @@ export const restartGuards: readonly Guard[] = [
     rule: 'S17',
     guard: 'the timeout for a hung etcd restarts after e2d itself has stalled',
     prevents: 'etcd is killed because its e2d was slow.',
-    file: 'machines/member/pulse-region.ts',
+    file: 'machines/member/hang-detection-region.ts',
     find: "          reenter: true,\n          actions: 'distrustObservations',",
     without: "          actions: 'distrustObservations',",
     caughtBy: {

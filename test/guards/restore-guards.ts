@@ -2,7 +2,7 @@ import type { Guard } from './guard.ts';
 
 const decide = 'machines/lifecycle/decide.ts';
 const decideRestore = 'machines/lifecycle/decide-restore.ts';
-const goingBack = 'machines/lifecycle/going-back.ts';
+const goingBack = 'machines/lifecycle/rollback.ts';
 const plan = 'machines/lifecycle/plan.ts';
 const restoring = 'machines/paths/restore-from-snapshot/machine.ts';
 
@@ -129,7 +129,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a snapshot counts as damaged only if every attempt finds the same defect',
     prevents: 'A valid snapshot is skipped because it was corrupted in transit.',
-    file: 'src/backup/restore/steady-fault.ts',
+    file: 'src/backup/restore/retry-corrupt-download.ts',
     find: 'if (faults.size < 2) throw problem;',
     without: 'throw problem;',
     caughtBy: inDoubt('is unknown when each finds something else'),
@@ -140,7 +140,7 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a known backup store must contain its marker file',
     prevents:
       'An unmounted share leads to a new cluster, and to snapshots in the bare mount point.',
-    file: 'src/backup/snapshots/recognise-store.ts',
+    file: 'src/backup/snapshots/store-identity.ts',
     find: 'if (known === null && mark === null)',
     without: 'if (mark === null)',
     caughtBy: {
@@ -167,7 +167,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'an unreadable snapshot that may be newer blocks a restore',
     prevents: 'Older data is restored because an encryption key was temporarily disabled.',
-    file: 'machines/backup/past.ts',
+    file: 'machines/backup/stored-lineage.ts',
     find: 'return isOwn && (isLater || revision > than.record.revision);',
     without: 'return false;',
     caughtBy: inCatalogue('candidates', 'is in doubt when it may be newer by its revision'),
@@ -370,7 +370,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S5',
     guard: 'the restored snapshot is passed to the effect that writes the cluster record',
     prevents: 'The restored cluster keeps the old locks and the old lineage.',
-    file: 'machines/member/standing.ts',
+    file: 'machines/member/member-role.ts',
     find: 'restored: plan?.snapshot ?? null',
     without: 'restored: null',
     caughtBy: inChart('records what was restored, once it runs'),
@@ -400,7 +400,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S15',
     guard: 'a lineage that has quorum does not count as replaced',
     prevents: 'Data is moved aside because a copy of the cluster is reachable.',
-    file: 'machines/lifecycle/strangers.ts',
+    file: 'machines/lifecycle/foreign-nodes.ts',
     find: "isOursAlive ? { kind: 'silent' } : answer",
     without: 'answer',
     caughtBy: inDecide('the same, while nodes of our lineage have quorum'),

@@ -1,9 +1,9 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { installToCache, withWorkDir } from '../../src/etcd/binaries/admit.ts';
 import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
 import type { EtcdVersion } from '../../src/etcd/binaries/etcd-version.ts';
-import { runBinary } from '../../src/etcd/binaries/run-program.ts';
+import { installToCache, withWorkDir } from '../../src/etcd/binaries/install-to-cache.ts';
+import { runBinary } from '../../src/etcd/binaries/run-binary.ts';
 
 const modules = {
   etcd: 'go.etcd.io/etcd/server/v3',

@@ -1,9 +1,9 @@
-import type { WriteTimeRange } from '../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { Catalogue } from '../../src/backup/catalogue/read-catalogue.ts';
+import { coverageRecordKey } from '../../src/backup/chain/change-log-layout.ts';
 import { RunningHash } from '../../src/backup/chain/running-hash.ts';
-import { coverageRecordKey } from '../../src/backup/chain/stored-chain.ts';
 import { BackupReader } from '../../src/backup/snapshots/backup-reader.ts';
 import {
   buildRecord,

@@ -1,4 +1,4 @@
-import type { StoredEvent, StoredRevision } from '../../machines/backup/chain.ts';
+import type { StoredEvent, StoredRevision } from '../../machines/backup/change-log-segments.ts';
 import type { KeyspaceHash } from '../../src/etcd/client/endpoint.ts';
 import { readHashKv } from '../../src/etcd/client/hash-kv.ts';
 import { SeededRandom } from '../../src/simulation/seeded-random.ts';

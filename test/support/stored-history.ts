@@ -1,7 +1,7 @@
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { StoredRevision } from '../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { RunningHash } from '../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../src/backup/chain/segment-writer.ts';

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../src/config/paths.ts';
-import { type MachineMarker, readMachineMarker } from '../../src/disk/machine-mark.ts';
+import { type MachineMarker, readMachineMarker } from '../../src/disk/machine-marker.ts';
 import { isRunning, killAndWait, processesIn, signal } from '../../src/playground/processes.ts';
 import { type ClientFiles, registerTlsEndpoint } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';

@@ -1,11 +1,11 @@
 import { largest } from '../../largest.ts';
 import { type Candidates, candidatesFor, type SkippedSnapshot } from '../candidates.ts';
-import { type History, historiesOfLineage, historyOf } from '../lived.ts';
-import { branchRevision } from '../moment.ts';
-import { mayBeNewer } from '../past.ts';
+import { type History, historiesOfLineage, historyOf } from '../histories.ts';
+import { branchRevision } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
+import { mayBeNewer } from '../stored-lineage.ts';
 import { ambiguous, gapBefore, refusal, revisions, unusableReason } from './refusals.ts';
 import { compactedIn, newestIn } from './runs.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';

@@ -1,6 +1,12 @@
+import {
+  type History,
+  historiesOfLineage,
+  historyIndexAt,
+  historyOf,
+  rivalsAt,
+} from '../histories.ts';
 import { currentLineage } from '../lineages.ts';
-import { type History, historiesOfLineage, historyIndexAt, historyOf, rivalsAt } from '../lived.ts';
-import { describePointInTime } from '../moment.ts';
+import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';

@@ -1,6 +1,6 @@
 import { largest } from '../../largest.ts';
-import type { History } from '../lived.ts';
-import { describePointInTime, isBefore, type PointInTime } from '../moment.ts';
+import type { History } from '../histories.ts';
+import { describePointInTime, isBefore, type PointInTime } from '../point-in-time.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import { gapBefore, nearestPoints, refusal, unusableReason } from './refusals.ts';
 import { type Bounds, boundsAt, lastRecorded } from './time.ts';

@@ -1,4 +1,4 @@
-import type { History } from '../lived.ts';
+import type { History } from '../histories.ts';
 import { takenAtMs } from '../snapshot-order.ts';
 import { replayPathFrom } from './runs.ts';
 import { lastRecorded } from './time.ts';

@@ -1,4 +1,4 @@
-import { type JoinedChain, joinChain } from '../chain.ts';
+import { type JoinedChain, joinChain } from '../change-log-segments.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import type { ChangeLog, ChangeRange } from './types.ts';
 

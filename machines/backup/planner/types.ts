@@ -1,7 +1,7 @@
 import type { SkippedSnapshot } from '../candidates.ts';
-import type { JoinedChain, Segment, WriteTimeRange } from '../chain.ts';
+import type { JoinedChain, Segment, WriteTimeRange } from '../change-log-segments.ts';
 import type { CoverageRecord } from '../coverage-records.ts';
-import type { PointInTime } from '../moment.ts';
+import type { PointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../snapshot-entry.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 

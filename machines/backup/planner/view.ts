@@ -1,5 +1,5 @@
 import { snapshotBlocker } from '../candidates.ts';
-import type { History } from '../lived.ts';
+import type { History } from '../histories.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
 import { type ReplayPath, replayPathFrom, runsOf } from './runs.ts';
 import type { ChangeLog, ChangeRange, Requester, RestorePlan, StoreContents } from './types.ts';

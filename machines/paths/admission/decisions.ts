@@ -1,5 +1,5 @@
 import { clusterView } from '../../context.ts';
-import { memberOfData } from '../../lifecycle/own-disk.ts';
+import { memberOfData } from '../../lifecycle/local-disk.ts';
 import { changeRequest, clusterToJoin } from '../../membership/change-inputs.ts';
 import { noFailedChanges, recordChange, refusalRetryMs } from '../../membership/change-results.ts';
 import type { ChangeOutcome } from '../../membership/effects.ts';

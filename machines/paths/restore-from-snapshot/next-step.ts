@@ -1,5 +1,5 @@
 import type { ErrorInfo, Peer } from '../../facts.ts';
-import { isBoundByRollback } from '../../lifecycle/going-back.ts';
+import { isBoundByRollback } from '../../lifecycle/rollback.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
 import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';

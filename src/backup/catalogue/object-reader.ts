@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { truncateText } from '../../errors/shown.ts';
+import { truncateText } from '../../errors/sanitize.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 
 /** The parsed object, or the problem as a clause to print after the object's name. */

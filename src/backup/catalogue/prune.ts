@@ -9,7 +9,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { listChangeLogs, removeChangeLog } from '../chain/chain-folders.ts';
+import { listChangeLogs, removeChangeLog } from '../chain/list-change-logs.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { inParallel } from './in-parallel.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from './layout.ts';

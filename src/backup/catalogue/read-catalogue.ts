@@ -1,5 +1,4 @@
 import { isSnapshotTruncated } from '../../../machines/backup/defects.ts';
-import { mayBeNewer } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage, sortSnapshots } from '../../../machines/backup/snapshot-order.ts';
@@ -7,10 +6,12 @@ import type {
   RestoreTestRecord,
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
-import { sanitize, truncateText } from '../../errors/shown.ts';
-import { withLaterChanges } from '../chain/chain-folders.ts';
+import { mayBeNewer } from '../../../machines/backup/stored-lineage.ts';
+import { sanitize, truncateText } from '../../errors/sanitize.ts';
+import { withLaterChanges } from '../chain/list-change-logs.ts';
 import type { Bounds, OpenStore, StoredObject } from '../store/object-store.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
+import { CachedObjectListing } from './cached-object-listing.ts';
 import { inParallel } from './in-parallel.ts';
 import {
   DATA_FILE,
@@ -23,9 +24,8 @@ import {
   uploadMarkerSchema,
 } from './layout.ts';
 import { ObjectReader, type ReadResult } from './object-reader.ts';
-import { CachedObjectListing } from './seen-objects.ts';
 import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
-import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-mark.ts';
+import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-marker.ts';
 
 /** The content of a backup store at the time of listing. */
 export interface Listing {

@@ -4,7 +4,7 @@ import type {
   StoredEvent,
   StoredLease,
   StoredRevision,
-} from '../../../machines/backup/chain.ts';
+} from '../../../machines/backup/change-log-segments.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 
 /**

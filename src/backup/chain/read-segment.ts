@@ -3,7 +3,7 @@ import type {
   StoredEvent,
   StoredLease,
   StoredRevision,
-} from '../../../machines/backup/chain.ts';
+} from '../../../machines/backup/change-log-segments.ts';
 import { LineTooLong, splitLines } from '../../files/split-lines.ts';
 import { ChunkReader } from '../formats/chunk-reader.ts';
 import { corruptError } from '../formats/format-errors.ts';

@@ -1,5 +1,5 @@
 import { createHash, createHmac, type Hash } from 'node:crypto';
-import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import type { ChainPoint } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
 const markDigits = 16;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { SegmentName, StoredRevision } from '../../../machines/backup/chain.ts';
+import type { SegmentName, StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import { ByteCounter } from '../formats/byte-counter.ts';
 import { gzip } from '../formats/gzip.ts';
-import { ByteCounter } from '../formats/passing-bytes.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import {
   eventLine,

@@ -6,10 +6,10 @@ import { gzipStored } from '../formats/gzip.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
+import { segmentKey } from './change-log-layout.ts';
 import { readSegment, readSegmentHeader } from './read-segment.ts';
 import { type ChangeLogBase, RunningHash } from './running-hash.ts';
 import type { ClosedSegment } from './segment-writer.ts';
-import { segmentKey } from './stored-chain.ts';
 
 export interface WrittenSegment extends ClosedSegment {
   readonly start: ChangeLogBase;

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
-import type { ChainPoint, StoredEvent } from '../../../machines/backup/chain.ts';
+import type { ChainPoint, StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
+import { CompactedFault } from '../../etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../chain/event-lines.ts';
 import { RunningHash } from '../chain/running-hash.ts';
-import { ChangeLogDivergedError, ChangeLogEndedError } from './chain-end.ts';
+import { ChangeLogDivergedError, ChangeLogEndedError } from './change-log-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';

@@ -3,20 +3,20 @@ import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault } from '../../etcd/client/etcd-fault.ts';
+import { CompactedFault } from '../../etcd/client/etcd-error.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
+import { ChangeFollower } from './change-follower.ts';
 import {
   ChangeLogDivergedError,
   ChangeLogEndedError,
   ChangeLogSupersededError,
   changeLogEndReason,
-} from './chain-end.ts';
-import { ChangeFollower } from './change-follower.ts';
+} from './change-log-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
 import { findLogStart, type LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
-import { watchChangeLog } from './watch-chain.ts';
+import { watchChangeLog } from './watch-change-log.ts';
 
 const retryMs = 2_000;
 

@@ -1,4 +1,4 @@
-import type { WriteTimeRange } from '../../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 
 /** The result of a linearizable read: no later revision was committed before `atMs`. */
 export interface RevisionRead {

@@ -1,7 +1,7 @@
-import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import type { ChainPoint } from '../../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { pollUntilAborted } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/polling.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ChangeFollower } from './change-follower.ts';
 import type { LogStart } from './log-start.ts';

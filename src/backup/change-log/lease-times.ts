@@ -1,4 +1,4 @@
-import type { StoredEvent, StoredLease } from '../../../machines/backup/chain.ts';
+import type { StoredEvent, StoredLease } from '../../../machines/backup/change-log-segments.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 

@@ -1,4 +1,4 @@
-import type { LiveHash } from '../../../machines/backup/chain.ts';
+import type { LiveHash } from '../../../machines/backup/change-log-segments.ts';
 import type { Timers } from '../../clock/clock.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 

@@ -1,16 +1,16 @@
-import type { ChainPoint } from '../../../machines/backup/chain.ts';
+import type { ChainPoint } from '../../../machines/backup/change-log-segments.ts';
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { listChangeLogs } from '../chain/chain-folders.ts';
+import { lineageDirectory, listChangeLog } from '../chain/change-log-layout.ts';
+import { listChangeLogs } from '../chain/list-change-logs.ts';
 import { type ChangeLogBase, RunningHash } from '../chain/running-hash.ts';
-import { lineageDirectory, listChangeLog } from '../chain/stored-chain.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
-import { ChangeLogEndedError, ChangeLogSupersededError } from './chain-end.ts';
+import { ChangeLogEndedError, ChangeLogSupersededError } from './change-log-end.ts';
 import type { SegmentFiles } from './segment-files.ts';
-import { requireBaseSnapshot } from './watch-chain.ts';
+import { requireBaseSnapshot } from './watch-change-log.ts';
 
 /**
  * The last complete segment. The follower reads it from etcd again after a restart or a takeover,

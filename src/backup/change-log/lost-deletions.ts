@@ -1,5 +1,5 @@
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault, EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { CompactedFault, EtcdFault } from '../../etcd/client/etcd-error.ts';
 
 /** A very large transaction blocks reads for seconds, and must not restart the watch. */
 const timeoutMs = 60_000;

@@ -1,6 +1,6 @@
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
+import { coverageRecordKey } from '../chain/change-log-layout.ts';
 import type { ChangeLogBase } from '../chain/running-hash.ts';
-import { coverageRecordKey } from '../chain/stored-chain.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { textBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';

@@ -2,7 +2,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
-import { pointBefore } from '../chain/read-chain.ts';
+import { pointBefore } from '../chain/read-change-log.ts';
 import type { ChangeLogBase, RunningHash } from '../chain/running-hash.ts';
 import { SegmentWriter } from '../chain/segment-writer.ts';
 import { storeSegment, type WrittenSegment } from '../chain/store-segment.ts';

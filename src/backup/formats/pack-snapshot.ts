@@ -1,8 +1,8 @@
+import { ByteCounter } from './byte-counter.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { encrypt } from './encryption.ts';
 import { corruptError } from './format-errors.ts';
 import { gzip, gzipStored } from './gzip.ts';
-import { ByteCounter } from './passing-bytes.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
 export interface PackOptions {

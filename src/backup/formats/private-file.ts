@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 import type { OpenFile } from '../store/limited-files.ts';
 
 const ownerOnlyMode = 0o600;

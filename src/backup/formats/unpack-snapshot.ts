@@ -1,9 +1,9 @@
 import { expectedDatabaseBytes, hasBoltHeader } from './bolt.ts';
+import { ByteCounter } from './byte-counter.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { ContentCheck, type ContentSummary } from './content-check.ts';
 import { corruptError } from './format-errors.ts';
 import { Layers, type LayersOptions, tooLargeError } from './layers.ts';
-import { ByteCounter } from './passing-bytes.ts';
 import { PrivateFile } from './private-file.ts';
 import { chunksUntilAborted } from './until-aborted.ts';
 

@@ -4,7 +4,7 @@ import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { BackupHealthReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
-import type { LogEvent } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/log-events.ts';
 import type { RestorePoint, StoreWatch } from '../snapshots/store-watch.ts';
 import { backupLagWarning, snapshotState } from './snapshot-status.ts';
 

@@ -14,8 +14,8 @@ import type {
 } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
-import type { StoreUsageReport } from '../change-log/change-keeper.ts';
-import { failedRestoreTestWarning } from '../snapshots/proof-status.ts';
+import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
+import { failedRestoreTestWarning } from '../snapshots/restore-test-status.ts';
 
 type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
 

@@ -1,16 +1,20 @@
-import { historyOf } from '../../../machines/backup/lived.ts';
-import { discardedByRestore, jumpsBeyond, revisionsOf } from '../../../machines/backup/past.ts';
+import { historyOf } from '../../../machines/backup/histories.ts';
 import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
 import type {
   RestorePlan,
   RestorePoint,
   RestoreRequest,
 } from '../../../machines/backup/planner/types.ts';
+import {
+  discardedByRestore,
+  jumpsBeyond,
+  revisionsOf,
+} from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { findEntry } from '../catalogue/find.ts';
-import { BrokenChangeLogError } from '../chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../chain/change-log-errors.ts';
 import {
   anyEtcdVersion,
   type BackupReader,
@@ -24,8 +28,8 @@ import {
   runWithPlan,
 } from '../snapshots/follow-plan.ts';
 import { refuseUnconfirmed, type SnapshotSelection } from '../snapshots/read-store.ts';
-import type { ClusterPeer } from './living-mates.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
+import type { ClusterPeer } from './restore-peers.ts';
 
 type Choice = ChosenSnapshot['choice'];
 

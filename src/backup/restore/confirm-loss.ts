@@ -3,7 +3,7 @@ import type { FormerMember } from '../../../machines/facts.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { refuseWhileMembersRespond } from './living-mates.ts';
+import { refuseWhileMembersRespond } from './restore-peers.ts';
 
 type ProbeResources = Pick<NodeResources, 'own' | 'host' | 'clock'>;
 type Request = Pick<NodeEffects['confirmLoss']['input'], 'pid' | 'hasServed'>;

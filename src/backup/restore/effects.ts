@@ -1,13 +1,13 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
-import { rejectOnAbort } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { checkRestoreRequest, writeRestoreRequest } from '../../etcd/membership/restore-order.ts';
+import { checkRestoreRequest, writeRestoreRequest } from '../../etcd/membership/restore-request.ts';
 import type { Effects } from '../../runtime/driver.ts';
 import { type NodeResources, trackPendingWork } from '../../runtime/resources.ts';
 import { takeOver } from '../../shutdown/take-over.ts';
 import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
 import { chooseRebuildSource, refuseLaterWrites } from './later-writes.ts';
-import { takeDataBack } from './way-back.ts';
+import { takeDataBack } from './undo-restore.ts';
 
 export function restoreEffects(resources: NodeResources) {
   const { host, own } = resources;

@@ -3,7 +3,7 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { restoreSpaceForEntry } from './disk-room.ts';
+import { restoreSpaceForEntry } from './disk-space.ts';
 import { fetchPlan } from './fetch-plan.ts';
 import type { RestoreStaging, StagedContent } from './staging.ts';
 

@@ -1,6 +1,10 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
-import type { LiveHash, StoredRevision, WriteTimeRange } from '../../../machines/backup/chain.ts';
+import type {
+  LiveHash,
+  StoredRevision,
+  WriteTimeRange,
+} from '../../../machines/backup/change-log-segments.ts';
 import type { ChangeRange, RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';

@@ -5,15 +5,15 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import type { Log } from '../../log/create-log.ts';
-import type { EtcdSelector } from '../../member/chosen-etcd.ts';
+import type { EtcdSelector } from '../../member/etcd-selector.ts';
 import type { ChosenSnapshot, Host, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { StoreManager } from '../snapshots/manager.ts';
-import { requireBackupStore } from '../snapshots/store-of.ts';
+import { requireBackupStore } from '../snapshots/require-backup-store.ts';
 import { chooseOwnData, fetchAhead, fetchPlanned } from './choose-snapshot.ts';
-import { refuseDataInPlace } from './data-in-place.ts';
 import type { ReceiptManager } from './receipt-manager.ts';
+import { refuseDataInPlace } from './refuse-existing-data.ts';
 import type { RestoreStaging } from './staging.ts';
-import { resumeTakingBack, takeDataBack } from './take-back.ts';
+import { resumeTakingBack, takeDataBack } from './undo-data-swap.ts';
 import { chooseForRequest, refuseWritesAfterCopy } from './version-copy.ts';
 
 interface RestoreHostDeps {

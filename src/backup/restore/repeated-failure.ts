@@ -1,6 +1,6 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { BrokenChangeLogError, DamagedSegmentError } from '../chain/broken-chain.ts';
+import { BrokenChangeLogError, DamagedSegmentError } from '../chain/change-log-errors.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
 
 /** Tries to restore a revision, or the snapshot alone for null. Returns its name if that works. */

@@ -4,9 +4,9 @@ import type { Clock } from '../../clock/clock.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { findEntry } from '../catalogue/find.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { reportedRestoreTest } from '../snapshots/proof-status.ts';
-import { restoreTestEntry } from './prove-entry.ts';
-import { clearRestoreTestDir, restoreTestDirOf } from './proving-folder.ts';
+import { reportedRestoreTest } from '../snapshots/restore-test-status.ts';
+import { clearRestoreTestDir, restoreTestDirOf } from './restore-test-dir.ts';
+import { restoreTestEntry } from './restore-test-entry.ts';
 
 interface RestoreTestParts {
   readonly snapshots: OpenSnapshots;

@@ -1,13 +1,13 @@
 import { filter, firstValueFrom, of, timeout } from 'rxjs';
 import type { Peer } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
   isRivalOf,
   manualRestorePlan,
   servesReplaced,
 } from '../../../machines/lifecycle/second-cluster.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { requireQuorumOf } from '../../etcd/client/quorum-of.ts';
+import { requireQuorumOf } from '../../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { revisionJump } from '../../../machines/backup/past.ts';
+import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
 import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -8,12 +8,12 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
-import { requireDiskSpace } from './disk-room.ts';
-import { type ClusterPeer, readMembersOrEmpty } from './living-mates.ts';
-import { verifyRestoredDataDir } from './offline/read-restored.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
+import { requireDiskSpace } from './disk-space.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
+import { verifyRestoredDataDir } from './offline/verify-restored-data-dir.ts';
 import { RepeatedFailure } from './repeated-failure.ts';
+import { type ClusterPeer, readMembersOrEmpty } from './restore-peers.ts';
 
 export interface StagedContent {
   readonly sha256: string;

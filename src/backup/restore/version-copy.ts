@@ -10,13 +10,17 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
+import {
+  blockerToCopy,
+  lockClientsOut,
+  readmitClients,
+} from '../../etcd/membership/client-lockout.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { blockerToCopy, lockClientsOut, readmitClients } from '../../etcd/membership/shut-out.ts';
-import type { EtcdSelector } from '../../member/chosen-etcd.ts';
+import type { EtcdSelector } from '../../member/etcd-selector.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ContentCheck } from '../formats/content-check.ts';
+import { snapshotSourceOf } from '../snapshots/member-snapshot-source.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
-import { snapshotSourceOf } from '../snapshots/source-of.ts';
 import type { StoreMemory } from '../snapshots/store-memory.ts';
 import { writesAfterCopyError } from '../snapshots/take-snapshot.ts';
 import { saveSnapshot } from '../taking/save-snapshot.ts';

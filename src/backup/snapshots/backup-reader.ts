@@ -1,4 +1,7 @@
-import type { StoredRevision, WriteTimeRange } from '../../../machines/backup/chain.ts';
+import type {
+  StoredRevision,
+  WriteTimeRange,
+} from '../../../machines/backup/change-log-segments.ts';
 import { planRestore } from '../../../machines/backup/planner/plan-restore.ts';
 import type {
   ChangeRange,
@@ -13,11 +16,15 @@ import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
-import { BrokenChangeLogError } from '../chain/broken-chain.ts';
-import { listChangeLogs } from '../chain/chain-folders.ts';
-import { readChangeLog } from '../chain/read-chain.ts';
+import { BrokenChangeLogError } from '../chain/change-log-errors.ts';
+import {
+  buildChangeLog,
+  lineageDirectory,
+  type StoredChangeLog,
+} from '../chain/change-log-layout.ts';
+import { listChangeLogs } from '../chain/list-change-logs.ts';
+import { readChangeLog } from '../chain/read-change-log.ts';
 import { RunningHash } from '../chain/running-hash.ts';
-import { buildChangeLog, lineageDirectory, type StoredChangeLog } from '../chain/stored-chain.ts';
 import type { Bounds, StoredObject } from '../store/object-store.ts';
 import type { StoreView } from './open-snapshots.ts';
 

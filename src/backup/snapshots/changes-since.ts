@@ -1,6 +1,5 @@
-import type { StoredRevision } from '../../../machines/backup/chain.ts';
-import type { History } from '../../../machines/backup/lived.ts';
-import { isBefore, type PointInTime } from '../../../machines/backup/moment.ts';
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { History } from '../../../machines/backup/histories.ts';
 import { changesAfter, type Gap } from '../../../machines/backup/planner/changes.ts';
 import { newestIn } from '../../../machines/backup/planner/runs.ts';
 import {
@@ -9,6 +8,7 @@ import {
   minLogs,
   windowSizes,
 } from '../../../machines/backup/planner/view.ts';
+import { isBefore, type PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';

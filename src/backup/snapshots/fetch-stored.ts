@@ -1,6 +1,6 @@
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { ByteCounter } from '../formats/byte-counter.ts';
 import { corruptError } from '../formats/format-errors.ts';
-import { ByteCounter } from '../formats/passing-bytes.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import type { Bounds } from '../store/object-store.ts';
 import { type FetchRequest, readStored } from './fetch-snapshot.ts';

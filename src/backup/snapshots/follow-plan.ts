@@ -8,7 +8,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName, restorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../catalogue/find.ts';
-import { BrokenChangeLogError, DamagedSegmentError } from '../chain/broken-chain.ts';
+import { BrokenChangeLogError, DamagedSegmentError } from '../chain/change-log-errors.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 
 /** A request to the restore planner. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { readKeysAt } from '../../etcd/data-dir/database-keys.ts';
-import { contentBytesOf, requireSpaceForFile } from '../restore/disk-room.ts';
+import { contentBytesOf, requireSpaceForFile } from '../restore/disk-space.ts';
 import type { Bounds } from '../store/object-store.ts';
 import type { BackupReader } from './backup-reader.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';

@@ -1,9 +1,9 @@
 import type { Candidates, SkippedSnapshot } from '../../../machines/backup/candidates.ts';
-import { revisionJump } from '../../../machines/backup/past.ts';
 import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
 import type { SnapshotEntry, UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
 import type { StoreReading } from '../../../machines/backup/snapshot-facts.ts';
 import { isOwnData } from '../../../machines/backup/snapshot-id.ts';
+import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

@@ -1,17 +1,17 @@
-import { newestIfCurrent, storedLineageState } from '../../../machines/backup/past.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import { type E2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { newestIfCurrent, storedLineageState } from '../../../machines/backup/stored-lineage.ts';
 import { votersKeyOf } from '../../../machines/quorum.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import type { SnapshotRequest } from '../../runtime/host.ts';
-import type { ContinuousBackup } from '../change-log/change-keeper.ts';
-import { findLogToContinue } from '../change-log/continue-behind.ts';
-import { PreSnapshotLister } from './list-to-take.ts';
+import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
+import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
+import { PreSnapshotLister } from './pre-snapshot-lister.ts';
 import type { StoreMemory } from './store-memory.ts';
-import { type TakeRequest, takeAndUploadSnapshot } from './take-into.ts';
+import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
 
 /** How often a snapshot gets a hash of all live keys. Also the pause after etcd returned none. */
 const hashEveryMs = 3_600_000;

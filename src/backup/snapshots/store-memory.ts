@@ -1,10 +1,10 @@
-import { revisionsOf } from '../../../machines/backup/past.ts';
+import { revisionsOf } from '../../../machines/backup/stored-lineage.ts';
 import { deadline } from '../../clock/deadline.ts';
-import type { MarkerLocation, SeenSnapshot } from '../../disk/machine-mark.ts';
+import type { MarkerLocation, SeenSnapshot } from '../../disk/machine-marker.ts';
 import { textOf } from '../../errors/e2d-error.ts';
-import { markStore } from '../catalogue/store-mark.ts';
+import { markStore } from '../catalogue/store-marker.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
-import { readKnownStore, rememberNewest } from './recognise-store.ts';
+import { readKnownStore, rememberNewest } from './store-identity.ts';
 
 /** A rebuild can do without the backup store, so it waits no longer than this for the listing. */
 const listTimeoutMs = 15_000;

@@ -1,7 +1,6 @@
 import { defectOf, reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
-import { storedLineageState } from '../../../machines/backup/past.ts';
-import { type RollBack, recentRollBack } from '../../../machines/backup/roll-back.ts';
+import { type RollBack, recentRollBack } from '../../../machines/backup/rollbacks.ts';
 import {
   type E2dEntry,
   latestHistory,
@@ -9,17 +8,18 @@ import {
   takenAtMs,
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { pollUntilAborted } from '../../clock/keep-looking.ts';
 import { pause } from '../../clock/pause.ts';
+import { pollUntilAborted } from '../../clock/polling.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { SnapshotArrivalWatch } from './arrivals.ts';
-import { ChangeLogTracker, type ChangesEnd } from './chain-watch.ts';
+import { ChangeLogTracker, type ChangesEnd } from './change-log-tracker.ts';
 import type { StoreView } from './open-snapshots.ts';
-import { failedRestoreTestWarning, restoreTestStatus } from './proof-status.ts';
+import { failedRestoreTestWarning, restoreTestStatus } from './restore-test-status.ts';
+import { SnapshotArrivalWatch } from './snapshot-arrival-watch.ts';
 
 /** The delay before a node first reads the backup store. */
 const firstCheckDelayMs = 2_000;

@@ -1,9 +1,9 @@
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { firstWithQuorum } from '../../etcd/client/quorum-of.ts';
+import { firstWithQuorum } from '../../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { requireBackupStore } from './store-of.ts';
+import { requireBackupStore } from './require-backup-store.ts';
 
 /**
  * Takes a snapshot from the first endpoint that has quorum. Throws `E2D_DATA_AT_STAKE` if the

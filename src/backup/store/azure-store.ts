@@ -11,9 +11,9 @@ import {
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
+import type { ObjectResponse } from './resumable-download.ts';
 import type { StoreSettings } from './store-settings.ts';
 import type { CloudLocation } from './store-url.ts';
-import type { ObjectResponse } from './whole-object.ts';
 
 /** The default host suffix, for an account name without a domain. */
 const defaultHostSuffix = 'blob.core.windows.net';

@@ -11,6 +11,7 @@ import type {
   StoredObject,
 } from './object-store.ts';
 import { abortable, type Part, splitIntoParts } from './parts.ts';
+import { type ObjectResponse, resumableDownload } from './resumable-download.ts';
 import { untilAborted, withRetries } from './retry.ts';
 import { TrackedBody } from './source.ts';
 import {
@@ -20,7 +21,6 @@ import {
   storeError,
 } from './store-error.ts';
 import type { CloudLocation } from './store-url.ts';
-import { type ObjectResponse, resumableDownload } from './whole-object.ts';
 
 /** The timeout for the response to one request. Streaming an object's body may take longer. */
 const responseTimeoutMs = 60_000;

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 import { Readable } from 'node:stream';
-import { fileStoreError } from './file-fault.ts';
+import { fileStoreError } from './file-store-error.ts';
 import { type OpenFile, open } from './limited-files.ts';
 import type { Bounds } from './object-store.ts';
 import { type StoreErrorDetails, storeError } from './store-error.ts';

@@ -1,5 +1,5 @@
 import { dirname, resolve } from 'node:path';
-import { codeOf, fileStoreError, syncDirectory } from './file-fault.ts';
+import { codeOf, fileStoreError, syncDirectory } from './file-store-error.ts';
 import { mkdir, stat } from './limited-files.ts';
 import { storeError } from './store-error.ts';
 

@@ -1,9 +1,9 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { fileStoreError, mayPass, syncDirectory } from './file-fault.ts';
 import { isKeyPart, keyParts } from './file-key.ts';
 import { readRegularFile } from './file-reading.ts';
 import { type FileRoot, fileUrlOf, findFileRoot } from './file-root.ts';
+import { fileStoreError, mayPass, syncDirectory } from './file-store-error.ts';
 import {
   type FoundFile,
   filesUnder,

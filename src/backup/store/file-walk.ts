@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
-import { codeOf, isForbidden } from './file-fault.ts';
 import { isKeyPart, TEMPORARY_PREFIX } from './file-key.ts';
+import { codeOf, isForbidden } from './file-store-error.ts';
 import { lstat, readdir, rmdir, unlink } from './limited-files.ts';
 
 export interface FoundFile {

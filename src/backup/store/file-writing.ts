@@ -3,9 +3,9 @@ import { basename, dirname, join } from 'node:path';
 import { corruptError } from '../formats/format-errors.ts';
 import { writeAll } from '../formats/private-file.ts';
 import { Checksum } from './checksum.ts';
-import { codeOf, syncDirectory } from './file-fault.ts';
 import { TEMPORARY_PREFIX } from './file-key.ts';
 import { FileReadBack, type ReadBackResult } from './file-reread.ts';
+import { codeOf, syncDirectory } from './file-store-error.ts';
 import { ignoreMissing } from './file-walk.ts';
 import {
   chown,

@@ -11,8 +11,8 @@ import {
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
 import type { Part } from './parts.ts';
+import type { ObjectResponse } from './resumable-download.ts';
 import type { CloudLocation } from './store-url.ts';
-import type { ObjectResponse } from './whole-object.ts';
 
 const scopes = 'https://www.googleapis.com/auth/devstorage.read_write';
 const credentialsRemedy =

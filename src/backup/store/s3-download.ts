@@ -1,10 +1,10 @@
 import { Readable } from 'node:stream';
 import type { GetObjectCommandOutput } from '@aws-sdk/client-s3';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { type ObjectResponse, resumableDownload } from './resumable-download.ts';
 import type { S3Bucket } from './s3-bucket.ts';
 import { failureOf, s3Error } from './s3-errors.ts';
 import { storeError } from './store-error.ts';
-import { type ObjectResponse, resumableDownload } from './whole-object.ts';
 
 export interface Download {
   readonly bucket: S3Bucket;

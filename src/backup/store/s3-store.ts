@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { changeLogDirectory } from '../../../machines/backup/chain.ts';
+import { changeLogDirectory } from '../../../machines/backup/change-log-segments.ts';
 import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { listPages, type PageRequest } from './list-pages.ts';
 import type {

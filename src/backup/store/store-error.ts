@@ -1,5 +1,5 @@
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { sanitize, truncateText } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/sanitize.ts';
 
 /** The kinds of backup store problem. Each has its own error code. */
 export type StoreProblem =

@@ -1,6 +1,6 @@
 import { normalize } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { truncateText } from '../../errors/shown.ts';
+import { truncateText } from '../../errors/sanitize.ts';
 
 /** A directory, or the original e2d's single snapshot file. */
 export interface FileLocation {

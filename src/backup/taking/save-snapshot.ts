@@ -1,6 +1,6 @@
-import { ordinalAfter, type StoredLineageState } from '../../../machines/backup/past.ts';
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { ordinalAfter, type StoredLineageState } from '../../../machines/backup/stored-lineage.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
 import type { E2dError } from '../../errors/e2d-error.ts';
@@ -12,21 +12,21 @@ import {
   type UploadMarker,
   uploadMarkerKey,
 } from '../catalogue/layout.ts';
+import { ByteCounter } from '../formats/byte-counter.ts';
 import { corruptError } from '../formats/format-errors.ts';
 import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
-import { ByteCounter } from '../formats/passing-bytes.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, OpenStore } from '../store/object-store.ts';
 import { untilAborted } from '../store/retry.ts';
 import { jsonBody, textBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
-import { withStallGuard } from './end-hold-up.ts';
 import {
   type HashKv,
   type OnProgress,
   type SnapshotSource,
   withProgress,
 } from './snapshot-source.ts';
+import { withStallGuard } from './stall-guard.ts';
 
 /** The part of a snapshot's record that comes neither from etcd nor from the data. */
 export type SnapshotDescription = Pick<

@@ -6,8 +6,8 @@ import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import { Checksum } from '../store/checksum.ts';
 import { FileReadBack } from '../store/file-reread.ts';
-import { type StallGuardOptions, withStallGuard } from './end-hold-up.ts';
 import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
+import { type StallGuardOptions, withStallGuard } from './stall-guard.ts';
 
 export interface SaveToFileOptions {
   readonly source: SnapshotSource;

@@ -10,7 +10,7 @@ import {
 } from '../../../machines/certificates/progress.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { pollUntilAborted } from '../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../clock/polling.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { Rotation, RotationReport } from '../../etcd/pki/rotation.ts';
@@ -21,7 +21,7 @@ import {
 } from '../../etcd/pki/rotation-register.ts';
 import type { Log } from '../../log/create-log.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
-import { applyRotationStep } from './do-rotation-work.ts';
+import { applyRotationStep } from './apply-rotation-step.ts';
 import { disk, type FileAccess, type NodeFiles, readCertificateFacts } from './node-files.ts';
 import { readProgress } from './read-progress.ts';
 

@@ -1,9 +1,12 @@
 import { endpointTls } from '../../certificates/tls.ts';
 import { realHostEnvironment } from '../../config/host-environment.ts';
-import { sanitizeLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/sanitize.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { type ClusterObservation, probeCluster } from '../../etcd/membership/hand-over.ts';
+import {
+  type ClusterObservation,
+  probeCluster,
+} from '../../etcd/membership/transfer-leadership.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';

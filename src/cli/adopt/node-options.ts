@@ -1,11 +1,11 @@
 import { dirname, join } from 'node:path';
 import type { Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
 import { hostPort, isUnspecified } from '../../config/address.ts';
 import type { OptionName } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { shellQuote } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/sanitize.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import { hostOf } from '../../runtime/host-of.ts';

@@ -1,9 +1,9 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
-import { createFindings } from '../../config/given.ts';
+import { chooseConfigFile, defaultConfigFile } from '../../config/choose-config-file.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { chooseConfigFile, defaultConfigFile } from '../../config/own-file.ts';
+import { createFindings } from '../../config/raw-values.ts';
 import { fromVariables } from '../../config/variables.ts';
 import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import type { Credentials } from '../../etcd/process/proc.ts';

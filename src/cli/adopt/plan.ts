@@ -2,15 +2,15 @@ import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { badConfig } from '../../config/bad-config.ts';
+import { nodeSelectorOptions } from '../../config/choose-config-file.ts';
 import { fromFile } from '../../config/config-file.ts';
-import { createFindings } from '../../config/given.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import { loadConfig } from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { findOption, type OptionName, optionOf } from '../../config/options.ts';
-import { nodeSelectorOptions } from '../../config/own-file.ts';
+import { createFindings } from '../../config/raw-values.ts';
 import { fromVariables } from '../../config/variables.ts';
-import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { flagValue } from '../../etcd/process/adopt.ts';
 import {
   type Credentials,

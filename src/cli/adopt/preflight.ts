@@ -1,7 +1,7 @@
 import { tmpdir } from 'node:os';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
 import { asWarning, blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
-import { minorOf } from '../../../machines/versions/fit.ts';
+import { minorOf } from '../../../machines/versions/version-conflicts.ts';
 import { isPermanentProblem, tlsProblems } from '../../certificates/check-tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

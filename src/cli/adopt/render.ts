@@ -1,7 +1,7 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { options as known, type OptionName, optionOf } from '../../config/options.ts';
-import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
+import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
 import { countOf } from '../output/amounts.ts';
 import { startCommand } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';

@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { readCommandLine } from '../../etcd/process/proc.ts';
 import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';

@@ -9,12 +9,12 @@ import { pause } from '../../clock/pause.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { ensureDataDir } from '../../etcd/data-dir/ensure-data-dir.ts';
-import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
 import {
   acquireLock,
   type MembershipLock,
   releaseLock,
 } from '../../etcd/membership/membership-lock.ts';
+import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
 import { pidOfEtcdOn } from '../../etcd/process/adopt.ts';
 import { EtcdLog } from '../../etcd/process/etcd-log.ts';
 import { pidFilePath, writePidFile } from '../../etcd/process/pid-file.ts';
@@ -23,7 +23,7 @@ import { nullIfMissing } from '../../files/missing.ts';
 import {
   restartLockTtlSeconds,
   restartLockUnavailable,
-} from '../../rolling-restart/restart-turn.ts';
+} from '../../rolling-restart/restart-lock.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
 import { propertyOf, systemctl } from '../systemd/systemctl.ts';

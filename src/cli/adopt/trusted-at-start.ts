@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { uptime } from 'node:os';
-import { readTrustedCas, type TrustedCas } from '../../certificates/trusted-authorities.ts';
+import { readTrustedCas, type TrustedCas } from '../../certificates/trusted-cas.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import type { ProcessIdentity } from '../../etcd/process/proc.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';

@@ -3,7 +3,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { realHostEnvironment } from '../../config/host-environment.ts';
 import type { addresses } from '../../config/kinds.ts';
 import { loadValues } from '../../config/load-config.ts';
-import { shellQuote } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/sanitize.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -11,12 +11,12 @@ import { countOf, formatSize } from '../output/amounts.ts';
 import { helpOf, isOn, ownFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { certificateProblems } from './certificate-flags.ts';
+import { segmentBudget } from './collect-segments.ts';
 import { localPart } from './local-part.ts';
 import { withSegments } from './node-part.ts';
 import { withPeers } from './peer-parts.ts';
 import { remotePart } from './remote-part.ts';
 import { nodeLines, nodeRecord } from './summary.ts';
-import { segmentBudget } from './take-segments.ts';
 import { encodeBundle, refuseExistingPath, writeBundle } from './write-bundle.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
-import { headline } from '../status/cluster-words.ts';
-import { takeSegments } from './take-segments.ts';
+import { headline } from '../status/describe-cluster.ts';
+import { takeSegments } from './collect-segments.ts';
 
 /** One node's part of a bundle, before its event log is read. */
 export interface NodePart extends Omit<BundleNode, 'headline' | 'status' | 'segments'> {

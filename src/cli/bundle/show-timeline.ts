@@ -1,5 +1,5 @@
 import { formatDuration } from '../../config/durations.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';

@@ -1,4 +1,4 @@
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { countOf } from '../output/amounts.ts';
 

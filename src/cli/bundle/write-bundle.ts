@@ -6,7 +6,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 import {
   type BundleHeader,
   type BundleNode,
@@ -14,7 +14,7 @@ import {
   bundleLimits,
   bundleVersion,
 } from '../../inspect-page/page/bundle-format.ts';
-import { describeSystemError } from '../../journal/system-failure.ts';
+import { describeSystemError } from '../../journal/system-error.ts';
 
 /** Returns the uncompressed bytes of a bundle. */
 export function encodeBundle(

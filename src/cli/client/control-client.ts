@@ -4,7 +4,7 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { defaultControlPort } from '../../config/control-config.ts';
-import { toWireRequest } from '../../control/order-to-send.ts';
+import { toWireRequest } from '../../control/wire-request.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
@@ -159,7 +159,7 @@ async function exitedError(
   cause: NodeJS.ErrnoException,
 ): Promise<E2dError | null> {
   if (cause.code !== 'ENOENT') return null;
-  const { readLastEnd } = await import('../../node/last-end.ts');
+  const { readLastEnd } = await import('../../node/last-exit.ts');
   const end = await readLastEnd(dirname(socketPath));
   if (end === null) return null;
   const { at, problem } = end;

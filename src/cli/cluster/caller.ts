@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import type { HostEnvironment } from '../../config/host-environment.ts';
-import { sanitize, truncateText } from '../../errors/shown.ts';
+import { sanitize, truncateText } from '../../errors/sanitize.ts';
 
 /** Identifies the caller as `ann@db1`. Under sudo, it names the original user instead of root. */
 export function callerOf({ env, userName }: HostEnvironment): string {

@@ -6,7 +6,7 @@ import type { LaunchPlan } from '../../runtime/host.ts';
 import { controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Terminal } from '../output/terminal.ts';
-import type { QuorumConnection } from './through-quorum.ts';
+import type { QuorumConnection } from './cluster-session.ts';
 
 const answerSchema = z.object({
   findings: z

@@ -11,12 +11,12 @@ import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
-import { describeLargestPrefixes } from '../../defrag/database-news.ts';
+import { describeLargestPrefixes } from '../../defrag/database-log-events.ts';
 import { defragment, measureDatabases, preflightDefragmentation } from '../../defrag/defragment.ts';
 import { largestPrefixes } from '../../defrag/largest-prefixes.ts';
 import { describeDefragBlocker } from '../../defrag/report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
@@ -25,8 +25,8 @@ import { confirmUnlessYes } from '../output/confirm.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
-import { selectMember } from './member-meant.ts';
-import { type ClusterCall, inCluster, type QuorumConnection } from './through-quorum.ts';
+import { type ClusterCall, inCluster, type QuorumConnection } from './cluster-session.ts';
+import { selectMember } from './select-member.ts';
 
 /** What `--json` prints. */
 interface DefragmentationReport {

@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { z } from 'zod';
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import type { Invocation } from '../command.ts';
-import { requestSettingsChange } from './order-settings.ts';
+import { inCluster } from './cluster-session.ts';
+import { requestSettingsChange } from './request-settings-change.ts';
 import { flagChange } from './set-settings.ts';
 import { refuseBlockedSize, setSize } from './set-size.ts';
-import { inCluster } from './through-quorum.ts';
 
 const documentSchema = z.strictObject({
   size: z.literal([1, 3, 5, 7]),

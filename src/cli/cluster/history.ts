@@ -1,9 +1,9 @@
-import { sanitize } from '../../errors/shown.ts';
-import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { describeRequest } from './order-in-words.ts';
-import { inCluster } from './through-quorum.ts';
+import { inCluster } from './cluster-session.ts';
+import { describeRequest } from './describe-request.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds, known: { report } }) => {

@@ -1,13 +1,17 @@
 import { checkHazards } from '../../../machines/preflight/versions.ts';
-import { sanitize } from '../../errors/shown.ts';
-import { blockerToCopy } from '../../etcd/membership/shut-out.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { blockerToCopy } from '../../etcd/membership/client-lockout.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { NoVersionPath } from '../../rolling-restart/plan-version.ts';
 import { versionRefused } from '../../rolling-restart/version-refused.ts';
 import { isOn } from '../own-flags.ts';
-import { confirmLineage, executeRestore, throwIfNodeWouldRefuse } from '../restore/carry-out.ts';
+import {
+  confirmLineage,
+  executeRestore,
+  throwIfNodeWouldRefuse,
+} from '../restore/submit-request.ts';
 import { checkNode } from './check-node.ts';
-import { type ClusterCall } from './through-quorum.ts';
+import { type ClusterCall } from './cluster-session.ts';
 
 /**
  * Copies all keys into a new cluster, for a version that etcd cannot migrate to in place. The nodes

@@ -2,7 +2,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../../etcd/client/endpoint.ts';
 import { lockKey } from '../../etcd/membership/keys.ts';
 import { parseHolder } from '../../etcd/membership/membership-lock.ts';
@@ -15,7 +15,7 @@ import type { Invocation } from '../command.ts';
 import { formatAge } from '../output/amounts.ts';
 import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
-import { inCluster } from './through-quorum.ts';
+import { inCluster } from './cluster-session.ts';
 
 /** The membership lock is held for at most a minute. */
 const waitMs = { atMost: 90_000, betweenLooks: 500 };

@@ -1,15 +1,15 @@
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { probeCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { selectMember } from './member-meant.ts';
-import { requestSettingsChange } from './order-settings.ts';
+import { inCluster, type QuorumConnection } from './cluster-session.ts';
+import { requestSettingsChange } from './request-settings-change.ts';
 import { withRestarts } from './restarts.ts';
-import { inCluster, type QuorumConnection } from './through-quorum.ts';
+import { selectMember } from './select-member.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { args } = invocation;

@@ -1,6 +1,6 @@
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { leaderStatus, memberName, votersOf } from '../../../machines/quorum.ts';
 import {
@@ -12,12 +12,12 @@ import type { RestartReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
-import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { type ClusterCall, type QuorumConnection } from './cluster-session.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
-import { type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function describeRestarts(

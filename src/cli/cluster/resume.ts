@@ -1,8 +1,8 @@
 import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { endPause } from '../../etcd/membership/pause.ts';
 import type { Invocation } from '../command.ts';
-import { inCluster } from './through-quorum.ts';
+import { inCluster } from './cluster-session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds }) => {

@@ -1,4 +1,4 @@
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import {
   lastRequestedSettings,
   sortFlags,
@@ -7,13 +7,13 @@ import { refuseQuota, refuseSettings } from '../../../machines/rolling-restart/r
 import { badConfig } from '../../config/bad-config.ts';
 import { defaultFlags } from '../../etcd/flags/default-flags.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
-import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { type Change } from './order-settings.ts';
+import { type ClusterCall, type QuorumConnection } from './cluster-session.ts';
+import { type Change } from './request-settings-change.ts';
 import { describeEtcdFlags } from './restarts.ts';
-import { type ClusterCall, type QuorumConnection } from './through-quorum.ts';
 
 type Flags = EtcdSettings['flags'];
 

@@ -1,4 +1,4 @@
-import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/desired-state.ts';
 import type { ClusterRecord, Member } from '../../../machines/facts.ts';
 import { planSize, type SizePlan, type SizeStep } from '../../../machines/membership/plan-size.ts';
 import { desiredSizeOf } from '../../../machines/membership/size.ts';
@@ -8,21 +8,21 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { probeCluster } from '../../etcd/membership/hand-over.ts';
-import { readClusterRequests, requestResize } from '../../etcd/membership/member-orders.ts';
+import { readClusterRequests, requestResize } from '../../etcd/membership/cluster-requests.ts';
+import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
+import { type Bounds, type ClusterCall, type QuorumConnection } from './cluster-session.ts';
+import { describeActiveRequests } from './describe-request.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';
-import { describeActiveRequests } from './order-in-words.ts';
-import { standingBy } from './standing-by.ts';
-import { type Bounds, type ClusterCall, type QuorumConnection } from './through-quorum.ts';
+import { standingBy } from './standby-nodes.ts';
 
 /** Requests a cluster size: shows the steps, asks for confirmation, and waits with `--wait`. */
 export async function setSize(size: number, call: ClusterCall): Promise<void> {

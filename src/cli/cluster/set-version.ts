@@ -1,10 +1,10 @@
-import { minorOf, stepBetween } from '../../../machines/versions/fit.ts';
-import { versionPathBetween } from '../../../machines/versions/way.ts';
+import { minorOf, stepBetween } from '../../../machines/versions/version-conflicts.ts';
+import { versionPathBetween } from '../../../machines/versions/version-path.ts';
 import { cacheDirOf } from '../../etcd/binaries/cache.ts';
 import { changeToVersion, newestOf, planVersion } from '../../rolling-restart/plan-version.ts';
+import { type ClusterCall } from './cluster-session.ts';
 import { moveKeys } from './move-keys.ts';
-import { type Change, requestSettingsChange } from './order-settings.ts';
-import { type ClusterCall } from './through-quorum.ts';
+import { type Change, requestSettingsChange } from './request-settings-change.ts';
 
 /**
  * Requests an etcd version for every member. Flag changes go into the same request, because they

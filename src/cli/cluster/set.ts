@@ -1,11 +1,11 @@
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag, refuseBadFlags, usageError } from '../own-flags.ts';
-import { requestSettingsChange } from './order-settings.ts';
+import { inCluster } from './cluster-session.ts';
+import { requestSettingsChange } from './request-settings-change.ts';
 import { flagChange } from './set-settings.ts';
 import { refuseBlockedSize, setSize } from './set-size.ts';
 import { setVersion } from './set-version.ts';
-import { inCluster } from './through-quorum.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);

@@ -1,19 +1,19 @@
-import type { EtcdSettings } from '../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import {
   type RecordWithRequests,
   readClusterRequests,
-} from '../../etcd/membership/member-orders.ts';
+} from '../../etcd/membership/cluster-requests.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';
-import { describeRequest } from './order-in-words.ts';
-import { inCluster } from './through-quorum.ts';
+import { inCluster } from './cluster-session.ts';
+import { describeRequest } from './describe-request.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd: own, bounds, known }) => {

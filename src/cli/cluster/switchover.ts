@@ -6,13 +6,13 @@ import {
 import { memberName } from '../../../machines/quorum.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import {
   type EtcdCluster,
   handOver,
   type LeadershipTransferResult,
   probeCluster,
-} from '../../etcd/membership/hand-over.ts';
+} from '../../etcd/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import { isOn, ownFlag } from '../own-flags.ts';

@@ -1,6 +1,5 @@
 import { systemClock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';
-import { createFindings } from '../../config/given.ts';
 import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
 import {
   type CommandLine,
@@ -9,19 +8,20 @@ import {
   loggingOf,
 } from '../../config/load-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { createFindings } from '../../config/raw-values.ts';
 import { redactedConfig } from '../../config/redact.ts';
 import { fromVariables } from '../../config/variables.ts';
-import { explainDiskError } from '../../errors/disk-trouble.ts';
+import { explainDiskError } from '../../errors/disk-errors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import { NodeControl } from '../../node/control.ts';
-import { stopLeftoverEtcd } from '../../node/end-left-over.ts';
 import type { RunParts } from '../../node/run.ts';
-import { ResourceStack } from '../../runtime/owned.ts';
+import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
+import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { remedyOf } from '../present-error.ts';
-import { addNodeFlags } from '../status/lead-here.ts';
+import { addNodeFlags } from '../status/node-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 
 /** How long the process may stay alive after its work is done, if a resource was not closed. */
@@ -89,7 +89,7 @@ interface NoticeOptions {
 /** Reports the node's state to systemd. Returns null if systemd did not ask for notifications. */
 async function startSystemdNotifier(control: NodeControl, options: NoticeOptions) {
   if ((options.env['NOTIFY_SOCKET'] ?? '') === '') return null;
-  const { tellSystemd } = await import('../systemd/tell-systemd.ts');
+  const { tellSystemd } = await import('../systemd/notify-systemd.ts');
   return tellSystemd(control, { ...options, clock: systemClock });
 }
 

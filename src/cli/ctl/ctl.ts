@@ -14,7 +14,7 @@ import {
 } from '../../control-store/files/read-control.ts';
 import { addCommand, removeCommand, writeSpec } from '../../control-store/files/write-control.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';

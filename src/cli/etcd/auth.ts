@@ -7,7 +7,7 @@ import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn, refuseBadFlags, usageError } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { type EtcdAsUser, withUsersOf } from './as-e2d.ts';
+import { type EtcdAsUser, withUsersOf } from './user-admin-session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);

@@ -1,12 +1,15 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
-import { compareDataHashes, type DataVerdict } from '../../../machines/membership/judge-data.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import {
+  compareDataHashes,
+  type DataVerdict,
+} from '../../../machines/membership/compare-data-hashes.ts';
 import { knownOn } from '../../../machines/versions/hazards.ts';
 import {
   type Finding,
   knownProblemsOf,
   nearestSafeVersion,
-} from '../../../machines/versions/known.ts';
-import { sanitize } from '../../errors/shown.ts';
+} from '../../../machines/versions/known-problems.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Alarm } from '../../etcd/client/endpoint.ts';
 import { describePossibleCopies, type MemberComparison } from '../../member/compare-members.ts';
 import { countOf } from '../output/amounts.ts';

@@ -1,6 +1,6 @@
 import { compareMembers } from '../../member/compare-members.ts';
 import { newestOf } from '../../rolling-restart/plan-version.ts';
-import { inCluster } from '../cluster/through-quorum.ts';
+import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { checkReport, renderCheck } from './check-report.ts';

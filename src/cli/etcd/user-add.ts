@@ -6,8 +6,8 @@ import { defaultCommonNames } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';
-import { withUsersOf } from './as-e2d.ts';
 import { badUserError } from './issue-user.ts';
+import { withUsersOf } from './user-admin-session.ts';
 
 /**
  * Reserved user names. `backup` is reserved as in e2d's predecessor, `e2d` is e2d's own role, and

@@ -3,7 +3,7 @@ import { rules } from '../../../machines/rules.ts';
 import { publicNameOf } from '../../../machines/state-names.ts';
 import { codes } from '../../errors/codes.ts';
 import { retiredCodes } from '../../errors/retired-codes.ts';
-import { logEventMeanings } from '../../runtime/news.ts';
+import { logEventMeanings } from '../../runtime/log-events.ts';
 import {
   type Chart,
   type ChartState,
@@ -16,7 +16,7 @@ import {
   pathDescriptions,
   statusDescriptions,
   tagDescriptions,
-} from './words.ts';
+} from './descriptions.ts';
 
 const kinds = [
   'rule',

@@ -6,7 +6,7 @@ import type {
 import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
 import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
-import { describeBackup, describeSnapshots } from '../snapshot/outlook.ts';
+import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
 import { ageText } from './screen.ts';
 
 /** A wrapped paragraph, or one truncated line that consists of `head` and a dimmed `tail`. */

@@ -1,5 +1,5 @@
 import { formatDuration } from '../../config/durations.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { styled, styledLine } from '../../terminal/styled-line.ts';
 
 /** The width of the output, and whether it shows colours. */

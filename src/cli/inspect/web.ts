@@ -16,8 +16,8 @@ import { ownCharts } from '../../visualize/own-charts.ts';
 import { readPicture } from '../../visualize/pictures.ts';
 import { subjectsOf } from '../../visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { describeBackup, describeSnapshots } from '../snapshot/outlook.ts';
-import { headline } from '../status/cluster-words.ts';
+import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
+import { headline } from '../status/describe-cluster.ts';
 
 /** An incident bundle or an event log segment. */
 export interface RecordedFile {

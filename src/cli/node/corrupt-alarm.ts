@@ -1,16 +1,16 @@
 import type { Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import {
   compareDataHashes,
   type HashedMember,
   isSuspect,
-} from '../../../machines/membership/judge-data.ts';
+} from '../../../machines/membership/compare-data-hashes.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import type { ClusterObservation } from '../../etcd/membership/hand-over.ts';
+import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
 import { compareMembers } from '../../member/compare-members.ts';
-import type { Bounds, QuorumConnection } from '../cluster/through-quorum.ts';
+import type { Bounds, QuorumConnection } from '../cluster/cluster-session.ts';
 
 /**
  * Describes the consequence of replacing a member during etcd's `corrupt` alarm. Returns null if

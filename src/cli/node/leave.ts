@@ -1,4 +1,4 @@
-import type { LeavingMember } from '../../../machines/cluster-orders.ts';
+import type { LeavingMember } from '../../../machines/desired-state.ts';
 import type { Member } from '../../../machines/facts.ts';
 import { isToLeave } from '../../../machines/membership/size.ts';
 import { checkDeparture } from '../../../machines/preflight/membership.ts';
@@ -6,16 +6,19 @@ import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../mach
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
-import { type ClusterObservation, probeCluster } from '../../etcd/membership/hand-over.ts';
-import { orderDeparture, readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { orderDeparture, readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import {
+  type ClusterObservation,
+  probeCluster,
+} from '../../etcd/membership/transfer-leadership.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { callerOf } from '../cluster/caller.ts';
+import { type Bounds, type ClusterContext, inCluster } from '../cluster/cluster-session.ts';
 import { LockWatch } from '../cluster/lock-watch.ts';
-import { selectMember } from '../cluster/member-meant.ts';
 import { OperatorWatch, unmanagedMember } from '../cluster/operator-watch.ts';
-import { standingBy } from '../cluster/standing-by.ts';
-import { type Bounds, type ClusterContext, inCluster } from '../cluster/through-quorum.ts';
+import { selectMember } from '../cluster/select-member.ts';
+import { standingBy } from '../cluster/standby-nodes.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';

@@ -1,9 +1,9 @@
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
-import { orderDeparture, readClusterRequests } from '../../etcd/membership/member-orders.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { orderDeparture, readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import { callerOf } from '../cluster/caller.ts';
-import { inCluster } from '../cluster/through-quorum.ts';
+import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';
 
 export async function run(invocation: Invocation): Promise<number> {

@@ -1,4 +1,4 @@
-import { shellQuote } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { sanitizeOutput } from '../../errors/shown.ts';
+import { sanitizeOutput } from '../../errors/sanitize.ts';
 
 /** A command's output streams: results go to `out`, everything else to `err`. */
 export interface Terminal {

@@ -1,7 +1,7 @@
 import { isUnderWay, type RotationPhase } from '../../../machines/certificates/progress.ts';
-import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
-import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { type MemberProgress, progressOf } from '../../certificates/rotation/member-reports.ts';
+import type { RotationState } from '../../certificates/rotation/rotation-operations.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import { table } from '../output/table.ts';

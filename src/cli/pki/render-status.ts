@@ -2,7 +2,7 @@ import { dirname, relative, sep } from 'node:path';
 import type { Certificate } from '../../pki/read-certificates.ts';
 import { formatAge } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import type { CheckedCertificateFile } from './survey.ts';
+import type { CheckedCertificateFile } from './check-certificate-files.ts';
 
 const header = ['FILE', 'NAME', 'USAGE', 'HOSTS', 'EXPIRES', 'LEFT', 'KEY', 'SIGNED BY'];
 /** Columns to drop on a narrow terminal, least important first. */

@@ -9,7 +9,7 @@ import { profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
-import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
+import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import { findKeyFileFor, loadCa, pairIn, readText, reportWrittenCertificates } from './session.ts';
 
 /** A certificate and key to renew, and the certificate of the CA that signs it. */

@@ -1,20 +1,20 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { mayDropOldCa } from '../../../machines/certificates/next-move.ts';
+import { mayDropOldCa } from '../../../machines/certificates/next-rotation-action.ts';
 import { isUnderWay } from '../../../machines/certificates/progress.ts';
+import { readMemberReports } from '../../certificates/rotation/member-reports.ts';
 import {
   abortRotation,
   advanceRotation,
   beginRotation,
   type RotationState,
-} from '../../certificates/rotation/carry-out-rotation.ts';
-import { readMemberReports } from '../../certificates/rotation/reported-parts.ts';
+} from '../../certificates/rotation/rotation-operations.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { type Authority, type KeyPair, openAuthority } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';

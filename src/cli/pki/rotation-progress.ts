@@ -1,6 +1,6 @@
-import type { RotationState } from '../../certificates/rotation/carry-out-rotation.ts';
-import { type MemberProgress, progressOf } from '../../certificates/rotation/reported-parts.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { type MemberProgress, progressOf } from '../../certificates/rotation/member-reports.ts';
+import type { RotationState } from '../../certificates/rotation/rotation-operations.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { phaseLine, progressChanges, rotationLines } from './render-rotation.ts';
 

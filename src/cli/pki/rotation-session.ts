@@ -1,10 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { checkClientTls } from '../../certificates/check-tls.ts';
+import { issuerOf } from '../../certificates/rotation/read-progress.ts';
 import {
   type RotationState,
   readRotationState,
-} from '../../certificates/rotation/carry-out-rotation.ts';
-import { issuerOf } from '../../certificates/rotation/read-progress.ts';
+} from '../../certificates/rotation/rotation-operations.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig, TlsFiles } from '../../config/node-config.ts';
@@ -12,7 +12,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { Authority } from '../../pki/authority.ts';
 

@@ -5,10 +5,14 @@ import type { PemFile } from '../../pki/examine.ts';
 import { pkiError } from '../../pki/failure.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
-import { type SelectedCertificates, selectCertificates } from './asked-certificates.ts';
+import {
+  type CheckedCertificateFile,
+  certificateFilesIn,
+  checkCertificateFile,
+} from './check-certificate-files.ts';
 import { certificatesAsJson, renderCertificates } from './render-status.ts';
+import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import { readText } from './session.ts';
-import { type CheckedCertificateFile, certificateFilesIn, checkCertificateFile } from './survey.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal, args } = invocation;

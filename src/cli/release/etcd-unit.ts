@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { flagValueRedactor } from '../../config/redact.ts';
-import { shellQuote } from '../../errors/shown.ts';
+import { shellQuote } from '../../errors/sanitize.ts';
 
 /** How an etcd is running, so that a systemd unit can start it the same way. */
 export interface EtcdLaunch {

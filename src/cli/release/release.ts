@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { sanitizeLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/sanitize.ts';
 import { volatilePrefix } from '../../etcd/membership/keys.ts';
 import { readPidFile } from '../../etcd/process/pid-file.ts';
 import { configFileOf, serviceOf } from '../adopt/own-service.ts';

@@ -1,9 +1,9 @@
 import { readFile, rename } from 'node:fs/promises';
-import { versionConflictOfMember } from '../../../machines/versions/fit.ts';
+import { versionConflictOfMember } from '../../../machines/versions/version-conflicts.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { type EtcdCluster, probeCluster } from '../../etcd/membership/hand-over.ts';
+import { type EtcdCluster, probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import {
   disabledManifestPath,
   neverAborts,

@@ -1,4 +1,4 @@
-import { shadowChangeMessage } from '../../../machines/wishes.ts';
+import { shadowChangeMessage } from '../../../machines/shadow-changes.ts';
 import { formatDuration } from '../../config/durations.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Disagreement } from '../../journal/replay/disagreements.ts';

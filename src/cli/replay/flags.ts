@@ -1,7 +1,7 @@
 import { choice, integer, type Kind, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import { nodeSelectionFlags } from '../common-flags.ts';
-import { moment } from './moment.ts';
+import { moment } from './timeline-position.ts';
 
 /** A switch with an optional file: `--svg` or `--svg=now.svg`. */
 const svgSwitch: Kind<string> = { ...text, placeholder: null };

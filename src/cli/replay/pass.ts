@@ -3,7 +3,12 @@ import type { Divergence } from '../../journal/replay/divergence.ts';
 import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
 import { type AppliedChange, RunReplay } from '../../journal/replay/run-replay.ts';
 import type { NamedRun, Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
-import { isAfter, isReached, noSuchEntryError, type TimelinePosition } from './moment.ts';
+import {
+  isAfter,
+  isReached,
+  noSuchEntryError,
+  type TimelinePosition,
+} from './timeline-position.ts';
 
 export interface PassOptions {
   readonly from: TimelinePosition | undefined;

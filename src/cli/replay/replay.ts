@@ -8,10 +8,10 @@ import { openBundles } from '../bundle/open-bundles.ts';
 import { bundleWarnings, showTimeline } from '../bundle/show-timeline.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, isOn } from '../own-flags.ts';
-import { resolvePosition } from './moment.ts';
 import type { RunVerdict } from './pass.ts';
 import { replayProgress } from './progress.ts';
 import { type ReplayRequest, readRequest } from './request.ts';
+import { resolvePosition } from './timeline-position.ts';
 import { verdictLines } from './verdict.ts';
 import { showView, type ViewContext } from './views.ts';
 

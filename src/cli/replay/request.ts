@@ -5,7 +5,7 @@ import type { Invocation } from '../command.ts';
 import { subjectNamed } from '../inspect/picture.ts';
 import { helpOf, isOn } from '../own-flags.ts';
 import { replayFlags } from './flags.ts';
-import type { PositionSpec } from './moment.ts';
+import type { PositionSpec } from './timeline-position.ts';
 import { readChanges } from './what-if.ts';
 
 /** The validated arguments of `e2d replay`. */

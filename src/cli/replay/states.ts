@@ -1,7 +1,7 @@
 import { largest } from '../../../machines/largest.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
+import { eventName } from '../../journal/replay/describe-event.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
-import { eventName } from '../../journal/replay/event-words.ts';
 import { changeOf } from '../../journal/replay/state-paths.ts';
 import type { NamedRun, TimelineEntry } from '../../journal/replay/timeline.ts';
 

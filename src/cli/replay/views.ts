@@ -13,13 +13,13 @@ import {
   isFromObserveMode,
   notObserveLogError,
 } from './disagreements.ts';
-import { resolvePosition, type TimelinePosition } from './moment.ts';
 import { chunked } from './output.ts';
 import { type PassOptions, type RunVerdict, replayTimeline } from './pass.ts';
 import { lastChangedChart, pictureAt, refuseSeveralNodes, writePicture } from './picture.ts';
 import type { ReplayProgress } from './progress.ts';
 import type { View } from './request.ts';
 import { isTransition, killedLine, stateLines, stateRecord } from './states.ts';
+import { resolvePosition, type TimelinePosition } from './timeline-position.ts';
 import { verdictLines, verdictRecord } from './verdict.ts';
 import { differenceRecord, renderDifference } from './what-if.ts';
 import { whyLines, whyRecord } from './why.ts';

@@ -1,7 +1,7 @@
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
+import { describeEvent } from '../../journal/replay/describe-event.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
-import { describeEvent } from '../../journal/replay/event-words.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
 import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
 import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';

@@ -1,7 +1,7 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize, shellQuote } from '../../errors/shown.ts';
+import { sanitize, shellQuote } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import type { NodeDirs, NodeFiles } from './node-files.ts';
 

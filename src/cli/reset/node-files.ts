@@ -5,15 +5,15 @@ import type { NodeRecords } from '../../../machines/lifecycle/reset.ts';
 import { formatUrl } from '../../config/address.ts';
 import type { OptionValues } from '../../config/options.ts';
 import type { Paths } from '../../config/paths.ts';
-import { markersOfNode } from '../../disk/machine-mark.ts';
-import { markerDirectories, withServiceDirectories } from '../../disk/mark-folders.ts';
+import { markersOfNode } from '../../disk/machine-marker.ts';
+import { markerDirectories, withServiceDirectories } from '../../disk/marker-directories.ts';
 import { findMissingDiskByMarkers } from '../../disk/missing-disk.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { identityPath, readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 
 /**
  * The files in the state directory, besides the identity, that influence the next start. They are

@@ -1,7 +1,7 @@
 import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { type LocalAccessConfig, loadLocalAccessConfig } from '../../config/load-config.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { assertOwnDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { moveAside } from '../../etcd/data-dir/move-aside.ts';
 import { acquireStateLock, isStateLockHeld } from '../../etcd/data-dir/state-lock.ts';

@@ -3,7 +3,7 @@ import { option } from '../../config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Command } from '../command.ts';
 import { decryptionKeyFlags, nodeSelectionFlags, store, timeout, tls } from '../common-flags.ts';
-import { pointInTimeFlags } from '../snapshot/moment-flags.ts';
+import { pointInTimeFlags } from '../snapshot/point-in-time-flags.ts';
 
 const requestFlags = {
   yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
-import { dataFingerprintOf } from '../../etcd/data-dir/data-stamp.ts';
+import { dataFingerprintOf } from '../../etcd/data-dir/data-fingerprint.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
 
 /**

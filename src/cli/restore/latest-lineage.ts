@@ -1,6 +1,6 @@
 import { lineagesSince } from '../../../machines/backup/lineages.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 
 /**

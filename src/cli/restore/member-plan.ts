@@ -1,5 +1,5 @@
 import type { Identity } from '../../../machines/facts.ts';
-import type { NamedMember } from '../../backup/restore/plan-by-hand.ts';
+import type { NamedMember } from '../../backup/restore/manual-restore-plan.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { countOf } from '../output/amounts.ts';

@@ -9,14 +9,14 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { restoreSpaceForEntry } from '../../backup/restore/disk-room.ts';
+import { restoreSpaceForEntry } from '../../backup/restore/disk-space.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { fetchRestoreBlocker, nodeOf } from './carry-out.ts';
-import { settledRestoreBlocker } from './settled-obstacle.ts';
+import { settledRestoreBlocker } from './settled-restore-blocker.ts';
+import { fetchRestoreBlocker, nodeOf } from './submit-request.ts';
 
 interface RestoreIntent {
   readonly order: OperatorRestoreRequest;

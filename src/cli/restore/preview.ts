@@ -2,7 +2,7 @@ import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -11,7 +11,7 @@ import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { linesOf, testOutcomeNames } from '../snapshot/render.ts';
 import { damageLines } from './damaged-data.ts';
-import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
+import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { formatRevisionRange } from './receipt.ts';
 
 export interface PreviewParts {

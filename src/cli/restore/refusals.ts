@@ -1,4 +1,4 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 

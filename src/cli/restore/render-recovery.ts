@@ -1,4 +1,4 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import type {
   RankedSource,

@@ -1,5 +1,9 @@
-import { joinWithAnd } from '../../../machines/in-series.ts';
-import type { FetchedRestore, LocalState, ManualRestore } from '../../backup/restore/by-hand.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import type {
+  FetchedRestore,
+  LocalState,
+  ManualRestore,
+} from '../../backup/restore/manual-restore.ts';
 import type { ManualRestoreReceipt } from '../../backup/restore/receipt.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { howToStart } from '../../errors/how-to-start.ts';

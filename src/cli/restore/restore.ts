@@ -1,7 +1,7 @@
 import { currentLineage } from '../../../machines/backup/lineages.ts';
-import { revisionReached } from '../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
+import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
@@ -10,20 +10,12 @@ import { askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { readBackup, restoreTargetFor } from '../snapshot/past.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
-import { callOff } from './call-off.ts';
-import { confirmLineage, executeRestore, nodeOf } from './carry-out.ts';
-import {
-  newestListedRevision,
-  pinnedTo,
-  previewPlan,
-  requestOf,
-  warnOfLaterChanges,
-} from './chosen-moment.ts';
+import { callOff } from './cancel-restore.ts';
 import { damagedDataRevision, lastDamagedRevision } from './damaged-data.ts';
-import { peerDataBlocker, unreachableVoters } from './data-at-stake.ts';
 import { latestLineage } from './latest-lineage.ts';
+import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
 import {
   discardedRangeOf,
@@ -33,6 +25,14 @@ import {
   renderRollback,
 } from './preview.ts';
 import { type RestoreMode, refused, restoreModeOf } from './refusals.ts';
+import {
+  newestListedRevision,
+  pinnedTo,
+  previewPlan,
+  requestOf,
+  warnOfLaterChanges,
+} from './restore-point.ts';
+import { confirmLineage, executeRestore, nodeOf } from './submit-request.ts';
 
 interface RestoreTarget extends Omit<PreviewParts, 'nowMs'> {
   readonly mode: RestoreMode;

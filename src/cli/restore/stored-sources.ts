@@ -1,7 +1,7 @@
 import { candidatesFor } from '../../../machines/backup/candidates.ts';
-import { revisionReached } from '../../../machines/backup/past.ts';
 import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
@@ -18,11 +18,11 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { readBackup, restoreTargetFor } from '../snapshot/past.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
-import { newestListedRevision, previewPlan, warnOfLaterChanges } from './chosen-moment.ts';
 import { type LatestLineage, latestLineage } from './latest-lineage.ts';
 import { backupSource } from './preflight.ts';
+import { newestListedRevision, previewPlan, warnOfLaterChanges } from './restore-point.ts';
 
 /** The stored snapshots as recovery sources. Unusable ones include the reason. */
 export interface StoredSources {

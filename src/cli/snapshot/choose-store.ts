@@ -7,7 +7,7 @@ import { findOption, type OptionName, type OptionValues } from '../../config/opt
 import { snapshotConfigOf } from '../../config/snapshot-config.ts';
 import { type StoreReport, sdkEndpointOf } from '../../config/store-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { askStore } from '../client/ask-store.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';

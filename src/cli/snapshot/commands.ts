@@ -12,7 +12,7 @@ import {
   store,
   tls,
 } from '../common-flags.ts';
-import { pointInTime, pointInTimeFlags, time } from './moment-flags.ts';
+import { pointInTime, pointInTimeFlags, time } from './point-in-time-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -333,6 +333,6 @@ export const snapshotCommands: readonly Command[] = [
         line: 'e2d snapshot restore ./etcd.db --data-dir /var/lib/etcd --yes',
       },
     ],
-    load: () => import('../restore/by-hand.ts'),
+    load: () => import('../restore/manual-restore.ts'),
   },
 ];

@@ -1,15 +1,15 @@
-import type { StoredEvent } from '../../../machines/backup/chain.ts';
-import type { PointInTime } from '../../../machines/backup/moment.ts';
+import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { keysAt } from '../../backup/snapshots/keys-at.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, usageError } from '../own-flags.ts';
-import { pointInTime } from './moment-flags.ts';
-import { toPointInTime } from './moment-of.ts';
-import { type BackupHistory, queryFor, withBackupHistory } from './past.ts';
+import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
+import { toPointInTime } from './point-in-time.ts';
+import { pointInTime } from './point-in-time-flags.ts';
 
 /** Whether a key existed at the first point in time, and at the second. */
 interface KeyPresence {

@@ -1,23 +1,23 @@
 import { isUtf8 } from 'node:buffer';
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import type { History } from '../../../machines/backup/lived.ts';
-import type { PointInTime } from '../../../machines/backup/moment.ts';
+import type { History } from '../../../machines/backup/histories.ts';
 import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { withSnapshotFile } from '../../backup/snapshots/keys-at.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
-import type { GivenTime } from './moment-flags.ts';
-import { toPointInTime } from './moment-of.ts';
-import { type BackupHistory, queryFor, withBackupHistory } from './past.ts';
+import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
+import { toPointInTime } from './point-in-time.ts';
+import type { GivenTime } from './point-in-time-flags.ts';
 import { printWarnings } from './session.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */

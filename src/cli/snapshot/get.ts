@@ -4,8 +4,8 @@ import { dirname, join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { ByteCounter } from '../../backup/formats/passing-bytes.ts';
-import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-room.ts';
+import { ByteCounter } from '../../backup/formats/byte-counter.ts';
+import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-space.ts';
 import { fetchPlan } from '../../backup/restore/fetch-plan.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-snapshot.ts';
@@ -16,10 +16,10 @@ import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
-import { requestOf, warnOfLaterChanges } from '../restore/chosen-moment.ts';
+import { requestOf, warnOfLaterChanges } from '../restore/restore-point.ts';
+import { localLineage, readBackup, restoreTargetFor } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
-import { pointInTimeOf } from './moment-of.ts';
-import { localLineage, readBackup, restoreTargetFor } from './past.ts';
+import { pointInTimeOf } from './point-in-time.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {

@@ -1,16 +1,16 @@
-import type { StoredRevision } from '../../../machines/backup/chain.ts';
-import { historyIndexAt } from '../../../machines/backup/lived.ts';
-import type { PointInTime } from '../../../machines/backup/moment.ts';
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import { historyIndexAt } from '../../../machines/backup/histories.ts';
 import { refusal } from '../../../machines/backup/planner/refusals.ts';
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { refusalToError } from '../../backup/snapshots/follow-plan.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
-import { timeOf } from './moment-of.ts';
-import { type BackupHistory, withBackupHistory } from './past.ts';
+import { type BackupHistory, withBackupHistory } from './backup-history.ts';
+import { timeOf } from './point-in-time.ts';
 import { formatSeenSpan } from './render-changes.ts';
 
 /** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */

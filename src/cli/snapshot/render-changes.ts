@@ -1,4 +1,4 @@
-import type { WriteTimeRange } from '../../../machines/backup/chain.ts';
+import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 
 /** Formats when the node saw a change. This is a range if the node was down and caught up later. */
 export function formatSeenSpan({ fromMs, toMs }: WriteTimeRange): string {

@@ -4,7 +4,7 @@ import type {
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
-import { reportedRestoreTest } from '../../backup/snapshots/proof-status.ts';
+import { reportedRestoreTest } from '../../backup/snapshots/restore-test-status.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 export interface SnapshotView {

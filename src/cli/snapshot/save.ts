@@ -1,11 +1,11 @@
 import { stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { storedLineageState } from '../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
 import type { SnapshotKey } from '../../backup/formats/snapshot-key.ts';
-import { requireSpaceForFile } from '../../backup/restore/disk-room.ts';
-import { snapshotSourceOf } from '../../backup/snapshots/source-of.ts';
-import { takeAndUploadSnapshot } from '../../backup/snapshots/take-into.ts';
+import { requireSpaceForFile } from '../../backup/restore/disk-space.ts';
+import { snapshotSourceOf } from '../../backup/snapshots/member-snapshot-source.ts';
+import { takeAndUploadSnapshot } from '../../backup/snapshots/take-and-upload-snapshot.ts';
 import { makeFileRoot } from '../../backup/store/file-root.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { saveToFile } from '../../backup/taking/save-to-file.ts';

@@ -1,8 +1,8 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { type OpenSnapshots, openSnapshots } from '../../backup/snapshots/open-snapshots.ts';
-import { storeIdentityVerifier } from '../../backup/snapshots/recognise-store.ts';
+import { storeIdentityVerifier } from '../../backup/snapshots/store-identity.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from './choose-store.ts';

@@ -4,17 +4,17 @@ import { join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import { isCorruptSnapshot } from '../../backup/restore/offline/tool-failure.ts';
-import { restoreTestEntry } from '../../backup/restore/prove-entry.ts';
+import { restoreTestEntry } from '../../backup/restore/restore-test-entry.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { verifyStored } from '../../backup/snapshots/fetch-stored.ts';
-import { reportedRestoreTest } from '../../backup/snapshots/proof-status.ts';
+import { reportedRestoreTest } from '../../backup/snapshots/restore-test-status.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { isOn, ownFlag, usageError } from '../own-flags.ts';
+import { readBackup, restoreTargetFor } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
-import { readBackup, restoreTargetFor } from './past.ts';
 import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {

@@ -9,8 +9,8 @@ import type {
 } from '../../../machines/status-report.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
-import { describeBackup, describeEarliestPoint, snapshotLines } from '../snapshot/outlook.ts';
-import { describeQuorum } from './cluster-words.ts';
+import { describeBackup, describeEarliestPoint, snapshotLines } from '../snapshot/status-lines.ts';
+import { describeQuorum } from './describe-cluster.ts';
 
 /** A label and its value. The line is omitted if the value is null. */
 type Fact = readonly [label: string, value: string | null];

@@ -1,13 +1,13 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import type { PeerReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
-import { sanitizeLines } from '../../errors/shown.ts';
+import { sanitizeLines } from '../../errors/sanitize.ts';
 import { checkWarning, nothingToDo, verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { headline } from './cluster-words.ts';
+import { headline } from './describe-cluster.ts';
 import { detailLines, factLines, withRule } from './facts.ts';
 
 /** Renders one screen: the verdict, the members, labelled facts, and what needs attention. */

@@ -2,8 +2,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { MemberComparison } from '../../member/compare-members.ts';
 import { askMembers } from '../client/ask-reports.ts';
-import { resolveTargetNode } from '../client/asked-node.ts';
 import { isTransientControlError } from '../client/control-client.ts';
+import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
 import { renderVerdict } from './compare.ts';
 

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { runBinary } from '../../etcd/binaries/run-program.ts';
+import { runBinary } from '../../etcd/binaries/run-binary.ts';
 
 /** systemd kills a unit that does not stop well before this timeout. */
 const timeoutMs = 180_000;

@@ -6,7 +6,7 @@ import type {
 import { ObjectReader, type ReadResult } from '../../backup/catalogue/object-reader.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../../backup/store/object-store.ts';
 import { storeError } from '../../backup/store/store-error.ts';
-import { sanitize } from '../../errors/shown.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import {
   type CommandResponse,
   clusterSpecSchema,

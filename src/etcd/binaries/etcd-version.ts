@@ -1,4 +1,4 @@
-import { compareVersions, numbersOf } from '../../../machines/versions/fit.ts';
+import { compareVersions, numbersOf } from '../../../machines/versions/version-conflicts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /** `3.6.14`: three numbers without a leading `v`. */

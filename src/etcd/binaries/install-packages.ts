@@ -1,7 +1,6 @@
 import { mkdir, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { installToCache, withWorkDir } from './admit.ts';
 import { type AptSource, parseDeb822Sources, parseOneLineSources } from './apt-sources.ts';
 import { type AptSuite, parseOsRelease, suitesToSearch } from './apt-suites.ts';
 import { readCached } from './cache.ts';
@@ -13,9 +12,10 @@ import {
   parseEtcdVersion,
   supportOf,
 } from './etcd-version.ts';
+import { installToCache, withWorkDir } from './install-to-cache.ts';
 import type { Installation } from './installation.ts';
 import { createPrivateApt, type PrivateApt } from './private-apt.ts';
-import { runBinary } from './run-program.ts';
+import { runBinary } from './run-binary.ts';
 
 const unpackTimeoutMs = 60_000;
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { installToCache, withWorkDir } from './admit.ts';
 import { download } from './download.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
+import { installToCache, withWorkDir } from './install-to-cache.ts';
 import type { Installation } from './installation.ts';
 import type { EtcdRelease } from './releases.ts';
-import { runBinary } from './run-program.ts';
+import { runBinary } from './run-binary.ts';
 
 const unpackTimeoutMs = 60_000;
 

@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { syncDirectory, syncFile } from '../../files/sync-folder.ts';
+import { syncDirectory, syncFile } from '../../files/sync-directory.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
 import { ensureDataDir } from '../data-dir/ensure-data-dir.ts';
 import { firstExecutable, readBinaryVersion } from './probe-binaries.ts';

@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type AptSourceLine, formatSource } from './apt-sources.ts';
-import { runBinary } from './run-program.ts';
+import { runBinary } from './run-binary.ts';
 
 /** Runs apt in private directories. It needs no root and does not change the machine's packages. */
 export interface PrivateApt {

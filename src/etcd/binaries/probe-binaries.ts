@@ -2,7 +2,7 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EtcdVersion, parseEtcdVersion } from './etcd-version.ts';
-import { runBinary } from './run-program.ts';
+import { runBinary } from './run-binary.ts';
 
 const versionTimeoutMs = 15_000;
 

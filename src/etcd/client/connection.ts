@@ -2,7 +2,7 @@ import { rootCertificates } from 'node:tls';
 import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
 import type { Etcd3 } from 'etcd3';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */

@@ -15,14 +15,9 @@ import {
   statusFromWire,
 } from './decode.ts';
 import type { AddedMember, CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, ignoreAuthError } from './etcd-fault.ts';
+import { EtcdFault, ignoreAuthError } from './etcd-error.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
-import { readRaftProgress } from './raft-progress.ts';
-import { parseMetrics } from './read-metrics.ts';
-import { readText } from './read-text.ts';
-import { openSnapshot } from './snapshot-stream.ts';
-import { foundFromWire, transactionToWire } from './transaction.ts';
 import {
   maintenanceCallsOf,
   parseDatabaseSize,
@@ -30,7 +25,12 @@ import {
   parseTransfers,
   readVersions,
   rolesOf,
-} from './upkeep.ts';
+} from './maintenance.ts';
+import { readRaftProgress } from './raft-progress.ts';
+import { parseMetrics } from './read-metrics.ts';
+import { readText } from './read-text.ts';
+import { openSnapshot } from './snapshot-stream.ts';
+import { foundFromWire, transactionToWire } from './transaction.ts';
 import { watchAllKeys } from './watch-stream.ts';
 
 /**

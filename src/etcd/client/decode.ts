@@ -1,7 +1,7 @@
 import type { IKeyValue, IMember, IResponseHeader, IStatusResponse } from 'etcd3';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { Alarm, KeyValue, StatusResponse } from './endpoint.ts';
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 
 /** etcd's API uses decimal ids. Its logs and e2d use hexadecimal. */
 export function idFromWire(decimal: string): MemberId {

@@ -6,7 +6,7 @@ import {
 } from 'node:http2';
 import { connect as dialSocket } from 'node:net';
 import { type EndpointTls, socketTls } from './connection.ts';
-import type { EtcdFault } from './etcd-fault.ts';
+import type { EtcdFault } from './etcd-error.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 
 /** The flow control window: how many unread bytes etcd may send. */

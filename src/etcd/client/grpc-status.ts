@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http2';
-import { type EtcdFault, toEtcdFault } from './etcd-fault.ts';
+import { type EtcdFault, toEtcdFault } from './etcd-error.ts';
 
 /** The names of the gRPC statuses, in the order of their numbers. */
 const names = [

@@ -1,7 +1,7 @@
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions, KeyspaceHash } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint } from './etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 

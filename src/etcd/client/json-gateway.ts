@@ -2,7 +2,7 @@ import { request } from 'node:https';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 
 const defaultTimeoutMs = 5_000;
 

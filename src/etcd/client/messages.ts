@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 
 /**
  * The fields of etcd's API that e2d uses in the calls that it makes without etcd3. Absent bytes

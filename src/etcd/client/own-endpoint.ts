@@ -1,8 +1,8 @@
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
-import { EtcdFault } from './etcd-fault.ts';
-import { endpointMethods } from './reading-endpoint.ts';
+import { EtcdFault } from './etcd-error.ts';
+import { endpointMethods } from './read-only-endpoint.ts';
 
 export interface OwnEtcd {
   readonly clientUrl: string;

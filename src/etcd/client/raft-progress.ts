@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { RaftProgress } from '../../../machines/facts.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 import { readText } from './read-text.ts';
 
 const variablesSchema = z.object({

@@ -1,5 +1,5 @@
 import type { EtcdMetrics, Histogram } from './endpoint.ts';
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 
 export function parseMetrics(text: string): EtcdMetrics {
   const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];

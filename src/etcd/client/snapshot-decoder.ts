@@ -1,4 +1,4 @@
-import { EtcdFault } from './etcd-fault.ts';
+import { EtcdFault } from './etcd-error.ts';
 
 /** Receives the part of a blob in `chunk` from `start` to `end`, and must copy it. */
 type OnBlob = (chunk: Uint8Array, start: number, end: number) => void;

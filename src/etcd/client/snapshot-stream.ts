@@ -2,7 +2,7 @@ import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { BlockQueue } from './block-queue.ts';
 import type { EndpointTls } from './connection.ts';
 import type { SnapshotStream } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-fault.ts';
+import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-error.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 import { SnapshotDecoder } from './snapshot-decoder.ts';

@@ -4,5 +4,5 @@ export { noop as noRetries } from 'cockatiel';
 export { Etcd3 } from 'etcd3';
 export { withoutIpServerName } from '../../e2db/ip-server-name.ts';
 export { decodeMessage, encodeMessage } from './messages.ts';
-export { answersIn } from './watch-answers.ts';
 export { encodeWatch } from './watch-messages.ts';
+export { answersIn } from './watch-responses.ts';

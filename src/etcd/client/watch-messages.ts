@@ -1,5 +1,5 @@
-import type { StoredEvent } from '../../../machines/backup/chain.ts';
-import { CompactedFault, EtcdFault } from './etcd-fault.ts';
+import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
+import { CompactedFault, EtcdFault } from './etcd-error.ts';
 import { decodeMessage, encodeMessage, type Responses } from './messages.ts';
 
 export interface WatchedEvent {

@@ -1,6 +1,6 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
-import { CompactedFault, EtcdFault, errorAtEndpoint } from './etcd-fault.ts';
+import { CompactedFault, EtcdFault, errorAtEndpoint } from './etcd-error.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 import { loadEtcd3 } from './load-etcd3.ts';

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 
 /**
  * Replaces a file atomically, so a crash leaves either the old or the new text. Only the owner can

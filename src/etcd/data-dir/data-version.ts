@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { stepBetween } from '../../../machines/versions/fit.ts';
+import { stepBetween } from '../../../machines/versions/version-conflicts.ts';
 import { withBoltTree } from './bolt-tree.ts';
 import { hasHadLeader } from './wal-end.ts';
 

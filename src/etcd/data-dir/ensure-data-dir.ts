@@ -1,6 +1,6 @@
 import { chmod, lstat, mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readOnlyRemedy } from '../../errors/disk-trouble.ts';
+import { readOnlyRemedy } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 
 /**

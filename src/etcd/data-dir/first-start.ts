@@ -1,7 +1,7 @@
 import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Identity } from '../../../machines/facts.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 import { readIdentity } from './identity-file.ts';
 import { moveAside } from './move-aside.ts';
 

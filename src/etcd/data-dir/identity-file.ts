@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { Identity } from '../../../machines/facts.ts';
-import { explainDiskError } from '../../errors/disk-trouble.ts';
+import { explainDiskError } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { unknownStoredFields } from '../../errors/fields-of-later.ts';
+import { unknownStoredFields } from '../../errors/unknown-stored-fields.ts';
 import { settingsSchema } from '../membership/cluster-record.ts';
 import { writeFileAtomically } from './atomic-file.ts';
 import { ensureDataDir } from './ensure-data-dir.ts';

@@ -4,7 +4,7 @@ import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readPidFile } from '../process/pid-file.ts';
 import { writeFileAtomically } from './atomic-file.ts';
-import { dataFingerprintOf } from './data-stamp.ts';
+import { dataFingerprintOf } from './data-fingerprint.ts';
 import { readSmallFile } from './small-file.ts';
 
 const versionSchema = z.string().regex(/^\d+\.\d+\.\d+$/);

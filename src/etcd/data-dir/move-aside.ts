@@ -2,7 +2,7 @@ import { lstat, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { syncDirectory } from '../../files/sync-folder.ts';
+import { syncDirectory } from '../../files/sync-directory.ts';
 
 const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
 

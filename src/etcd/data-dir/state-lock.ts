@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { link, open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { isDiskUnwritable } from '../../errors/disk-trouble.ts';
+import { isDiskUnwritable } from '../../errors/disk-errors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { nullIfMissing } from '../../files/missing.ts';

@@ -1,4 +1,4 @@
-import { desiredStateIn } from '../../../machines/cluster-orders.ts';
+import { desiredStateIn } from '../../../machines/desired-state.ts';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import type {
@@ -14,7 +14,7 @@ import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint, LeaseId, Operation } from '../client/endpoint.ts';
-import { EtcdFault, isRefusal } from '../client/etcd-fault.ts';
+import { EtcdFault, isRefusal } from '../client/etcd-error.ts';
 import { additionsPrefixOf, changeKey, clusterRecordKey, removalKey } from './keys.ts';
 import {
   type ClusterDeps,

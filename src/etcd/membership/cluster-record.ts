@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import type { ClusterRecord } from '../../../machines/facts.ts';
-import { unknownStoredFields } from '../../errors/fields-of-later.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { namePattern } from '../../errors/shown.ts';
+import { namePattern } from '../../errors/sanitize.ts';
+import { unknownStoredFields } from '../../errors/unknown-stored-fields.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
 import { clusterRecordKey } from './keys.ts';
 

@@ -1,4 +1,7 @@
-import { type ClusterVersions, clusterVersionOf } from '../../../machines/versions/fit.ts';
+import {
+  type ClusterVersions,
+  clusterVersionOf,
+} from '../../../machines/versions/version-conflicts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { queryMembers } from './member-statuses.ts';

@@ -6,10 +6,10 @@ import type { MembershipPolicy } from '../../../machines/membership/evidence.ts'
 import type { NodeZone } from '../../../machines/membership/zones.ts';
 import type { Timers } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
-import { startPolling } from '../../clock/keep-looking.ts';
+import { startPolling } from '../../clock/polling.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, plainErrorOf } from '../client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
 import {
   acquireLock,
   type LockAttempt,

@@ -8,7 +8,7 @@ import type {
 } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, plainErrorOf } from '../client/etcd-fault.ts';
+import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
 
 /** Each member's status from its own endpoint, or the error if it did not answer. */
 export interface MemberStatusResults {

@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/desired-state.ts';
 import type { MemberId } from '../../../machines/facts.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { namePattern } from '../../errors/shown.ts';
+import { namePattern } from '../../errors/sanitize.ts';
 import type {
   CallOptions,
   Condition,
@@ -13,7 +13,7 @@ import type {
   Operation,
   Revision,
 } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault } from '../client/etcd-error.ts';
 import { parseClusterRecord } from './cluster-record.ts';
 import {
   addedUrlOf,

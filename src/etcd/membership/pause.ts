@@ -1,9 +1,9 @@
 import { z } from 'zod';
-import { desiredStateIn } from '../../../machines/cluster-orders.ts';
+import { desiredStateIn } from '../../../machines/desired-state.ts';
 import type { Pause } from '../../../machines/pause-facts.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { namePattern } from '../../errors/shown.ts';
+import { namePattern } from '../../errors/sanitize.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue } from '../client/endpoint.ts';
 import { parseClusterRecord } from './cluster-record.ts';
 import { clusterRecordKey, lockKey, pauseKey } from './keys.ts';

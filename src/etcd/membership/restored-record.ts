@@ -2,10 +2,10 @@ import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import { ancestorsBefore } from '../../../machines/lifecycle/ancestry.ts';
 import { settingsAfterRestore } from '../../../machines/rolling-restart/next-settings.ts';
 import type { CallOptions, Condition, EtcdEndpoint, Operation } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault } from '../client/etcd-error.ts';
 import { parseClusterRecord, withFormerSizes } from './cluster-record.ts';
+import { requestsAfterRestore } from './cluster-requests.ts';
 import { clusterRecordKey, requestsKey, snapshotMarkerKey, volatilePrefix } from './keys.ts';
-import { requestsAfterRestore } from './member-orders.ts';
 
 export interface RestoredCluster {
   /** The record of the new lineage. Its parent is filled in from the snapshot. */

@@ -8,7 +8,7 @@ import type {
   Operation,
   Revision,
 } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault } from '../client/etcd-error.ts';
 import { pkiNodesPrefix, reissuedPrefix, rotationKey } from '../membership/keys.ts';
 import {
   type Rotation,

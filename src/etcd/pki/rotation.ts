@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { rotationPhases } from '../../../machines/certificates/progress.ts';
-import { namePattern } from '../../errors/shown.ts';
-import { isSignedByOldCa } from './warrant.ts';
+import { namePattern } from '../../errors/sanitize.ts';
+import { isSignedByOldCa } from './rotation-signature.ts';
 
 /** A CA. Nodes add it to their trusted CAs, and find it there by its fingerprint. */
 const caSchema = z

@@ -9,9 +9,9 @@ import type {
 } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { plainErrorOf } from '../client/etcd-fault.ts';
+import { plainErrorOf } from '../client/etcd-error.ts';
 import { type MemberStatusResults, queryMembers } from '../membership/member-statuses.ts';
-import type { ProbeTiming } from './probe-own.ts';
+import type { ProbeTiming } from './probe-local-etcd.ts';
 import { abortable$, repeatProbe$ } from './repeat-probe.ts';
 
 /** The answers of all members at their client endpoints, as seen from this node. */

@@ -7,7 +7,7 @@ import {
   lastError,
   stoppedBySignal,
   withoutValues,
-} from './log-words.ts';
+} from './exit-log-lines.ts';
 
 /**
  * Why etcd exited, with evidence from its log. There is no kind for data from another cluster,

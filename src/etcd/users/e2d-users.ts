@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { z } from 'zod';
 import type { Member, MemberId } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { namePattern } from '../../errors/shown.ts';
+import { namePattern } from '../../errors/sanitize.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { e2dUserKey, e2dUsersPrefix } from '../membership/keys.ts';
 import { isClaimSignedBy, signClaim, verifyClaim } from './claim.ts';

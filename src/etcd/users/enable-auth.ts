@@ -1,7 +1,7 @@
 import type { Member } from '../../../machines/facts.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { plainErrorOf } from '../client/etcd-fault.ts';
+import { plainErrorOf } from '../client/etcd-error.ts';
 import { type E2dUser, type ServerKeyAt, verifiedE2dUsers } from './e2d-users.ts';
 import { ensureUsers, type OnStep, rootUser } from './ensure-users.ts';
 import type { UserAdmin } from './user-admin.ts';

@@ -1,5 +1,5 @@
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault, toEtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault, toEtcdFault } from '../client/etcd-error.ts';
 import { volatilePrefix } from '../membership/keys.ts';
 import { type KeyRange, prefixRange } from './key-range.ts';
 import type { Permission, UserAdmin } from './user-admin.ts';

@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault } from '../client/etcd-error.ts';
 
 const defaultTimeoutMs = 5_000;
 

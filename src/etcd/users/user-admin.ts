@@ -1,7 +1,7 @@
 import { textOf } from '../../errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, type Rpc } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault, isEtcdAuthError, toEtcdFault } from '../client/etcd-fault.ts';
+import { EtcdFault, isEtcdAuthError, toEtcdFault } from '../client/etcd-error.ts';
 import type { KeyRange } from './key-range.ts';
 
 export interface Permission extends KeyRange {

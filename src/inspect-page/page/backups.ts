@@ -2,9 +2,9 @@
 
 import type { BackupRanges, BackupSummary } from '../protocol.ts';
 import { type Content, element } from './elements.ts';
+import { capitalized, duration, utcTime } from './format-text.ts';
 import { type Span, spansOf } from './range-spans.ts';
 import { table } from './tables.ts';
-import { capitalized, duration, utcTime } from './words.ts';
 
 export function backupVerdict({ verdict, level }: BackupSummary): HTMLElement {
   return element(`strong.is-${level}`, capitalized(verdict));

@@ -3,8 +3,8 @@
 import type { ChartDescription, PictureDescription } from '../protocol.ts';
 import { type Arrow, arrowsTaken } from './arrows.ts';
 import { byId, element } from './elements.ts';
+import { splitCamelCase } from './format-text.ts';
 import { leavesOf, shortId, supervisor } from './state-path.ts';
-import { splitCamelCase } from './words.ts';
 
 const flashMs = 1600;
 /** Below this scale the small text in a picture is unreadable, so it is hidden. */

@@ -3,6 +3,8 @@
 import type { ChartDescription, LiveErrorEvent, PageReport, ReportEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
 import { byId, element, fill } from './elements.ts';
+import { dayOf, eventName, splitCamelCase, timeOfDay } from './format-text.ts';
+import { listenForFiles } from './listen-for-files.ts';
 import { hideBundles, unpackBundles } from './open-bundle.ts';
 import { Panel } from './panel.ts';
 import { removeProblem, showProblem } from './problems.ts';
@@ -10,10 +12,8 @@ import { BadLog, readLog, readText } from './read-log.ts';
 import { leavesOf, type StatesIn, shortId, statesInCharts } from './state-path.ts';
 import type { Step } from './step.ts';
 import { StepsList } from './steps-list.ts';
-import { listenForFiles } from './take-files.ts';
 import { isEventful, Timeline } from './timeline.ts';
 import { type View, viewOfReport, viewOfStep, viewOfUnreachable } from './view.ts';
-import { dayOf, eventName, splitCamelCase, timeOfDay } from './words.ts';
 
 const allNodes = '';
 

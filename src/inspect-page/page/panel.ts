@@ -3,11 +3,11 @@
 import type { ChartDescription, StateDescription } from '../protocol.ts';
 import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
 import { byId, type Content, element, fill, pair } from './elements.ts';
+import { capitalized, duration, splitCamelCase, timeOfDay } from './format-text.ts';
 import { leavesOf, parentOf, shortId, supervisor } from './state-path.ts';
 import { labelledLines, verdictLines, warningLines } from './status-lines.ts';
 import { membersTable, peersTable } from './tables.ts';
 import type { View } from './view.ts';
-import { capitalized, duration, splitCamelCase, timeOfDay } from './words.ts';
 
 export class Panel {
   readonly #states = new Map<string, StateDescription>();

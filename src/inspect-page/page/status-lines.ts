@@ -2,8 +2,8 @@
 
 import { backupVerdict } from './backups.ts';
 import { type Content, element, pair } from './elements.ts';
+import { capitalized, duration, timeOfDay, utcTime } from './format-text.ts';
 import type { GlanceView, View } from './view.ts';
-import { capitalized, duration, timeOfDay, utcTime } from './words.ts';
 
 export function verdictLines({ glance }: View): Content {
   if (!glance) return element('p.quiet', 'Cluster health is available only in the live view.');

@@ -1,9 +1,9 @@
 // Lists the steps around the selected one, newest first. A click on a step selects it.
 
 import { byId, element, fill } from './elements.ts';
+import { eventName, timeOfDay } from './format-text.ts';
 import { activeIds, commonParent, leavesOf, shortId, supervisor } from './state-path.ts';
 import type { Step } from './step.ts';
-import { eventName, timeOfDay } from './words.ts';
 
 const maxListed = 15;
 const maxAhead = 5;

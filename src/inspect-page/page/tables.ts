@@ -1,8 +1,8 @@
 // The member and peer tables.
 
 import { type Content, element } from './elements.ts';
+import { bytes } from './format-text.ts';
 import type { View } from './view.ts';
-import { bytes } from './words.ts';
 
 type Column = readonly [title: string, className?: string];
 

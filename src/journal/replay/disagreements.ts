@@ -2,7 +2,7 @@ import type { MemberId } from '../../../machines/facts.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { type ShadowChange, shadowChangeOf } from '../../../machines/wishes.ts';
+import { type ShadowChange, shadowChangeOf } from '../../../machines/shadow-changes.ts';
 import type { Entry } from '../entry.ts';
 import { type MemberChange, MemberChanges } from './member-changes.ts';
 import type { TimelineEntry } from './timeline.ts';

@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../../machines/context.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';

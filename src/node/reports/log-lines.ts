@@ -11,9 +11,9 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { LogEvent } from '../../runtime/news.ts';
-import { clusterEventReporter } from './cluster-news.ts';
-import { serviceEvents } from './service-news.ts';
+import type { LogEvent } from '../../runtime/log-events.ts';
+import { clusterEventReporter } from './cluster-events.ts';
+import { serviceEvents } from './service-events.ts';
 import { stuck } from './waiting-for.ts';
 
 /**

@@ -1,9 +1,9 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
-import { logFor } from '../../../machines/member/own-log.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { logFor } from '../../../machines/member/local-raft-log.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import { isNodeOfReportedMember } from '../../../machines/membership/untended.ts';
+import { isNodeOfReportedMember } from '../../../machines/membership/members-without-e2d.ts';
 import { localLineage } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';

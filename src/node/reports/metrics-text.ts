@@ -1,4 +1,4 @@
-import { membersWithoutE2d } from '../../../machines/membership/untended.ts';
+import { membersWithoutE2d } from '../../../machines/membership/members-without-e2d.ts';
 import { quorumMargin } from '../../../machines/quorum.ts';
 import { withoutRegions } from '../../../machines/state-path.ts';
 import type {

@@ -2,8 +2,8 @@ import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import { observedPause } from '../../../machines/member/status.ts';
+import { isNodeOfReportedMember } from '../../../machines/membership/members-without-e2d.ts';
 import { desiredSizeOf, hasDataOfDepartedMember } from '../../../machines/membership/size.ts';
-import { isNodeOfReportedMember } from '../../../machines/membership/untended.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
@@ -14,7 +14,7 @@ import { namesOf } from '../../membership/member-reports.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
 import { checkWarning, type HealthInputs, nothingToDo, verdictOf } from './health.ts';
-import { unremovedMemberWarning } from './kept-warning.ts';
+import { unremovedMemberWarning } from './unremoved-member-warning.ts';
 
 /** The rest of the report, which the outlook must not contradict. */
 export interface OutlookInputs extends HealthInputs, Pick<StatusReport, 'snapshots' | 'warnings'> {

@@ -7,7 +7,7 @@ import {
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import type { LogEvent } from '../../runtime/news.ts';
+import type { LogEvent } from '../../runtime/log-events.ts';
 
 /** Returns the pause for a report. The field is absent if the pause state is unknown. */
 export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusReport, 'pause'> {

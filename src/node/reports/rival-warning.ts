@@ -1,5 +1,5 @@
 import type { NodeContext } from '../../../machines/context.ts';
-import { rivalsOf } from '../../../machines/lifecycle/succession.ts';
+import { rivalsOf } from '../../../machines/lifecycle/rival-clusters.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 
 /**

@@ -2,11 +2,11 @@ import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts'
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer, PeerLog } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/in-series.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { describeOlderCopy } from '../../../machines/lifecycle/older-copy.ts';
-import { logFor } from '../../../machines/member/own-log.ts';
+import { logFor } from '../../../machines/member/local-raft-log.ts';
 import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
-import { membersWithoutE2d } from '../../../machines/membership/untended.ts';
+import { membersWithoutE2d } from '../../../machines/membership/members-without-e2d.ts';
 import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
 import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
@@ -36,8 +36,8 @@ import {
 } from '../../backup/reports/snapshot-status.ts';
 import { storeWarning } from '../../backup/reports/store-warning.ts';
 import type { Clock } from '../../clock/clock.ts';
-import { controlWarning } from '../../control-store/control-news.ts';
-import { almostFullWarning, highUsageWarning } from '../../defrag/database-news.ts';
+import { controlWarning } from '../../control-store/control-log-events.ts';
+import { almostFullWarning, highUsageWarning } from '../../defrag/database-log-events.ts';
 import {
   diskSpaceReport,
   lowDiskWarnings,
@@ -57,10 +57,10 @@ import {
   isStatusDenied,
   waitWithCause,
 } from './causes.ts';
+import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { isStuck, type OutlookInputs, outlookOf } from './outlook.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
-import { foreignNodesWarning } from './strangers-warning.ts';
 import { plausibleWitnesses } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */

@@ -1,5 +1,5 @@
 import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
-import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/going-back.ts';
+import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/rollback.ts';
 import { clusterIsForeign } from '../../../machines/member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
@@ -12,7 +12,7 @@ import {
 import { rollbackProposer } from '../../../machines/restore-requests/claims.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
-import { liveDataFullReport } from '../../defrag/database-news.ts';
+import { liveDataFullReport } from '../../defrag/database-log-events.ts';
 import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 

@@ -1,7 +1,7 @@
 import { shouldDefragmentAutomatically } from '../../../machines/defrag/defragmentation.ts';
 import { effectDescriptions, type NodeEffects } from '../../../machines/effects.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
-import { rejectOnAbort } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
 import { measureDatabases } from '../../defrag/defragment.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import { queryMembers } from '../../etcd/membership/member-statuses.ts';
@@ -9,8 +9,12 @@ import { reasonNotToKill } from '../../member/hung-etcd.ts';
 import { refuseOtherData } from '../../member/launch-own-etcd.ts';
 import { gossipEffects } from '../../peers/effects.ts';
 import type { Effects } from '../../runtime/driver.ts';
-import { awaitObservedEffect, changeStatusIn, unreachableMemberIn } from './come-true.ts';
-import { evaluateChange } from './judge-change.ts';
+import {
+  awaitObservedEffect,
+  changeStatusIn,
+  unreachableMemberIn,
+} from './await-observed-effect.ts';
+import { evaluateChange } from './evaluate-change.ts';
 import { prepareShadow } from './prepare-shadow.ts';
 import type { ShadowResources } from './shadow-host.ts';
 

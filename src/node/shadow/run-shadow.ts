@@ -1,24 +1,25 @@
 import { asyncScheduler } from 'rxjs';
 import { memberName } from '../../../machines/quorum.ts';
-import { shadowChangeMessage, shadowChangeOf } from '../../../machines/wishes.ts';
-import { logAuthRejections } from '../../certificates/user-register.ts';
+import { shadowChangeMessage, shadowChangeOf } from '../../../machines/shadow-changes.ts';
+import { logAuthRejections } from '../../certificates/user-registration.ts';
 import { CertificateWatch } from '../../certificates/watch.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { createReadOnlyPool } from '../../etcd/client/reading-endpoint.ts';
+import { createReadOnlyPool } from '../../etcd/client/read-only-endpoint.ts';
 import { pathExists } from '../../files/is-file.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
-import { localDialOverrides } from '../../member/dialled-own.ts';
+import { localDialOverrides } from '../../member/local-dial-overrides.ts';
 import { meetRealPeers } from '../../peers/real-peers.ts';
-import { knownClientUrls } from '../../runtime/cadence.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
-import { ResourceStack } from '../../runtime/owned.ts';
-import { throttledLogger } from '../../runtime/tell-once.ts';
-import { toFault } from '../../runtime/to-fault.ts';
+import { knownClientUrls } from '../../runtime/probe-intervals.ts';
+import { ResourceStack } from '../../runtime/resource-stack.ts';
+import { throttledLogger } from '../../runtime/throttled-logger.ts';
+import { toFault } from '../../runtime/to-error-data.ts';
 import { type ComposedNode, composeNode } from '../compose.ts';
+import { standsNow } from '../etcd-condition.ts';
 import { failureOf } from '../failure.ts';
 import { settingsOf } from '../node-settings.ts';
 import { Inspection } from '../reports/inspect.ts';
@@ -31,11 +32,10 @@ import {
   randomStartValues,
   whenAborted,
 } from '../run-parts.ts';
-import { standsNow } from '../stands-now.ts';
+import { type SyncState, watchChartSync } from './chart-sync.ts';
 import { createShadowEffects, type OnProposedEffect } from './effects.ts';
-import { type SyncState, watchChartSync } from './lost-touch.ts';
-import { withEtcdNotStarted } from './missed-etcd.ts';
-import { observedEtcd$ } from './neighbour.ts';
+import { withEtcdNotStarted } from './etcd-not-started.ts';
+import { observedEtcd$ } from './observed-etcd.ts';
 import { createShadowObservers } from './observers.ts';
 import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 

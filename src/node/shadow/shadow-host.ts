@@ -3,16 +3,16 @@ import { concatMap, firstValueFrom, type Observable, type Subscription } from 'r
 import type { DataOwner, HostCheck } from '../../../machines/disk-facts.ts';
 import type { Identity } from '../../../machines/facts.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
-import { markerLocationOf } from '../../disk/machine-mark.ts';
+import { unknownDataResult } from '../../disk/disk-inspector.ts';
+import { markerLocationOf } from '../../disk/machine-marker.ts';
 import { findMissingDisk } from '../../disk/missing-disk.ts';
-import { unknownDataResult } from '../../disk/survey-disk.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { inspectDataDir } from '../../etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { findEtcd } from '../../etcd/process/adopt.ts';
-import { conditionOf, respondsAt } from '../../etcd/process/vital-signs.ts';
+import { conditionOf, respondsAt } from '../../etcd/process/process-condition.ts';
 import type { Log } from '../../log/create-log.ts';
-import { unheardFile } from '../../peers/unheard-file.ts';
+import { unheardFile } from '../../peers/peerless-etcds-file.ts';
 import type {
   EtcdProcess,
   ReadOnlyHost,
@@ -20,8 +20,8 @@ import type {
   VitalSigns,
 } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
-import { DataLocation, dataDirRemedy } from './data-place.ts';
-import type { ObservedEtcd } from './neighbour.ts';
+import { DataLocation, dataDirRemedy } from './data-location.ts';
+import type { ObservedEtcd } from './observed-etcd.ts';
 
 const probeTimeoutMs = 3_000;
 

@@ -12,7 +12,7 @@ import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataVersion } from '../../etcd/data-dir/data-version.ts';
 import { readV2Content } from '../../etcd/data-dir/v2-content.ts';
-import { withClusterSettings } from '../../etcd/flags/with-shared.ts';
+import { withClusterSettings } from '../../etcd/flags/cluster-settings.ts';
 import { probeDiskSpace } from '../../preflight/disk-space.ts';
 import { parseFlags, startWithFlags, type TestLaunch } from './try-flags.ts';
 

@@ -1,4 +1,4 @@
-import type { ClusterDesiredState } from '../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../machines/desired-state.ts';
 import { checkAlarms } from '../../../machines/preflight/alarms.ts';
 import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { checkResize } from '../../../machines/preflight/membership.ts';
@@ -7,7 +7,7 @@ import { checkHazards, launchSteps } from '../../../machines/preflight/versions.
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { probeCluster } from '../../etcd/membership/hand-over.ts';
+import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 
 /** The preflight of a request to the whole cluster, from the CLI or from the control store. */

@@ -1,12 +1,12 @@
 import { blocker, blockersIn, type Finding, warning } from '../../../machines/preflight/finding.ts';
 import type { LaunchStep } from '../../../machines/preflight/versions.ts';
 import { withFullStop } from '../../../machines/rolling-restart/fallback.ts';
-import { minorOf } from '../../../machines/versions/fit.ts';
+import { minorOf } from '../../../machines/versions/version-conflicts.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
-import type { EtcdSelector, PreviewedEtcd } from '../../member/chosen-etcd.ts';
+import type { EtcdSelector, PreviewedEtcd } from '../../member/etcd-selector.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 import { checkLaunch } from './check-launch.ts';
 

@@ -1,6 +1,6 @@
 import type { Finding } from '../../../machines/preflight/finding.ts';
 import { deadline } from '../../clock/deadline.ts';
-import { rejectOnAbort } from '../../clock/end-of.ts';
+import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
 import type { ControlMethod } from '../../control/requests.ts';
 import type { Host } from '../../runtime/host.ts';
 

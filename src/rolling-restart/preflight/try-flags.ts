@@ -5,7 +5,7 @@ import { runTool } from '../../backup/restore/offline/run-tool.ts';
 import {
   makeScratchDirectory,
   removeStaleScratch,
-} from '../../backup/restore/offline/scratch-folder.ts';
+} from '../../backup/restore/offline/scratch-directory.ts';
 import { ScratchProcess, sockets } from '../../backup/restore/offline/scratch-process.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { deadline } from '../../clock/deadline.ts';

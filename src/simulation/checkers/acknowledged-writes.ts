@@ -6,9 +6,9 @@ import { restoredFrom } from '../etcd/restored-data.ts';
 import { writeName } from '../etcd/writes.ts';
 import type { WorldEvent } from '../events.ts';
 import type { World } from '../world.ts';
+import { lineageIn } from './backup-retention.ts';
+import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
-import { lineageIn } from './store-kept.ts';
-import { intactSnapshots } from './stored-changes.ts';
 
 interface Origin {
   readonly keyspace: Keyspace;

@@ -13,10 +13,10 @@ import {
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import { statusOf } from '../status-of.ts';
 import type { World } from '../world.ts';
+import { lineageIn } from './backup-retention.ts';
+import { intactSnapshots } from './change-log.ts';
 import type { Checker, Violation } from './checker.ts';
 import { IsolationTracker } from './isolation.ts';
-import { lineageIn } from './store-kept.ts';
-import { intactSnapshots } from './stored-changes.ts';
 
 /**
  * Checks that the cluster becomes healthy once all faults are healed, unless the world gives a

@@ -7,7 +7,7 @@ import type { ConfigChangeEvent } from '../etcd/events.ts';
 import type { ClusterSettings, World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 import { wereKeysDeleted } from './deleted-keys.ts';
-import { ReachabilityTracker } from './presence.ts';
+import { ReachabilityTracker } from './reachability.ts';
 
 const hourMs = 3_600_000;
 interface Removal {

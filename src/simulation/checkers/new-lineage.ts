@@ -5,9 +5,9 @@ import { clusterRecordKey, snapshotMarkerKey, volatilePrefix } from '../../etcd/
 import { replayLog } from '../etcd/durability.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { World } from '../world.ts';
+import { lineageIn } from './backup-retention.ts';
 import type { Checker, Violation } from './checker.ts';
 import { wereKeysDeleted } from './deleted-keys.ts';
-import { lineageIn } from './store-kept.ts';
 
 type Restored = NonNullable<ReturnType<typeof restoredFrom>>;
 

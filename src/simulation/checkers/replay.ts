@@ -5,7 +5,7 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { firstStep, nextStep, type Step } from '../../../machines/runtime/step.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { type Coverage, increment, instrumentedCharts, transitionCounter } from '../coverage.ts';
-import type { SimulatedE2dProcess } from '../life.ts';
+import type { SimulatedE2dProcess } from '../simulated-e2d-process.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
 

@@ -1,9 +1,9 @@
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { writesIn } from '../etcd/writes.ts';
-import { writesOf } from '../store/make-again.ts';
+import { writesOf } from '../store/apply-changes.ts';
 import type { SimulatedStore } from '../store/simulated-store.ts';
 import type { World } from '../world.ts';
-import { intactSnapshots, segmentsAfterSnapshot } from './stored-changes.ts';
+import { intactSnapshots, segmentsAfterSnapshot } from './change-log.ts';
 
 /** A disk or a backup from which a cluster could be rebuilt. */
 export interface RestoreSource {

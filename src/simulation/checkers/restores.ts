@@ -11,11 +11,11 @@ import type { DataDir } from '../etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from '../etcd/identifiers.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
 import type { WorldEvent } from '../events.ts';
-import type { SimulatedE2dProcess } from '../life.ts';
+import type { SimulatedE2dProcess } from '../simulated-e2d-process.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { lineageOf } from './in-service.ts';
+import { lineageOf } from './served-writes.ts';
 import { isTakenOver } from './shutdowns.ts';
 
 /** Returns the ID of the cluster that a plan creates, computed as in etcd. */

@@ -3,7 +3,7 @@ import { shutdownDirectory } from '../../shutdown/shutdown-log.ts';
 import type { WorldEvent } from '../events.ts';
 import type { World } from '../world.ts';
 import type { Checker, Violation } from './checker.ts';
-import { lineageOf } from './in-service.ts';
+import { lineageOf } from './served-writes.ts';
 
 /** Tells whether new machines hold the claim on a shutdown record of this lineage. */
 export function isTakenOver({ store }: World, lineage: string): boolean {

@@ -1,5 +1,5 @@
 import type { CallOptions, LeaseId } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Calls } from './endpoint.ts';
 import type { AcknowledgedWrite } from './events.ts';
 import type { RaftGroup } from './group.ts';

@@ -1,5 +1,5 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { type ConfigChange, changedMemberId } from './commands.ts';
 import { compareIds } from './identifiers.ts';
 

@@ -1,6 +1,6 @@
 import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type {} from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 
 /** etcd's default database quota. */

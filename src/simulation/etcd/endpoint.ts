@@ -5,7 +5,7 @@ import type {
   Operation,
   Transaction,
 } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { streamOf } from './keyspace-stream.ts';
 import {
   addMember,

@@ -1,5 +1,5 @@
-import type { StoredEvent } from '../../../machines/backup/chain.ts';
-import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
+import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import type { StoredValue } from './keyspace.ts';
 

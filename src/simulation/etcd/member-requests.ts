@@ -1,6 +1,6 @@
 import type { MemberId, MemberList, RaftProgress } from '../../../machines/facts.ts';
 import type { AddedMember, LeaseId, StatusResponse } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { ConfigChange } from './commands.ts';
 import { lastIndex } from './disk.ts';
 import { transferTo } from './election.ts';

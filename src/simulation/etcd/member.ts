@@ -1,6 +1,6 @@
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import type { LeaseId } from '../../etcd/client/endpoint.ts';
-import type { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import type { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { ClusterConfig } from './cluster-config.ts';
 import type { LogEntry } from './commands.ts';
 import { type DataDir, type EtcdDisk, lastIndex } from './disk.ts';

@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 import type { Outcome, RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';

@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { confirmLeadership } from './leadership.ts';
 import type { RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork, roundTripMs } from './network.ts';

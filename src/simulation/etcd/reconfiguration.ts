@@ -1,5 +1,5 @@
 import type { MemberId } from '../../../machines/facts.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { notFound } from './cluster-config.ts';
 import { lastIndex } from './disk.ts';
 import type { RaftMember } from './member.ts';

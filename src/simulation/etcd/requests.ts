@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 import { growsDatabase, noSpace } from './database-size.ts';
 import type { Outcome, RaftMember } from './member.ts';

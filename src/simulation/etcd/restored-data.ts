@@ -1,4 +1,4 @@
-import { revisionJump } from '../../../machines/backup/past.ts';
+import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { LogEntry } from './commands.ts';
 import type { DataDir } from './disk.ts';

@@ -7,7 +7,7 @@ import type {
   Operation,
   Transaction,
 } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';

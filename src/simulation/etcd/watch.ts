@@ -1,5 +1,5 @@
 import type { WatchOptions } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import type { WatchResponse } from '../../etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
 import { local, type RequestHandler } from './requests.ts';

@@ -1,9 +1,4 @@
 import type { Observable } from 'rxjs';
-import {
-  newestIfCurrent,
-  ordinalAfter,
-  storedLineageState,
-} from '../../../machines/backup/past.ts';
 import { planRetention } from '../../../machines/backup/retention.ts';
 import type {
   FollowedChanges,
@@ -22,6 +17,11 @@ import {
   snapshotsByLineage,
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import {
+  newestIfCurrent,
+  ordinalAfter,
+  storedLineageState,
+} from '../../../machines/backup/stored-lineage.ts';
 import type { MemberStatus } from '../../../machines/facts.ts';
 import { votersKeyOf } from '../../../machines/quorum.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
@@ -32,14 +32,14 @@ import {
   restoreTestKey,
   uploadMarkerKey,
 } from '../../backup/catalogue/layout.ts';
-import { listChangeLogs, removeChangeLog } from '../../backup/chain/chain-folders.ts';
-import { ContinuousBackup, type LogOwner } from '../../backup/change-log/change-keeper.ts';
-import { findLogToContinue } from '../../backup/change-log/continue-behind.ts';
+import { listChangeLogs, removeChangeLog } from '../../backup/chain/list-change-logs.ts';
+import { ContinuousBackup, type LogOwner } from '../../backup/change-log/continuous-backup.ts';
+import { findLogToContinue } from '../../backup/change-log/find-log-to-continue.ts';
 import type { StartedSnapshot } from '../../backup/change-log/log-start.ts';
-import { restoreTestStatus } from '../../backup/snapshots/proof-status.ts';
 import { candidatesIn, toStoreReading } from '../../backup/snapshots/read-store.ts';
+import { restoreTestStatus } from '../../backup/snapshots/restore-test-status.ts';
 import { StoreWatch } from '../../backup/snapshots/store-watch.ts';
-import { lastStoredChanges } from '../../backup/snapshots/take-into.ts';
+import { lastStoredChanges } from '../../backup/snapshots/take-and-upload-snapshot.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';

@@ -8,8 +8,8 @@ import {
   type ListingDeps,
   queryForPinned,
 } from '../../backup/restore/choose-from-listing.ts';
-import type { ClusterPeer } from '../../backup/restore/living-mates.ts';
 import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
+import type { ClusterPeer } from '../../backup/restore/restore-peers.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -17,7 +17,7 @@ import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../runtime/host.t
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
-import { applyChanges, readChangeLogRange } from './make-again.ts';
+import { applyChanges, readChangeLogRange } from './apply-changes.ts';
 import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 

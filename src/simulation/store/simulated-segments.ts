@@ -1,8 +1,8 @@
-import type { Segment, StoredRevision } from '../../../machines/backup/chain.ts';
+import type { Segment, StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import { segmentKey } from '../../backup/chain/change-log-layout.ts';
 import { eventLine } from '../../backup/chain/event-lines.ts';
 import type { ChangeLogBase, RunningHash } from '../../backup/chain/running-hash.ts';
 import type { WrittenSegment } from '../../backup/chain/store-segment.ts';
-import { segmentKey } from '../../backup/chain/stored-chain.ts';
 import type { OpenFile, SegmentFiles } from '../../backup/change-log/segment-files.ts';
 import type { Bounds } from '../../backup/store/object-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';

@@ -1,5 +1,5 @@
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
-import { withLaterChanges } from '../../backup/chain/chain-folders.ts';
+import { withLaterChanges } from '../../backup/chain/list-change-logs.ts';
 import type { RestoreRequester } from '../../backup/snapshots/backup-reader.ts';
 import type { StoreView } from '../../backup/snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';

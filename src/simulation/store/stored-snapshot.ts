@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type {
   RestoreTestRecord,

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { nextRotationAction } from '../../../machines/certificates/next-move.ts';
+import { nextRotationAction } from '../../../machines/certificates/next-rotation-action.ts';
 import { bundleAfter } from '../../../src/certificates/rotation/bundle.ts';
-import { readMemberReports } from '../../../src/certificates/rotation/reported-parts.ts';
+import { readMemberReports } from '../../../src/certificates/rotation/member-reports.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 import {
   readClusterRecord,
   writeClusterRecord,
@@ -13,10 +13,10 @@ import { parsePause } from '../../../src/etcd/membership/pause.ts';
 import {
   checkRestoreRequest,
   writeRestoreRequest,
-} from '../../../src/etcd/membership/restore-order.ts';
+} from '../../../src/etcd/membership/restore-request.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
 import { readRotationRegister } from '../../../src/etcd/pki/rotation-register.ts';
-import { signRotation } from '../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../src/etcd/pki/rotation-signature.ts';
 import { readE2dUsers } from '../../../src/etcd/users/e2d-users.ts';
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';

@@ -3,12 +3,12 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { memberListFromWire, statusFromWire } from '../../../src/etcd/client/decode.ts';
-import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 import { errorOfGrpcStatus } from '../../../src/etcd/client/grpc-status.ts';
 import { readRaftProgress } from '../../../src/etcd/client/raft-progress.ts';
 import { SnapshotDecoder } from '../../../src/etcd/client/snapshot-decoder.ts';
 import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
-import { stoppedBySignal } from '../../../src/etcd/process/log-words.ts';
+import { stoppedBySignal } from '../../../src/etcd/process/exit-log-lines.ts';
 import type { Target } from '../fuzz.ts';
 
 const isEtcdError = (error: unknown) => error instanceof EtcdFault;

@@ -12,7 +12,7 @@ import { Catalogue } from '../../../src/backup/catalogue/read-catalogue.ts';
 import type { OpenSnapshots } from '../../../src/backup/snapshots/open-snapshots.ts';
 import type { Log } from '../../../src/log/create-log.ts';
 import { serveHttp } from '../../../src/node/http-server.ts';
-import { openWithRetry } from '../../../src/node/keep-open.ts';
+import { openWithRetry } from '../../../src/node/open-with-retry.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { MemoryStore } from '../../support/memory-store.ts';

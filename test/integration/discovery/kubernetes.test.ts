@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { byFolder } from '../../../src/discovery/folder.ts';
 import { byEndpoints, byPodLabels } from '../../../src/discovery/kubernetes.ts';
+import { byFolder } from '../../../src/discovery/shared-directory.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const timeoutSignal = () => AbortSignal.timeout(10_000);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { KeptCopies } from '../../../src/etcd/binaries/kept-copies.ts';
-import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
+import { EtcdSelector } from '../../../src/member/etcd-selector.ts';
 import { checkPlan } from '../../../src/rolling-restart/preflight/node-preflight.ts';
 import { temporaryDirectory, writeFakeEtcd } from './fake-etcd.ts';
 

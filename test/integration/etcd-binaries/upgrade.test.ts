@@ -6,7 +6,7 @@ import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
 import { writeLastEtcd } from '../../../src/etcd/data-dir/last-etcd.ts';
 import type { Log } from '../../../src/log/create-log.ts';
-import { EtcdSelector } from '../../../src/member/chosen-etcd.ts';
+import { EtcdSelector } from '../../../src/member/etcd-selector.ts';
 import { writeFakeEtcd } from './fake-etcd.ts';
 
 /** A node with etcd 3.5.30 in its cache, on a machine that cannot install anything. */

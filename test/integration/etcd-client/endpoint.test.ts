@@ -6,7 +6,7 @@ import { Etcd3 } from 'etcd3';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
 import type { CallOptions, EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import {
   type EtcdCluster,

@@ -7,13 +7,13 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership } from '../../../src/etcd/membership/change-membership.ts';
+import { blockerToCopy } from '../../../src/etcd/membership/client-lockout.ts';
 import { writeClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
 import type { MembershipDeps } from '../../../src/etcd/membership/locked-work.ts';
 import {
   checkRestoreRequest,
   writeRestoreRequest,
-} from '../../../src/etcd/membership/restore-order.ts';
-import { blockerToCopy } from '../../../src/etcd/membership/shut-out.ts';
+} from '../../../src/etcd/membership/restore-request.ts';
 import { peer, policy } from '../../support/builders.ts';
 import {
   type EtcdCluster,

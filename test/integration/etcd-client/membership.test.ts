@@ -2,7 +2,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest
 import type { MemberId, Peer } from '../../../machines/facts.ts';
 import type { MembershipChange } from '../../../machines/membership/evidence.ts';
 import type { Operation } from '../../../machines/versions/hazards.ts';
-import { blockedBy } from '../../../machines/versions/known.ts';
+import { blockedBy } from '../../../machines/versions/known-problems.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';

@@ -16,9 +16,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { writeClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
+import { probeClusters$, probeClustersOnce$ } from '../../../src/etcd/probes/probe-cluster.ts';
+import { probeOwn$ } from '../../../src/etcd/probes/probe-local-etcd.ts';
 import { probeMembers$ } from '../../../src/etcd/probes/probe-members.ts';
-import { probeOwn$ } from '../../../src/etcd/probes/probe-own.ts';
-import { probeClusters$, probeClustersOnce$ } from '../../../src/etcd/probes/survey-cluster.ts';
 import { identity } from '../../support/builders.ts';
 import {
   type EtcdCluster,

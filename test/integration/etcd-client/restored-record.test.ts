@@ -4,6 +4,7 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
+import { readClusterRequests } from '../../../src/etcd/membership/cluster-requests.ts';
 import {
   clusterRecordKey,
   lockKey,
@@ -11,11 +12,10 @@ import {
   restoreRequestKey,
   snapshotMarkerKey,
 } from '../../../src/etcd/membership/keys.ts';
-import { readClusterRequests } from '../../../src/etcd/membership/member-orders.ts';
 import {
   checkRestoreRequest,
   writeRestoreRequest,
-} from '../../../src/etcd/membership/restore-order.ts';
+} from '../../../src/etcd/membership/restore-request.ts';
 import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
 import { type EtcdCluster, longDeadline, startEtcdCluster } from '../../support/etcd-launcher.ts';
 

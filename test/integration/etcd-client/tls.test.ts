@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ConnectionOptions, EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import {
   type EtcdCluster,
   emptyEtcdCluster,

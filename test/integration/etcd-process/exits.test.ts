@@ -11,7 +11,7 @@ import {
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { inspectDataDir } from '../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../src/etcd/data-dir/inspect-data-dir.ts';
 import { launchEtcd } from '../../../src/etcd/process/launch.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 import { EtcdSandbox, get, launchOptions, putAndGet, waitUntilServing } from './real-etcd.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createServer, type Server } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { conditionOf, respondsAt } from '../../../src/etcd/process/vital-signs.ts';
+import { conditionOf, respondsAt } from '../../../src/etcd/process/process-condition.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 test('a process stopped by SIGSTOP is distinguished from a running one', async () => {

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readVersions } from '../../../src/etcd/client/upkeep.ts';
+import { readVersions } from '../../../src/etcd/client/maintenance.ts';
 import { readDataVersion } from '../../../src/etcd/data-dir/data-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';

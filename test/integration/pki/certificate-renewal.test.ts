@@ -8,7 +8,7 @@ import {
   renewCertificates,
   renewExpired,
 } from '../../../src/certificates/renewal.ts';
-import { digestOf, readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
+import { digestOf, readTrustedCas } from '../../../src/certificates/trusted-cas.ts';
 import type { TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 

@@ -9,7 +9,7 @@ import type { NodeFiles } from '../../../src/certificates/rotation/node-files.ts
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';

@@ -8,7 +8,7 @@ import type { SecureVersion } from 'node:tls';
 import { firstValueFrom, of } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
 import { FileCertificateManager } from '../../../src/certificates/manager.ts';
-import { examineTrust, readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
+import { examineTrust, readTrustedCas } from '../../../src/certificates/trusted-cas.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 

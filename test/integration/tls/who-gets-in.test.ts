@@ -4,7 +4,7 @@ import { connect } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { isCertificateError, plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { isCertificateError, plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster, type TestClusterOptions } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';

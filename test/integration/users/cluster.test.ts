@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { killPoints } from '../../support/samples.ts';
 import { waitUntil } from '../../support/wait-until.ts';

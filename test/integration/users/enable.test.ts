@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { plainErrorOf } from '../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../src/etcd/client/etcd-error.ts';
 import { hasJsonGateway } from '../../../src/etcd/client/json-gateway.ts';
 import { addUser } from '../../../src/etcd/users/add-user.ts';
 import { registerE2dUser } from '../../../src/etcd/users/e2d-users.ts';

@@ -6,7 +6,7 @@ import { expiryAdvice } from '../../../src/certificates/expiry-advice.ts';
 import {
   beginRotation,
   readRotationState,
-} from '../../../src/certificates/rotation/carry-out-rotation.ts';
+} from '../../../src/certificates/rotation/rotation-operations.ts';
 import { openAuthority } from '../../../src/pki/authority.ts';
 import { chainsTo } from '../../../src/pki/examine.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { RotationWork } from '../../../machines/certificates/facts.ts';
 import type { RotationDemand } from '../../../machines/certificates/progress.ts';
 import { FileCertificateManager } from '../../../src/certificates/manager.ts';
-import { readTrustedCas } from '../../../src/certificates/trusted-authorities.ts';
+import { readTrustedCas } from '../../../src/certificates/trusted-cas.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { KeyPairFiles, TlsFiles } from '../../../src/config/node-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { etcdFailedError } from '../../../src/cli/etcd-failed.ts';
-import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 
 test('a lost quorum suggests saving a snapshot file instead of checking flags', () => {
   const { message, remedy } = etcdFailedError(new EtcdFault('no-leader', 'etcdserver: no leader'));

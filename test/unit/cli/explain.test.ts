@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { rules } from '../../../machines/rules.ts';
 import { commands } from '../../../src/cli/commands.ts';
+import { pathDescriptions, tagDescriptions } from '../../../src/cli/explain/descriptions.ts';
 import { renderTopic, renderTopicList } from '../../../src/cli/explain/render.ts';
 import { findTopics } from '../../../src/cli/explain/search.ts';
 import { type Topic, topicsOf } from '../../../src/cli/explain/topics.ts';
-import { pathDescriptions, tagDescriptions } from '../../../src/cli/explain/words.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
 import { codes } from '../../../src/errors/codes.ts';
-import { logEventMeanings } from '../../../src/runtime/news.ts';
+import { logEventMeanings } from '../../../src/runtime/log-events.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { ownCharts } from '../../../src/visualize/own-charts.ts';
 

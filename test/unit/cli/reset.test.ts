@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
 import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';

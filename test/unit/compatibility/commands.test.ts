@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
 import { findCommand, parseInvocation } from '../../../src/cli/run-cli.ts';
-import { createFindings } from '../../../src/config/given.ts';
+import { createFindings } from '../../../src/config/raw-values.ts';
 import { readValues } from '../../../src/config/values.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, releases } from './releases.ts';

@@ -1,8 +1,8 @@
-import type { RawOption } from '../../../src/config/given.ts';
 import type { HostEnvironment } from '../../../src/config/host-environment.ts';
 import { type CommandLine, loadConfig } from '../../../src/config/load-config.ts';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { findOption } from '../../../src/config/options.ts';
+import type { RawOption } from '../../../src/config/raw-values.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 
 const loopback = { address: '127.0.0.1', family: 'IPv4', internal: true } as const;

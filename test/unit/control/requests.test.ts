@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { toWireRequest } from '../../../src/control/order-to-send.ts';
 import { type RequestRecord, serveLine } from '../../../src/control/requests.ts';
 import { type Caller, nameOf } from '../../../src/control/roles.ts';
+import { toWireRequest } from '../../../src/control/wire-request.ts';
 
 const controlSequence = '\u001b]0;title\u0007';
 const viewer: Caller = {

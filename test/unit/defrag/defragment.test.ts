@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { defragment, measureDatabases } from '../../../src/defrag/defragment.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 import { lockKey, pauseKey } from '../../../src/etcd/membership/keys.ts';
 import {
   machineAt,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { largestPrefixes } from '../../../src/defrag/largest-prefixes.ts';
 import type { KeySize } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 
 /** A fake key space with the given value sizes. It refuses responses over four megabytes. */
 function storeOf(sizes: Readonly<Record<string, number>>) {

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { findMissingDisk, recordDisk } from '../../../src/disk/missing-disk.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 

@@ -1,6 +1,6 @@
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 
 /** An endpoint with the given methods. Every other call fails as unavailable. */
 export function scriptedEndpoint(

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { backOffMs } from '../../../src/gossip/back-off.ts';
+import { pushPullDelayMs, retransmitLimit } from '../../../src/gossip/gossip-scaling.ts';
 import { jittered, randomIndex, shuffled } from '../../../src/gossip/random.ts';
-import { pushPullDelayMs, retransmitLimit } from '../../../src/gossip/spreading.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 
 describe('the retransmit limit', () => {

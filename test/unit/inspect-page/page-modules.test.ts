@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { statesImpliedBy } from '../../../machines/state-names.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import { arrowsTaken } from '../../../src/inspect-page/page/arrows.ts';
+import { bytes, duration, eventName } from '../../../src/inspect-page/page/format-text.ts';
 import { readLog } from '../../../src/inspect-page/page/read-log.ts';
 import {
   activeIds,
@@ -10,7 +11,6 @@ import {
   statesInCharts,
 } from '../../../src/inspect-page/page/state-path.ts';
 import { Timeline } from '../../../src/inspect-page/page/timeline.ts';
-import { bytes, duration, eventName } from '../../../src/inspect-page/page/words.ts';
 import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 

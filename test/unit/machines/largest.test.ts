@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { jumpsBeyond, revisionJump } from '../../../machines/backup/past.ts';
+import { jumpsBeyond, revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import { largest } from '../../../machines/largest.ts';
 
 test('the floor is the result unless a number is larger', () => {

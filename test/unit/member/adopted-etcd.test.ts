@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { EtcdLog } from '../../../src/etcd/process/etcd-log.ts';
 import { readPidFile, writePidFile } from '../../../src/etcd/process/pid-file.ts';
 import { RunningEtcd } from '../../../src/etcd/process/running-etcd.ts';
-import { wrapAdoptedEtcd } from '../../../src/member/discreet-etcd.ts';
+import { wrapAdoptedEtcd } from '../../../src/member/redacted-exit.ts';
 import { nodeOn } from '../node/scripted-host.ts';
 
 test('S2: an adopted etcd reports whether its data still needs to be compared', async () => {

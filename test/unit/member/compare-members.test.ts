@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { compareMembers } from '../../../src/member/compare-members.ts';
-import { knownClientUrls } from '../../../src/runtime/cadence.ts';
+import { knownClientUrls } from '../../../src/runtime/probe-intervals.ts';
 import { clientUrlOf, member, peer, status } from '../../support/builders.ts';
 import { ChartRun, prepared } from '../../support/chart-run.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';

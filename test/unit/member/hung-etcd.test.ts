@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 import { endHungEtcd } from '../../../src/member/hung-etcd.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';

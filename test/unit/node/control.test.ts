@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { askNode } from '../../../src/cli/client/control-client.ts';
 import { controlSocketOf } from '../../../src/config/paths.ts';
-import { markerLocationOf, writeMachineMarker } from '../../../src/disk/machine-mark.ts';
+import { markerLocationOf, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
 import { createLog } from '../../../src/log/create-log.ts';
 import { NodeControl } from '../../../src/node/control.ts';

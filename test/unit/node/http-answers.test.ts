@@ -4,8 +4,8 @@ import { connect, type Server } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import type { EtcdCondition } from '../../../src/node/etcd-condition.ts';
 import { serveHttp } from '../../../src/node/http-server.ts';
-import type { EtcdCondition } from '../../../src/node/stands-now.ts';
 import { degraded } from '../cli/status-example.ts';
 
 const [own, other] = degraded.members;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { DowngradeRequest, ReportedVersions } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
 import { cancelDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 

@@ -1,5 +1,5 @@
-import { ChangeLogChecker } from '../../../src/simulation/checkers/stored-changes.ts';
-import { RestoredStateChecker } from '../../../src/simulation/checkers/true-state.ts';
+import { ChangeLogChecker } from '../../../src/simulation/checkers/change-log.ts';
+import { RestoredStateChecker } from '../../../src/simulation/checkers/restored-state.ts';
 import type { WorldEvent } from '../../../src/simulation/events.ts';
 import { type FaultKind, inject } from '../../../src/simulation/faults.ts';
 import type { SnapshotSettings, World, WorldWatcher } from '../../../src/simulation/world.ts';

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { changeKinds } from '../../../src/simulation/change-faults.ts';
 import { diskKinds } from '../../../src/simulation/disk-faults.ts';
 import { type Fault, type FaultKind, faultKinds, inject } from '../../../src/simulation/faults.ts';
-import { persistentFaultKinds } from '../../../src/simulation/lasting-faults.ts';
 import { neighbourKinds } from '../../../src/simulation/neighbour-faults.ts';
-import { requestFaultKinds } from '../../../src/simulation/order-faults.ts';
+import { persistentFaultKinds } from '../../../src/simulation/persistent-faults.ts';
+import { requestFaultKinds } from '../../../src/simulation/request-faults.ts';
 import type { World } from '../../../src/simulation/world.ts';
 import {
   emptyWorld,

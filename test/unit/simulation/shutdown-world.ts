@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
 import { AcknowledgedWrites } from '../../../src/simulation/checkers/acknowledged-writes.ts';
+import { BackupRetentionChecker } from '../../../src/simulation/checkers/backup-retention.ts';
 import type { Checker } from '../../../src/simulation/checkers/checker.ts';
 import { SingleLineageChecker } from '../../../src/simulation/checkers/one-lineage.ts';
+import { RestoredStateChecker } from '../../../src/simulation/checkers/restored-state.ts';
 import { RestoreChecker } from '../../../src/simulation/checkers/restores.ts';
 import { ShutdownChecker } from '../../../src/simulation/checkers/shutdowns.ts';
-import { BackupRetentionChecker } from '../../../src/simulation/checkers/store-kept.ts';
-import { RestoredStateChecker } from '../../../src/simulation/checkers/true-state.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
 import type { ClusterSettings, SnapshotSettings, World } from '../../../src/simulation/world.ts';
 import { clientOf, emptyWorld, storeOf } from './checkers/run-world.ts';

@@ -1,5 +1,5 @@
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import { BrokenChangeLogError } from '../../chain/change-log-errors.ts';
 
 /** Hands out the changes that the database lacks, in order, and tracks how far the replay got. */
 export class ChangeFeed {

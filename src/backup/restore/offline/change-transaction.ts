@@ -1,4 +1,4 @@
-import type { StoredEvent } from '../../../../machines/backup/chain.ts';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import { type Field, message, messageOf } from '../../../etcd/data-dir/protobuf.ts';
 
 /** The fields of `TxnRequest`, `RequestOp` and `Compare` in etcd's public API. */

@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
-import { revisionJump } from '../../../../machines/backup/past.ts';
+import { revisionJump } from '../../../../machines/backup/stored-lineage.ts';
 import { E2dError } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
 import { readDatabaseLeases } from '../../../etcd/data-dir/database-leases.ts';
 import { copyKeys } from './copy-keys.ts';
+import { makeScratchDirectory } from './scratch-directory.ts';
 import { restoreScratch, scratchDatabase, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchDirectory } from './scratch-folder.ts';
 import { snapshotTool } from './snapshot-tool.ts';
 import { restoreFailedError } from './tool-failure.ts';
 

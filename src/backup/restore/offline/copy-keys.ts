@@ -1,6 +1,6 @@
 import { systemClock } from '../../../clock/clock.ts';
 import { anySignal } from '../../../clock/deadline.ts';
-import { pollUntilAborted } from '../../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../../clock/polling.ts';
 import type { CallOptions, LeaseId } from '../../../etcd/client/endpoint.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { keyPages } from '../../../etcd/client/key-pages.ts';

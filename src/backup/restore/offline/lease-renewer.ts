@@ -1,7 +1,7 @@
 import { systemClock } from '../../../clock/clock.ts';
-import { pollUntilAborted } from '../../../clock/keep-looking.ts';
+import { pollUntilAborted } from '../../../clock/polling.ts';
 import type { Connection, Rpc } from '../../../etcd/client/connection.ts';
-import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { type Replay, stallMs } from './replay.ts';
 import type { Lease, ReplayedLeases } from './replayed-leases.ts';

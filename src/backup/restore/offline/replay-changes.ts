@@ -1,12 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { textOf } from '../../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../../errors/environment-error.ts';
-import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../chain/change-log-errors.ts';
 import { ChangeFeed, replayFailedError } from './change-feed.ts';
 import type { Replay, ReplayRequest } from './replay.ts';
 import { replayThroughWal } from './replay-through-wal.ts';
 import { ReplayedLeases } from './replayed-leases.ts';
-import { makeScratchDirectory } from './scratch-folder.ts';
+import { makeScratchDirectory } from './scratch-directory.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 import { canWriteWal } from './wal-versions.ts';
 

@@ -1,8 +1,8 @@
 import { rename, rm } from 'node:fs/promises';
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
-import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../etcd/client/load-etcd3.ts';
-import { BrokenChangeLogError } from '../../chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../chain/change-log-errors.ts';
 import { mismatchError, replayFailedError } from './change-feed.ts';
 import { deletesRange, emptyTransaction, transactionOf } from './change-transaction.ts';
 import { LeaseRenewer } from './lease-renewer.ts';

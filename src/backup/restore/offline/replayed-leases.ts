@@ -1,4 +1,4 @@
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import { nameOf } from './change-transaction.ts';
 
 export interface Lease {

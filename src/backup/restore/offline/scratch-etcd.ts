@@ -6,7 +6,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import { Connection } from '../../../etcd/client/connection.ts';
 import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts';
 import type { StatusResponse } from '../../../etcd/client/endpoint.ts';
-import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-fault.ts';
+import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-error.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
 import type { HashKv } from '../../taking/snapshot-source.ts';
 import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';

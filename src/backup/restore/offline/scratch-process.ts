@@ -8,7 +8,7 @@ import { etcdEnvironment } from '../../../etcd/flags/etcd-environment.ts';
 import { classifyExit } from '../../../etcd/process/classify-exit.ts';
 import type { RawExit } from '../../../etcd/process/running-etcd.ts';
 import { keepTail } from './run-tool.ts';
-import { recordScratchProcess } from './scratch-folder.ts';
+import { recordScratchProcess } from './scratch-directory.ts';
 import { isMachineFailure, restoreFailedError } from './tool-failure.ts';
 
 export interface ScratchOptions {

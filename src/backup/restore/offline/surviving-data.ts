@@ -4,12 +4,12 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { E2dError, textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { checkWal } from '../../../etcd/data-dir/check-wal.ts';
-import { dataFingerprintOf } from '../../../etcd/data-dir/data-stamp.ts';
+import { dataFingerprintOf } from '../../../etcd/data-dir/data-fingerprint.ts';
 import { readDatabaseEnd } from '../../../etcd/data-dir/database-end.ts';
 import type { LoggedRequest } from '../../../etcd/data-dir/unapplied-writes.ts';
 import { appendRequests } from './append-requests.ts';
+import { makeScratchDirectory } from './scratch-directory.ts';
 import { restoreScratch, startScratchEtcd } from './scratch-etcd.ts';
-import { makeScratchDirectory } from './scratch-folder.ts';
 import { canWriteWal } from './wal-versions.ts';
 
 export interface SurvivingDataRequest {

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { syncDirectory, syncFile } from '../../../files/sync-folder.ts';
+import { syncDirectory, syncFile } from '../../../files/sync-directory.ts';
 
 /**
  * Syncs a directory, its content and its entry in its parent, so that it can be renamed safely and

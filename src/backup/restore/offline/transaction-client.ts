@@ -1,5 +1,5 @@
 import type { ClientHttp2Session } from 'node:http2';
-import { EtcdFault } from '../../../etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from '../../../etcd/client/grpc-over-http2.ts';
 import { decodeMessage, type Responses } from '../../../etcd/client/messages.ts';
 import { stallMs } from './replay.ts';

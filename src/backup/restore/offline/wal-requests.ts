@@ -1,4 +1,4 @@
-import type { StoredEvent } from '../../../../machines/backup/chain.ts';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { DatabaseAlarm } from '../../../etcd/data-dir/database-alarms.ts';
 import { message } from '../../../etcd/data-dir/protobuf.ts';
 import { transactionOf } from './change-transaction.ts';

@@ -1,7 +1,7 @@
 import { textOf } from '../../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../../etcd/binaries/etcd-binaries.ts';
 import { compareVersions } from '../../../etcd/binaries/etcd-version.ts';
-import { runBinary } from '../../../etcd/binaries/run-program.ts';
+import { runBinary } from '../../../etcd/binaries/run-binary.ts';
 import { restoreFailedError } from './tool-failure.ts';
 
 /**

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { copyForVersion } from '../../../../src/backup/restore/offline/copy-for-version.ts';
 import { copyKeys } from '../../../../src/backup/restore/offline/copy-keys.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-directory.ts';
 import {
   restoreScratch,
   type ScratchEtcd,
   scratchDatabase,
   startScratchEtcd,
 } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
 import { refuseWritesAfterCopy } from '../../../../src/backup/restore/version-copy.ts';
 import { locateEtcd } from '../../../../src/etcd/binaries/locate.ts';

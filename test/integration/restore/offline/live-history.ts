@@ -3,15 +3,15 @@ import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { ReplayRequest } from '../../../../src/backup/restore/offline/replay.ts';
 import { replayChanges } from '../../../../src/backup/restore/offline/replay-changes.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-directory.ts';
 import {
   restoreScratch,
   type ScratchEtcd,
   startScratchEtcd,
 } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import type { KeyspaceHash } from '../../../../src/etcd/client/endpoint.ts';
 import { startEtcdCluster } from '../../../support/etcd-launcher.ts';

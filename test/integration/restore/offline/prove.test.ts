@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   proveSnapshot,
   type RestoreTestRequest,
-} from '../../../../src/backup/restore/offline/prove-snapshot.ts';
+} from '../../../../src/backup/restore/offline/verify-snapshot.ts';
 import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';

@@ -7,8 +7,8 @@ import { defectOf, reportedTestOutcome } from '../../../../machines/backup/defec
 import { dataKey, isRestoreTestFile } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { transactionOf } from '../../../../src/backup/restore/offline/change-transaction.ts';
-import { proveSnapshot } from '../../../../src/backup/restore/offline/prove-snapshot.ts';
-import { restoreTestEntry } from '../../../../src/backup/restore/prove-entry.ts';
+import { proveSnapshot } from '../../../../src/backup/restore/offline/verify-snapshot.ts';
+import { restoreTestEntry } from '../../../../src/backup/restore/restore-test-entry.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
@@ -19,7 +19,7 @@ import { binaries, type Snapshot, takeSnapshot } from './snapshots.ts';
 
 // The real functions run, unless a test makes one throw as a bug would.
 vi.mock('../../../../src/backup/restore/offline/change-transaction.ts', { spy: true });
-vi.mock('../../../../src/backup/restore/offline/prove-snapshot.ts', { spy: true });
+vi.mock('../../../../src/backup/restore/offline/verify-snapshot.ts', { spy: true });
 
 const { signal } = new AbortController();
 let snapshot: Snapshot;

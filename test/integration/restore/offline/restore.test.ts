@@ -3,13 +3,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { verifyRestoredDataDir } from '../../../../src/backup/restore/offline/read-restored.ts';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-directory.ts';
 import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import {
   type RestoreRequest,
   snapshotTool,
 } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
+import { verifyRestoredDataDir } from '../../../../src/backup/restore/offline/verify-restored-data-dir.ts';
 import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
 import {

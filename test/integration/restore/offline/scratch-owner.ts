@@ -1,7 +1,7 @@
 /** Starts a scratch etcd in the given directory, prints its process ID, and runs until killed. */
 import { join } from 'node:path';
+import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-directory.ts';
 import { startScratchEtcd } from '../../../../src/backup/restore/offline/scratch-etcd.ts';
-import { makeScratchDirectory } from '../../../../src/backup/restore/offline/scratch-folder.ts';
 import { snapshotTool } from '../../../../src/backup/restore/offline/snapshot-tool.ts';
 import { binaries } from './snapshots.ts';
 

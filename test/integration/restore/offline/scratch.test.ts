@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readdir, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { removeStaleScratch } from '../../../../src/backup/restore/offline/scratch-folder.ts';
+import { removeStaleScratch } from '../../../../src/backup/restore/offline/scratch-directory.ts';
 import { isRunning, signal } from '../../../../src/playground/processes.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import { type Snapshot, takeSnapshot } from './snapshots.ts';

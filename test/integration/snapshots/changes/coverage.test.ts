@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
-import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/change-log-layout.ts';
 import { losesDeletions } from '../../../../src/backup/change-log/lost-deletions.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { waitUntil } from '../../../support/wait-until.ts';

@@ -3,7 +3,7 @@ import { cp, mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { waitUntilEtcdHealthy } from '../../../support/etcd-launcher.ts';

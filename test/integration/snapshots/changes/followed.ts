@@ -1,14 +1,14 @@
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../../../machines/backup/coverage-records.ts';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import type { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
-import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
-import { ContinuousBackup } from '../../../../src/backup/change-log/change-keeper.ts';
+import { listChangeLog } from '../../../../src/backup/chain/change-log-layout.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
+import { ContinuousBackup } from '../../../../src/backup/change-log/continuous-backup.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';

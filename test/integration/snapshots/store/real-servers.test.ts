@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { lastRevisionIn } from '../../../../src/backup/chain/chain-folders.ts';
+import { lastRevisionIn } from '../../../../src/backup/chain/list-change-logs.ts';
 import { openStore } from '../../../../src/backup/store/open-store.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { defaultBounds, describeStoreContract, textOf } from '../../../support/store-contract.ts';

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { dataKey, metaKey } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { markStore, STORE_MARKER_FILE } from '../../../../src/backup/catalogue/store-mark.ts';
+import { markStore, STORE_MARKER_FILE } from '../../../../src/backup/catalogue/store-marker.ts';
 import {
   rememberNewest,
   storeIdentityVerifier,
-} from '../../../../src/backup/snapshots/recognise-store.ts';
+} from '../../../../src/backup/snapshots/store-identity.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
-import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-mark.ts';
+import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-marker.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
 
 async function tempDirectory(): Promise<string> {

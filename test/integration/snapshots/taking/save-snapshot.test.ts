@@ -12,7 +12,7 @@ import { dataKey } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
-import { snapshotSourceOf } from '../../../../src/backup/snapshots/source-of.ts';
+import { snapshotSourceOf } from '../../../../src/backup/snapshots/member-snapshot-source.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import type { Bounds, OpenStore } from '../../../../src/backup/store/object-store.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { candidatesFor } from '../../../../machines/backup/candidates.ts';
-import { nameOfSegment } from '../../../../machines/backup/chain.ts';
+import { nameOfSegment } from '../../../../machines/backup/change-log-segments.ts';
 import {
   dataKey,
   metaKey,

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { StoredRevision } from '../../../../machines/backup/chain.ts';
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { readChangeLog } from '../../../../src/backup/chain/read-chain.ts';
+import { listChangeLog } from '../../../../src/backup/chain/change-log-layout.ts';
+import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
 import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
-import { listChangeLog } from '../../../../src/backup/chain/stored-chain.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { keyOf } from '../formats/samples.ts';

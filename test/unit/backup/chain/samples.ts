@@ -1,5 +1,8 @@
 import { join } from 'node:path';
-import type { StoredEvent, StoredRevision } from '../../../../machines/backup/chain.ts';
+import type {
+  StoredEvent,
+  StoredRevision,
+} from '../../../../machines/backup/change-log-segments.ts';
 import { type ChangeLogBase, RunningHash } from '../../../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../../../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../../../../src/backup/chain/store-segment.ts';

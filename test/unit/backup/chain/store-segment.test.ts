@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
+import { segmentKey } from '../../../../src/backup/chain/change-log-layout.ts';
 import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
-import { segmentKey } from '../../../../src/backup/chain/stored-chain.ts';
 import { ChangeSpool } from '../../../../src/backup/change-log/change-spool.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';

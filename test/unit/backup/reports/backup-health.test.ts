@@ -7,7 +7,7 @@ import {
   snapshotWarnings,
 } from '../../../../src/backup/reports/snapshot-status.ts';
 import type { RestorePoints } from '../../../../src/backup/snapshots/store-watch.ts';
-import { describeBackup } from '../../../../src/cli/snapshot/outlook.ts';
+import { describeBackup } from '../../../../src/cli/snapshot/status-lines.ts';
 import { settings, status } from '../../../support/builders.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { BrokenChangeLogError } from '../../../../src/backup/chain/broken-chain.ts';
+import { BrokenChangeLogError } from '../../../../src/backup/chain/change-log-errors.ts';
 import {
   chooseFromListing,
   findUsableSnapshot,

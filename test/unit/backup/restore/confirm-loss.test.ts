@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { confirmAbsence, confirmLoss } from '../../../../src/backup/restore/confirm-loss.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
 import type { VitalSigns } from '../../../../src/runtime/host.ts';
 import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts';
 import { nodeOn } from '../../node/scripted-host.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { corruptError, snapshotKeyError } from '../../../../src/backup/formats/format-errors.ts';
-import { retryOnCorruptDownload } from '../../../../src/backup/restore/steady-fault.ts';
+import { retryOnCorruptDownload } from '../../../../src/backup/restore/retry-corrupt-download.ts';
 import { refuseUnconfirmed } from '../../../../src/backup/snapshots/read-store.ts';
 
 const { signal } = new AbortController();

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { historiesOfLineage } from '../../../../machines/backup/lived.ts';
-import { branchRevision, type PointInTime } from '../../../../machines/backup/moment.ts';
+import { historiesOfLineage } from '../../../../machines/backup/histories.ts';
 import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import type { RestoreRequest } from '../../../../machines/backup/planner/types.ts';
+import { branchRevision, type PointInTime } from '../../../../machines/backup/point-in-time.ts';
 import { isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
-import { planRestoreTest } from '../../../../src/backup/restore/plan-to-test.ts';
+import { planRestoreTest } from '../../../../src/backup/restore/plan-restore-test.ts';
 import type { RestoreRequester } from '../../../../src/backup/snapshots/backup-reader.ts';
-import { ChangeLogTracker } from '../../../../src/backup/snapshots/chain-watch.ts';
+import { ChangeLogTracker } from '../../../../src/backup/snapshots/change-log-tracker.ts';
 import { changesSince } from '../../../../src/backup/snapshots/changes-since.ts';
 import {
   parseRestoreRequest,

@@ -2,7 +2,7 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { markStore } from '../../../../src/backup/catalogue/store-mark.ts';
+import { markStore } from '../../../../src/backup/catalogue/store-marker.ts';
 import { StoreManager } from '../../../../src/backup/snapshots/manager.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { load } from '../../config/machine.ts';

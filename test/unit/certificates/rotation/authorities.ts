@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { RotationPhase } from '../../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../../../src/etcd/pki/rotation.ts';
-import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../../src/etcd/pki/rotation-signature.ts';
 import {
   type Authority,
   createCa,

@@ -5,7 +5,7 @@ import {
   advanceRotation,
   beginRotation,
   readRotationState,
-} from '../../../../src/certificates/rotation/carry-out-rotation.ts';
+} from '../../../../src/certificates/rotation/rotation-operations.ts';
 import { writeRotationReport } from '../../../../src/etcd/pki/rotation-register.ts';
 import { issue, now, reportOf, rotationOf, testCa } from './authorities.ts';
 import { FakeKeyspace } from './stage.ts';

@@ -1,14 +1,14 @@
 import { firstValueFrom } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../../machines/facts.ts';
+import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
+import type { FileAccess, NodeFiles } from '../../../../src/certificates/rotation/node-files.ts';
 import {
   abortRotation,
   advanceRotation,
   beginRotation,
   readRotationState,
-} from '../../../../src/certificates/rotation/carry-out-rotation.ts';
-import { RotationFollower } from '../../../../src/certificates/rotation/follow-rotation.ts';
-import type { FileAccess, NodeFiles } from '../../../../src/certificates/rotation/node-files.ts';
+} from '../../../../src/certificates/rotation/rotation-operations.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import type { NewFile } from '../../../../src/pki/certificate-files.ts';
 import { chainsTo } from '../../../../src/pki/examine.ts';

@@ -1,11 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { mayDropOldCa, nextRotationAction } from '../../../../machines/certificates/next-move.ts';
+import {
+  mayDropOldCa,
+  nextRotationAction,
+} from '../../../../machines/certificates/next-rotation-action.ts';
 import { bundleAfter } from '../../../../src/certificates/rotation/bundle.ts';
-import { readProgress } from '../../../../src/certificates/rotation/read-progress.ts';
 import {
   progressOf,
   readMemberReports,
-} from '../../../../src/certificates/rotation/reported-parts.ts';
+} from '../../../../src/certificates/rotation/member-reports.ts';
+import { readProgress } from '../../../../src/certificates/rotation/read-progress.ts';
 import { fingerprintOf, issue, now, reportOf, rotationOf, testCa } from './authorities.ts';
 
 const oldCa = await testCa('old');

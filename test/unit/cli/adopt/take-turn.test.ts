@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { takeTurn } from '../../../../src/cli/adopt/take-over.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
 import { pauseKey } from '../../../../src/etcd/membership/keys.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 

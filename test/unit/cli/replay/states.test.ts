@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { moment, resolvePosition } from '../../../../src/cli/replay/moment.ts';
 import { isTransition, stateLines } from '../../../../src/cli/replay/states.ts';
+import { moment, resolvePosition } from '../../../../src/cli/replay/timeline-position.ts';
 import type { Timeline, TimelineEntry } from '../../../../src/journal/replay/timeline.ts';
 import { removalRun } from '../../journal/replay/recorded-run.ts';
 

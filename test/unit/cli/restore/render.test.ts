@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { revisionReached } from '../../../../machines/backup/past.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import { revisionReached } from '../../../../machines/backup/stored-lineage.ts';
 import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import type { RestoreReceipt } from '../../../../src/backup/restore/receipt.ts';

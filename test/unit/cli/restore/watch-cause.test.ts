@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { InspectedStep } from '../../../../machines/inspect-report.ts';
 import { withdrawalRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
-import { DamagedSegmentError } from '../../../../src/backup/chain/broken-chain.ts';
+import { DamagedSegmentError } from '../../../../src/backup/chain/change-log-errors.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { SnapshotReport, StatusReport } from '../../../../machines/status-report.ts';
-import { snapshotLines } from '../../../../src/cli/snapshot/outlook.ts';
+import { snapshotLines } from '../../../../src/cli/snapshot/status-lines.ts';
 import { renderStatus, renderVerboseStatus } from '../../../../src/cli/status/render.ts';
 import { isStatusReport } from '../../../../src/cli/status/report-shape.ts';
 import { degraded, surveying } from '../status-example.ts';

@@ -3,7 +3,7 @@ import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
 import { healthOf } from '../../../../src/node/reports/health.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
-import { membersProbeEveryMs } from '../../../../src/runtime/cadence.ts';
+import { membersProbeEveryMs } from '../../../../src/runtime/probe-intervals.ts';
 import { member, peer, status, statuses } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

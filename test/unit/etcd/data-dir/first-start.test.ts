@@ -7,7 +7,7 @@ import {
   prepareFirstStart,
 } from '../../../../src/etcd/data-dir/first-start.ts';
 import { writeIdentity } from '../../../../src/etcd/data-dir/identity-file.ts';
-import { inspectDataDir } from '../../../../src/etcd/data-dir/own-data.ts';
+import { inspectDataDir } from '../../../../src/etcd/data-dir/inspect-data-dir.ts';
 import { identity } from '../../../support/builders.ts';
 
 const now = new Date('2026-12-01T10:00:00Z');

@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import type { MemberList, RaftProgress } from '../../../../machines/facts.ts';
 import type { MembershipChange } from '../../../../machines/membership/evidence.ts';
 import type { EtcdEndpoint, Operation } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault, type EtcdFaultCode } from '../../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault, type EtcdFaultCode } from '../../../../src/etcd/client/etcd-error.ts';
 import {
   changeMembership,
   replaceMember,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-fault.ts';
+import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
 import { acquireLock } from '../../../../src/etcd/membership/membership-lock.ts';
 import { desiredStateReader, endPause, parsePause } from '../../../../src/etcd/membership/pause.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';

@@ -4,7 +4,7 @@ import {
   readRotationRegister,
   readRotationRequest,
 } from '../../../../src/etcd/pki/rotation-register.ts';
-import { signRotation } from '../../../../src/etcd/pki/warrant.ts';
+import { signRotation } from '../../../../src/etcd/pki/rotation-signature.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
 

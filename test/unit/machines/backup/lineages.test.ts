@@ -5,9 +5,13 @@ import {
   lineagesSince,
   takeoverPoints,
 } from '../../../../machines/backup/lineages.ts';
-import { branchRevision } from '../../../../machines/backup/moment.ts';
-import { discardedByRestore, jumpsBeyond, revisionJump } from '../../../../machines/backup/past.ts';
+import { branchRevision } from '../../../../machines/backup/point-in-time.ts';
 import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import {
+  discardedByRestore,
+  jumpsBeyond,
+  revisionJump,
+} from '../../../../machines/backup/stored-lineage.ts';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import {
   buildEntry,

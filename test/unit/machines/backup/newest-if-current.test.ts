@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/past.ts';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/stored-lineage.ts';
 import { buildEntry, buildRestoreTest } from '../../backup/catalogue/build-entries.ts';
 
 const entry = buildEntry({ revision: 100 }) as E2dEntry;

@@ -5,7 +5,7 @@ import type {
   ControlFiles,
 } from '../../../../machines/control-store/control-files.ts';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
-import { controlWarning } from '../../../../src/control-store/control-news.ts';
+import { controlWarning } from '../../../../src/control-store/control-log-events.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, settledVoter } from '../../../support/chart-run.ts';
 

@@ -4,7 +4,7 @@ import {
   isOutdated,
   settledRecord,
 } from '../../../../machines/lifecycle/cluster-record.ts';
-import type { ClusterAffiliation } from '../../../../machines/lifecycle/strangers.ts';
+import type { ClusterAffiliation } from '../../../../machines/lifecycle/foreign-nodes.ts';
 import { peer } from '../../../support/builders.ts';
 
 const ours: ClusterAffiliation = { clusterId: 'c1', lineage: 'l1' };

@@ -17,7 +17,7 @@ import { decide } from '../../../../machines/lifecycle/decide.ts';
 import { isRebuiltFrom } from '../../../../machines/lifecycle/decide-restore.ts';
 import type { LifecycleFacts } from '../../../../machines/lifecycle/lifecycle-facts.ts';
 import { type PlanStep, planStep, proposalOf } from '../../../../machines/lifecycle/plan.ts';
-import { memberHash } from '../../../../machines/member-marks.ts';
+import { memberHash } from '../../../../machines/member-hashes.ts';
 import { identity, lifecycleFacts, member, peer } from '../../../support/builders.ts';
 
 const readable = { kind: 'readable', member: null } as const;

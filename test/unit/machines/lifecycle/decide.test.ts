@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import type { ClusterAnswer, Identity, Member } from '../../../../machines/facts.ts';
 import { generatedNodeName } from '../../../../machines/lifecycle/admission.ts';
 import { decide } from '../../../../machines/lifecycle/decide.ts';

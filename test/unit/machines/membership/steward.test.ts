@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { membersWithoutE2d } from '../../../../machines/membership/members-without-e2d.ts';
 import { isSteward } from '../../../../machines/membership/steward.ts';
-import { membersWithoutE2d } from '../../../../machines/membership/untended.ts';
 import { member, peer } from '../../../support/builders.ts';
 import { degraded } from '../../cli/status-example.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { ClusterDesiredState } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
 import { settingsHash } from '../../../../machines/rolling-restart/next-settings.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';

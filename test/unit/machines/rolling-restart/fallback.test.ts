@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import type { EtcdExitKind } from '../../../../machines/exit-facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import { withdrawalAdvice } from '../../../../machines/rolling-restart/fallback.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import {
   nextSettings,
   noSettingsHash,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ClusterDesiredState, EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../../../../machines/desired-state.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import { announcementOf } from '../../../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';

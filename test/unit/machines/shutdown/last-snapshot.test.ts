@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { finalSnapshotLogEvents } from '../../../../src/backup/reports/last-snapshot-news.ts';
+import { finalSnapshotLogEvents } from '../../../../src/backup/reports/final-snapshot-log-events.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Identity, Member, Peer } from '../../../../machines/facts.ts';
-import { memberHash } from '../../../../machines/member-marks.ts';
+import { memberHash } from '../../../../machines/member-hashes.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';

@@ -8,7 +8,7 @@ import { effectDescriptions } from '../../../../machines/effects.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { createShadowEffects } from '../../../../src/node/shadow/effects.ts';
-import type { ObservedEtcd } from '../../../../src/node/shadow/neighbour.ts';
+import type { ObservedEtcd } from '../../../../src/node/shadow/observed-etcd.ts';
 import { ShadowHost, type ShadowResources } from '../../../../src/node/shadow/shadow-host.ts';
 import { identity, member, settings, status } from '../../../support/builders.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { shadowIdentity } from '../../../../machines/lifecycle/identity-beside.ts';
+import { shadowIdentity } from '../../../../machines/lifecycle/shadow-identity.ts';
 import { anyData } from '../../../../machines/node/facts.ts';
 import { firstStep, nextStep } from '../../../../machines/runtime/step.ts';
-import { changeStatusIn } from '../../../../src/node/shadow/come-true.ts';
-import { afterOneWrite } from '../../../../src/node/shadow/judge-change.ts';
-import { isOutOfSync } from '../../../../src/node/shadow/lost-touch.ts';
-import type { ObservedEtcd } from '../../../../src/node/shadow/neighbour.ts';
+import { changeStatusIn } from '../../../../src/node/shadow/await-observed-effect.ts';
+import { isOutOfSync } from '../../../../src/node/shadow/chart-sync.ts';
+import { afterOneWrite } from '../../../../src/node/shadow/evaluate-change.ts';
+import type { ObservedEtcd } from '../../../../src/node/shadow/observed-etcd.ts';
 import { identity, member, settings } from '../../../support/builders.ts';
 import { prepared } from '../../../support/chart-run.ts';
 

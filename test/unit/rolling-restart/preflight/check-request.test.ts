@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import { checkRestarts } from '../../../../src/rolling-restart/preflight/check-request.ts';
 import { member, status } from '../../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts';

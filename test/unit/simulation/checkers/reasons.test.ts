@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import type { DriverEntry } from '../../../../src/runtime/driver.ts';
 import { EffectReasonChecker } from '../../../../src/simulation/checkers/reasons.ts';
-import type { SimulatedE2dProcess } from '../../../../src/simulation/life.ts';
+import type { SimulatedE2dProcess } from '../../../../src/simulation/simulated-e2d-process.ts';
 import { machineAt, settledWorld } from './run-world.ts';
 
 const reason = { rule: 'S16', sentence: 'e2d was told to stop, and etcd with it' };

@@ -5,7 +5,7 @@ import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
 import { RestoreChecker } from '../../../../src/simulation/checkers/restores.ts';
 import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import { restoredData } from '../../../../src/simulation/etcd/restored-data.ts';
-import type { SimulatedE2dProcess } from '../../../../src/simulation/life.ts';
+import type { SimulatedE2dProcess } from '../../../../src/simulation/simulated-e2d-process.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { backedUpWorld, boundBy, planOf, restoredWorld } from './restored-world.ts';
 import { loseAllDisks, machineAt, type WorldRun } from './run-world.ts';

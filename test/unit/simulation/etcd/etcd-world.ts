@@ -1,6 +1,6 @@
 import type { EtcdLaunch } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint, StatusResponse } from '../../../../src/etcd/client/endpoint.ts';
-import { plainErrorOf } from '../../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../../src/etcd/client/etcd-error.ts';
 import { EtcdDisk } from '../../../../src/simulation/etcd/disk.ts';
 import { EtcdModel, type EtcdModelOptions } from '../../../../src/simulation/etcd/model.ts';
 import type { EtcdProcess } from '../../../../src/simulation/etcd/process.ts';

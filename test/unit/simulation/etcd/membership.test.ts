@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { EtcdSettings } from '../../../../machines/cluster-orders.ts';
+import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import type { ClusterRecord, Peer } from '../../../../machines/facts.ts';
 import { createEndpointPool } from '../../../../src/etcd/client/endpoint-pool.ts';
 import {
@@ -10,15 +10,15 @@ import {
   readClusterRecord,
   writeClusterRecord,
 } from '../../../../src/etcd/membership/cluster-record.ts';
-import { concludeSize } from '../../../../src/etcd/membership/conclude.ts';
-import { clusterRecordKey, lockKey } from '../../../../src/etcd/membership/keys.ts';
-import type { MembershipDeps } from '../../../../src/etcd/membership/locked-work.ts';
 import {
   readClusterRequests,
   requestResize,
   requestSettings,
   writeSizeReached,
-} from '../../../../src/etcd/membership/member-orders.ts';
+} from '../../../../src/etcd/membership/cluster-requests.ts';
+import { concludeSize } from '../../../../src/etcd/membership/complete-requests.ts';
+import { clusterRecordKey, lockKey } from '../../../../src/etcd/membership/keys.ts';
+import type { MembershipDeps } from '../../../../src/etcd/membership/locked-work.ts';
 import {
   acquireLock,
   type LockAttempt,
@@ -26,7 +26,7 @@ import {
   writeUnderLock,
 } from '../../../../src/etcd/membership/membership-lock.ts';
 import { beginPause, endPause } from '../../../../src/etcd/membership/pause.ts';
-import { takeTurn, yieldTurn } from '../../../../src/rolling-restart/restart-turn.ts';
+import { takeTurn, yieldTurn } from '../../../../src/rolling-restart/restart-lock.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
 import { peer, policy } from '../../../support/builders.ts';
 import { peerUrlOf, TestCluster } from './etcd-world.ts';

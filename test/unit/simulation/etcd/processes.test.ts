@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { plainErrorOf } from '../../../../src/etcd/client/etcd-fault.ts';
+import { plainErrorOf } from '../../../../src/etcd/client/etcd-error.ts';
 import { writeName } from '../../../../src/simulation/etcd/writes.ts';
 import { peerUrlOf, TestCluster } from './etcd-world.ts';
 

@@ -1,0 +1,79 @@
+import { isBefore, type PointInTime } from './point-in-time.ts';
+import type { SnapshotEntry } from './snapshot-entry.ts';
+import { type E2dEntry, latestHistory, snapshotsByLineage } from './snapshot-order.ts';
+
+/** A stretch of one lineage without a restore or a rollback. Revisions only grow within it. */
+export interface History {
+  readonly lineage: string;
+  /** Newest first. */
+  readonly snapshots: readonly E2dEntry[];
+  /** The first snapshot after the cluster left this history; absent for the current one. */
+  readonly heir?: E2dEntry;
+}
+
+/**
+ * Returns the histories that a cluster went through, the latest first. They include those that an
+ * operator discarded with a restore, because the cluster was in them until then.
+ */
+export function historiesOfLineage(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+): readonly History[] {
+  const lineages = snapshotsByLineage(entries);
+  const lived: History[] = [];
+  const visited = new Set<string>();
+  let heir: E2dEntry | undefined;
+  let name: string | null | undefined = lineage;
+  while (typeof name === 'string' && !visited.has(name)) {
+    visited.add(name);
+    const own: readonly E2dEntry[] = lineages.get(name) ?? [];
+    for (let remaining = own.filter((entry) => !isVersionCopy(entry)); remaining.length > 0; ) {
+      const snapshots = latestHistory(remaining);
+      lived.push({ lineage: name, snapshots, ...(heir && { heir }) });
+      heir = snapshots.at(-1);
+      remaining = remaining.slice(snapshots.length);
+    }
+    const parent = own[0]?.record.parent;
+    const before: readonly (string | null | undefined)[] = [parent?.replaces, parent?.lineage];
+    name = before.find((one) => typeof one === 'string' && lineages.has(one));
+  }
+  return lived;
+}
+
+/** A copy of the keys for another etcd version is not a state that its lineage ever had. */
+function isVersionCopy({ record }: E2dEntry): boolean {
+  return record.raftTerm === 0;
+}
+
+/** Returns the history that a snapshot belongs to. */
+export function historyOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): History {
+  const { lineage } = entry.record;
+  const found = historiesOfLineage(entries, lineage).find(({ snapshots }) =>
+    snapshots.some(({ id }) => id === entry.id),
+  );
+  return found ?? { lineage, snapshots: [entry] };
+}
+
+/** Returns the index of the history that the cluster was in at a point; -1 if all began later. */
+export function historyIndexAt(point: PointInTime, lived: readonly History[]): number {
+  return lived.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, point)));
+}
+
+/**
+ * Returns other lineages that the cluster may have been at a point. They descend from `history`,
+ * which had ended by then, and the current lineage does not descend from them.
+ */
+export function rivalsAt(
+  point: PointInTime,
+  history: History,
+  { entries, lived }: { entries: readonly SnapshotEntry[]; lived: readonly History[] },
+): readonly string[] {
+  const precedes = (entry: E2dEntry) => isBefore(entry, point);
+  if (history.heir === undefined || !history.snapshots.every(precedes)) return [];
+  const others = [...snapshotsByLineage(entries)].filter(([name, own]) => {
+    const parent = own[0]?.record.parent;
+    const isChild = [parent?.lineage, parent?.replaces].includes(history.lineage);
+    return isChild && !lived.some((one) => one.lineage === name) && own.some(precedes);
+  });
+  return others.map(([name]) => name);
+}

@@ -1,0 +1,205 @@
+import { withError, withField, withOutput } from '../runtime/params.ts';
+import {
+  highWaterMarkRequest,
+  keptRecordRequest,
+  meetPeersRequest,
+  moveRequest,
+  promotionRequest,
+  publishRequest,
+  recordRequest,
+  settledIdentityRequest,
+} from './member-role.ts';
+import { memberSetup } from './setup.ts';
+
+export const memberRoleRegion = memberSetup.createStateConfig({
+  description: 'Tracks this node’s member from learner to voter.',
+  initial: 'unknown',
+  states: {
+    unknown: {
+      description: 'etcd has not yet reported whether this member is a learner or a voter.',
+      always: [
+        { guard: 'isLearner', target: 'learning', meta: { rule: 'S13' } },
+        { guard: 'isSettled', target: 'voting' },
+        { guard: 'isVoter', target: 'settling' },
+      ],
+    },
+    learning: {
+      description:
+        'The learner is catching up, and must stay close to the leader to be promoted (S13).',
+      on: {
+        'members.observed': {
+          guard: withField('hasCaughtUp', 'atMs'),
+          target: 'promoting',
+          meta: { rule: 'S13' },
+        },
+      },
+      always: { guard: 'isVoter', target: 'settling' },
+    },
+    promoting: {
+      description: 'Asks the cluster to promote the learner to a voter.',
+      invoke: {
+        id: 'promote',
+        src: 'changeMembership',
+        input: ({ context }) => promotionRequest(context),
+        onDone: [
+          {
+            guard: withOutput('changeIsDone'),
+            target: 'promoted',
+            actions: withOutput('recordChange'),
+            meta: { rule: 'S13' },
+          },
+          {
+            target: 'waitingToPromote',
+            actions: withOutput('recordChange'),
+          },
+        ],
+        onError: {
+          target: 'waitingToPromote',
+          actions: withError('send error.reported'),
+        },
+      },
+    },
+    waitingToPromote: {
+      description:
+        'The promotion was refused or failed, or the lock was busy. Retries after a pause.',
+      always: { guard: 'isVoter', target: 'settling' },
+      after: { promotionRetry: { target: 'learning' } },
+    },
+    promoted: {
+      description: 'The member was promoted. Waits for this node’s etcd to confirm that.',
+      always: { guard: 'isVoter', target: 'settling' },
+    },
+    settling: {
+      description: 'Records this node’s identity, in the cluster and on disk.',
+      initial: 'recording',
+      states: {
+        recording: {
+          description: 'Creates the cluster record if it is missing, and reads it.',
+          invoke: {
+            id: 'recordCluster',
+            src: 'recordCluster',
+            input: ({ context }) => recordRequest(context),
+            onDone: {
+              target: 'recorded',
+              actions: withOutput('send record.read'),
+              meta: { rule: 'S7' },
+            },
+            onError: {
+              target: 'retrying',
+              actions: withError('recordSettleError'),
+            },
+          },
+        },
+        recorded: {
+          description: 'The supervisor copies the cluster record into the identity.',
+          always: 'remembering',
+        },
+        remembering: {
+          description: 'Writes the member ID, cluster ID and lineage to the identity file (S8).',
+          invoke: {
+            id: 'rememberIdentity',
+            src: 'writeIdentity',
+            input: ({ context }) => settledIdentityRequest(context),
+            onDone: {
+              target: 'remembered',
+              actions: withOutput('send identity.written'),
+              meta: { rule: 'S8' },
+            },
+            onError: {
+              target: 'retrying',
+              actions: withError('recordSettleError'),
+            },
+          },
+        },
+        remembered: {
+          description: 'Checks that the identity matches what etcd reports now.',
+          always: [
+            { guard: 'growsFromOne', target: 'meetingPeers', meta: { rule: 'S25' } },
+            { guard: 'isSettled', target: '#member.active.standing.voting' },
+            { target: 'retrying' },
+          ],
+        },
+        meetingPeers: {
+          description: 'Starts gossip, because a single-member cluster is about to grow.',
+          invoke: {
+            id: 'meetPeers',
+            src: 'meetPeers',
+            input: ({ context }) => meetPeersRequest(context),
+            onDone: [
+              { guard: 'isSettled', target: '#member.active.standing.voting' },
+              { target: 'retrying' },
+            ],
+            onError: {
+              target: 'retrying',
+              actions: withError('recordSettleError'),
+            },
+          },
+        },
+        retrying: {
+          description: 'The step failed. Retries after a pause.',
+          after: { settleRetry: { target: 'recording' } },
+        },
+      },
+    },
+    voting: {
+      entry: 'recordSettled',
+      description: 'The member is a voter, and its identity and the cluster record are saved.',
+      invoke: [
+        {
+          id: 'keepRecord',
+          src: 'keepRecord',
+          input: ({ context }) => keptRecordRequest(context),
+          onDone: { target: 'voting', reenter: true, meta: { rule: 'S22' } },
+          onError: {
+            target: 'voting',
+            reenter: true,
+            actions: withError('send error.reported'),
+          },
+        },
+        {
+          id: 'rememberReach',
+          src: 'rememberReach',
+          input: ({ context }) => highWaterMarkRequest(context),
+          onDone: { target: 'voting', reenter: true },
+          onError: { target: 'voting', reenter: true },
+        },
+        {
+          id: 'publishCertificates',
+          src: 'publishCertificates',
+          input: ({ context }) => publishRequest(context),
+          onDone: { target: 'voting', reenter: true },
+          onError: { target: 'voting', reenter: true },
+        },
+      ],
+      on: {
+        'etcd.probed': {
+          guard: withField('desiredStateHasChanged', 'probe'),
+          target: 'settling',
+          meta: { rule: 'S25' },
+        },
+      },
+      always: { guard: 'isMisplaced', target: 'moving', meta: { rule: 'S10' } },
+    },
+    moving: {
+      description: 'Updates the peer URL of a member that has moved or was started by hand.',
+      invoke: {
+        id: 'move',
+        src: 'changeMembership',
+        input: ({ context }) => moveRequest(context),
+        onDone: {
+          target: 'moved',
+          actions: withOutput('recordChange'),
+        },
+        onError: {
+          target: 'moved',
+          actions: withError('send error.reported'),
+        },
+      },
+    },
+    moved: {
+      description:
+        'Waits for the member list to show the new peer URL, and retries if it does not.',
+      after: { refusalRetry: { target: 'settling' } },
+    },
+  },
+});

@@ -1,0 +1,149 @@
+import { desiredStateIn } from '../desired-state.ts';
+import type { ClusterRecord, ErrorInfo } from '../facts.ts';
+import { isOutdated } from '../lifecycle/cluster-record.ts';
+import { isBoundByRollback } from '../lifecycle/rollback.ts';
+import type { LineageParent } from '../lineage-facts.ts';
+import { changeRequest } from '../membership/change-inputs.ts';
+import { message } from '../messages.ts';
+import { settledIdentity } from '../node/identities.ts';
+import type { OwnProbe } from '../probe-facts.ts';
+import { because, type EffectInput } from '../runtime/effect-input.ts';
+import type { MemberContext, MemberUpdate } from './context.ts';
+import { hasLeaveOnExitRequest, ownStatus } from './status.ts';
+
+export function hasCaughtUp({ steadySinceMs, settings }: MemberContext, atMs: number): boolean {
+  return steadySinceMs !== null && atMs - steadySinceMs >= settings.learnerSteadyMs;
+}
+
+/** The cluster record has a newer desired state than this node's identity. */
+export function desiredStateHasChanged({ identity }: MemberContext, { size }: OwnProbe): boolean {
+  if (size === undefined || size.lineage !== identity.lineage) return false;
+  if (isOutdated(size, identity)) return false;
+  return (
+    hasLeaveOnExitRequest(identity) ||
+    JSON.stringify(desiredStateIn(size)) !== JSON.stringify(desiredStateIn(identity))
+  );
+}
+
+/** A single-member cluster, which runs without gossip, is about to get more members. */
+export function growsFromOne({ identity }: MemberContext): boolean {
+  return identity.requiredSize === 1 && (identity.wantedSize ?? 1) > 1;
+}
+
+export function promotionRequest(context: MemberContext): EffectInput<'changeMembership'> {
+  return {
+    ...changeRequest(context),
+    change: { kind: 'promote', memberId: ownStatus(context)?.memberId ?? '' },
+    ...because(
+      'S13',
+      'this learner has caught up, and has stayed close to the leader for long enough',
+    ),
+  };
+}
+
+export function moveRequest(context: MemberContext): EffectInput<'changeMembership'> {
+  const { identity, settings } = context;
+  const { peerUrl, clientUrl } = settings;
+  return {
+    ...changeRequest(context),
+    endpoints: [clientUrl],
+    change: { kind: 'move', memberId: identity.memberId ?? '', peerUrl, isUnheard: false },
+    ...because('S10', `the member list must show ${peerUrl}, or new members cannot reach this one`),
+  };
+}
+
+export function meetPeersRequest({ identity }: MemberContext): EffectInput<'meetPeers'> {
+  return {
+    identity,
+    ...because('S25', `this single-node cluster is growing to ${identity.wantedSize} members`),
+  };
+}
+
+export function recordRequest(context: MemberContext): EffectInput<'recordCluster'> {
+  const { identity } = context;
+  const plan = isBoundByRollback(identity) ? undefined : identity.plan?.plan;
+  const clusterId = ownStatus(context)?.clusterId ?? '';
+  // The cluster record may be missing while a node joins, but the members remember its content.
+  const clusterPeer = context.peers.find(
+    (peer) => peer.clusterId === clusterId && peer.lineage !== null,
+  );
+  const lineage = identity.lineage ?? plan?.id ?? clusterPeer?.lineage ?? clusterId;
+  return {
+    record: recordOf(context, lineage),
+    restored: plan?.snapshot ?? null,
+    ...(plan?.snapshot
+      ? because(
+          'S5',
+          'e2d’s keys in the snapshot are outdated, and watchers must notice the restore',
+        )
+      : because('S7', 'other nodes need the cluster record to check the cluster size')),
+  };
+}
+
+/**
+ * Clients may delete or overwrite the cluster record, so the members rewrite it from memory (S22).
+ */
+export function keptRecordRequest(context: MemberContext): EffectInput<'keepRecord'> {
+  return {
+    record: recordOf(context, context.identity.lineage ?? ''),
+    ...because('S22', 'a client may delete or overwrite the cluster record'),
+  };
+}
+
+/** Builds the cluster record of a lineage from what this node remembers. */
+function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
+  const { parentLineage, parent = parentOf(parentLineage), ancestors } = identity;
+  const isKnown = identity.lineage === lineage && parent !== undefined;
+  return {
+    lineage,
+    ...desiredStateIn(identity),
+    ...(isKnown ? { parent } : {}),
+    ...(ancestors === undefined ? {} : { ancestors }),
+  };
+}
+
+/** Returns only the parent's lineage, which is how identities of earlier versions store it. */
+function parentOf(lineage: string | undefined): LineageParent | undefined {
+  return lineage === undefined ? undefined : { lineage, snapshotId: 'unknown', revision: 0 };
+}
+
+export function settledIdentityRequest(context: MemberContext): EffectInput<'writeIdentity'> {
+  return {
+    identity: settledIdentity(context),
+    ...because('S8', 'if the disk is lost, this node must remember that it was a member'),
+  };
+}
+
+/**
+ * An older copy of a disk votes as if it were complete, so the entries that it lacks could be lost
+ * (S2).
+ */
+export function highWaterMarkRequest({
+  data,
+  identity,
+}: MemberContext): EffectInput<'rememberReach'> {
+  const { servedWithout } = data.kind === 'readable' ? data : {};
+  return {
+    requiredSize: identity.requiredSize,
+    ...(servedWithout === undefined ? {} : { servedWithout }),
+    ...because('S2', 'the raft log position reveals an older copy of the disk'),
+  };
+}
+
+export function publishRequest({ identity }: MemberContext): EffectInput<'publishCertificates'> {
+  return {
+    member: { id: identity.memberId ?? '', name: identity.name },
+    ...because('S18', 'a CA rotation must not lock out any node'),
+  };
+}
+
+export function recordSettleError(
+  { failedSettles }: MemberContext,
+  fault: ErrorInfo,
+): MemberUpdate {
+  return { failedSettles: failedSettles + 1, send: [message('error.reported', fault)] };
+}
+
+export function recordSettled(): MemberUpdate {
+  return { failedSettles: 0, send: [message('member.settled')] };
+}

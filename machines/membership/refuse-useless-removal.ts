@@ -1,0 +1,74 @@
+import type { ClusterDesiredState } from '../desired-state.ts';
+import type { Member, Peer } from '../facts.ts';
+import { isNodeOfMember, memberName, quorumOf, votersOf } from '../quorum.ts';
+import { advise, takeAction } from '../remedy.ts';
+import type { Refusal } from '../rules.ts';
+import { refuseOtherScheme } from '../schemes.ts';
+import { clusterVersionOf, versionConflictWithCluster } from '../versions/version-conflicts.ts';
+import type { ClusterEvidence } from './evidence.ts';
+import { hasDataOfDepartedMember, isMeantFor } from './size.ts';
+
+/** The facts that show what a cluster gains by a removal. */
+export type MembershipView = ClusterDesiredState &
+  Pick<ClusterEvidence, 'members' | 'statuses' | 'peers'>;
+
+/**
+ * S11: a dead member may return with its data, and quorum may need it by then. So it is removed
+ * only if the cluster gains: another node can replace it, or the quorum gets smaller without all
+ * `gone` members.
+ */
+export function refuseUselessRemoval(
+  member: Member,
+  gone: number,
+  seats: MembershipView,
+): Required<Refusal> | null {
+  const voters = votersOf(seats.members).length;
+  if (quorumOf(voters - gone) < quorumOf(voters)) return null;
+  if (seats.peers.some((peer) => canReplace(peer, member, seats))) return null;
+  const name = memberName(member);
+  return {
+    rule: 'S11',
+    sentence:
+      `${name} is down, but stays a member until another node can replace it. Removing it now ` +
+      'would not improve failure tolerance',
+    ...advise(
+      takeAction('start-members', `Start ${name} again, or start e2d on a new machine.`),
+      takeAction(
+        'remove-member',
+        `To remove it now, run: etcdctl --endpoints "$(e2d endpoints)" member remove ${member.id}`,
+      ),
+    ),
+  };
+}
+
+/** Tells whether a peer is waiting to join the cluster, and could replace this member. */
+function canReplace(peer: Peer, member: Member, seats: MembershipView): boolean {
+  const others = seats.members.filter((one) => one !== member);
+  // A copy of this member's disk waits for an operator, but joins once the member is removed.
+  const isReady = !peer.needsOperator || peer.mayBeCopy === true;
+  const wantsToJoin = peer.liveness === 'alive' && peer.status === 'surveying';
+  return (
+    wantsToJoin &&
+    isReady &&
+    peer.data !== 'unknown' &&
+    (isMeantFor(peer, seats) || peer.lostMember === member.id) &&
+    !hasDataOfDepartedMember(peer, seats) &&
+    !hasIncompatiblePinnedVersion(peer, seats) &&
+    !others.some((one) => one.name === peer.name || isNodeOfMember(peer, one)) &&
+    refuseOtherScheme(others, peer.peerUrl) === null
+  );
+}
+
+/**
+ * S23: a node with a configured etcd version will not download a compatible one in order to join.
+ */
+function hasIncompatiblePinnedVersion(
+  { etcdIsNamed, etcdVersion }: Peer,
+  { statuses }: MembershipView,
+): boolean {
+  const members = Object.values(statuses).map(({ version }) => version);
+  const cluster = clusterVersionOf(members);
+  return (
+    etcdIsNamed === true && versionConflictWithCluster(etcdVersion, { cluster, members }) !== null
+  );
+}

@@ -1,0 +1,57 @@
+import type { Refusal } from '../rules.ts';
+import {
+  hasDowngrade,
+  hazardBetween,
+  minorOf,
+  stepBetween,
+  versionConflictWithData,
+} from './version-conflicts.ts';
+
+/** The etcd versions that a cluster must pass through, ending with the target, or a refusal. */
+export type VersionPath = { readonly versions: readonly string[] } | { readonly refusal: Refusal };
+
+/**
+ * S23: returns the upgrade or downgrade path between two etcd versions. It moves one minor version
+ * at a time, through the patch release that the next one requires. `newestOf` returns the newest
+ * patch release of a minor version such as `3.5`, or null if none is known.
+ */
+export function versionPathBetween(
+  from: string,
+  to: string,
+  newestOf: (minor: string) => string | null,
+): VersionPath {
+  const refused = (sentence: string): VersionPath => ({ refusal: { rule: 'S23', sentence } });
+  const versions: string[] = [];
+  let now = from;
+  while (now !== to) {
+    const minors = stepBetween(now, to);
+    const [major, minor] = minorOf(now).split('.').map(Number);
+    const adjacentMinor = `${major}.${Number(minor) + Math.sign(minors)}`;
+    const next = Math.abs(minors) > 1 ? newestOf(adjacentMinor) : to;
+    if (next === null)
+      return refused(
+        `the change must pass through etcd ${adjacentMinor}, but no release of it is known`,
+      );
+    if (minors < 0 && !hasDowngrade(now, next))
+      return refused(downgradeUnsupportedMessage(now, next));
+    const newestPatch = newestOf(minorOf(now));
+    const isHazard = hazardBetween(now, next) !== null;
+    if (
+      isHazard &&
+      (newestPatch === null || hazardBetween(newestPatch, next) !== null || newestPatch === now)
+    ) {
+      const conflict = versionConflictWithData(next, now);
+      return refused(
+        conflict?.sentence ?? `etcd ${now} cannot be changed directly to etcd ${next}`,
+      );
+    }
+    now = isHazard && newestPatch !== null ? newestPatch : next;
+    versions.push(now);
+  }
+  return { versions };
+}
+
+function downgradeUnsupportedMessage(from: string, to: string): string {
+  const [now, next] = [minorOf(from), minorOf(to)];
+  return `etcd ${now} does not support a downgrade to etcd ${next}`;
+}

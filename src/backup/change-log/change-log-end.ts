@@ -1,0 +1,26 @@
+import { CompactedFault } from '../../etcd/client/etcd-error.ts';
+
+/** The reason why the change log of a snapshot cannot be continued, as a clause. */
+export class ChangeLogEndedError extends Error {
+  /** Set if segments were lost: the last revision that this change log can still restore. */
+  readonly restorableUpTo: number | undefined;
+
+  constructor(message: string, restorableUpTo?: number) {
+    super(message);
+    this.restorableUpTo = restorableUpTo;
+  }
+}
+
+/** etcd's history differs from the stored one: the cluster was rolled back. */
+export class ChangeLogDivergedError extends ChangeLogEndedError {}
+
+/** Another node has started a change log after a newer snapshot. */
+export class ChangeLogSupersededError extends ChangeLogEndedError {}
+
+/** Returns why the change log cannot be continued, or null if the error may be temporary. */
+export function changeLogEndReason(error: unknown): string | null {
+  if (error instanceof ChangeLogEndedError) return error.message;
+  return error instanceof CompactedFault
+    ? 'etcd compacted revisions before e2d could read them'
+    : null;
+}

@@ -1,0 +1,194 @@
+import { Observable } from 'rxjs';
+import type { FollowedChanges, StoredChanges } from '../../../machines/backup/snapshot-facts.ts';
+import type { ChangesReport } from '../../../machines/status-report.ts';
+import type { Clock } from '../../clock/clock.ts';
+import type { SnapshotConfig } from '../../config/node-config.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
+import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
+import { ChangeSpool } from './change-spool.ts';
+import { EarlyChangeLog } from './early-change-log.ts';
+import { findLatestLogBase } from './find-log-to-continue.ts';
+import { type StartedSnapshot, startOfEmptyLog } from './log-start.ts';
+import { RecordQueue } from './record-queue.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import { StoreUsageMeter } from './store-usage-meter.ts';
+
+/** Applies only if continuous backup is off, and then nothing is followed. */
+const defaultDelayMs = 5_000;
+
+interface ContinuousBackupDeps {
+  readonly clock: Clock;
+  readonly files: SegmentFiles;
+  readonly config: Pick<SnapshotConfig, 'backupDelayMs'>;
+  /** Opens the backup store, or returns it if it is already open. */
+  readonly open: () => Promise<StoreView>;
+  readonly onProblem: (message: string) => void;
+}
+
+export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
+
+/** The cluster whose change log a stopping node completes although it was not writing it. */
+export interface LogOwner {
+  readonly lineage: string;
+  readonly endpoint: EtcdEndpoint;
+}
+
+/**
+ * Owns the watches and the spool of continuous backup. The backup chart decides when a change log
+ * is followed, uploaded and completed.
+ */
+export class ContinuousBackup {
+  readonly #parts: ContinuousBackupDeps;
+  readonly #spool: ChangeSpool;
+  readonly #records: RecordQueue;
+  readonly #usage: StoreUsageMeter;
+  /** The change log that is followed, or was followed last. */
+  #log: ChangeLog | null = null;
+  #early: EarlyChangeLog | null = null;
+  /** Settles once the upload has released the spool, however it ended. */
+  #uploading: Promise<unknown> = Promise.resolve();
+  #abandonedId: string | null = null;
+
+  constructor(parts: ContinuousBackupDeps) {
+    this.#parts = parts;
+    this.#spool = new ChangeSpool(parts.files);
+    this.#usage = new StoreUsageMeter(parts.clock);
+    this.#records = new RecordQueue({
+      objects: async () => (await parts.open()).catalogue.store.objects,
+      isHeld: (snapshotId) => this.#spool.isHeld(snapshotId),
+      onStored: (sizeBytes) => this.#usage.note(sizeBytes),
+    });
+  }
+
+  /**
+   * Emits once it follows, and whenever more segments are ready for upload. It never completes: if
+   * the change log cannot be continued, the last emission says why.
+   */
+  follow(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint'>): Observable<FollowedChanges> {
+    return new Observable((subscriber) => {
+      const { snapshotId } = request;
+      const previous = this.#log;
+      const log = this.#early?.adopt(snapshotId) ?? this.#startLog(request);
+      this.#log = log;
+      const emit = () => {
+        const waits = this.#spool.waiting.length > 0;
+        if (log.state !== null) subscriber.next({ snapshotId, ...log.state, waits });
+      };
+      log.onChange = emit;
+      // The last segment of the previous change log needs an upload, too.
+      void Promise.resolve(previous?.stop()).then(emit);
+      return () => void log.stop();
+    });
+  }
+
+  /**
+   * Runs `save`, and starts watching etcd as soon as the snapshot's revision is known. Otherwise
+   * etcd could compact later revisions during a long upload. The segments are held until `follow`.
+   */
+  async followDuring<T>(
+    endpoint: EtcdEndpoint,
+    save: (onBegun: (snapshot: StartedSnapshot) => void) => Promise<T>,
+  ): Promise<T> {
+    let early: EarlyChangeLog | undefined;
+    try {
+      const saved = await save((snapshot) => {
+        const { snapshotId } = snapshot.start;
+        void this.#early?.discard();
+        const log = this.#createLog({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
+        const parts = { clock: this.#parts.clock, spool: this.#spool, records: this.#records };
+        early = new EarlyChangeLog(log, parts);
+        this.#early = early;
+      });
+      early?.discardUnlessAdoptedSoon();
+      return saved;
+    } catch (error) {
+      await early?.discard();
+      throw error;
+    }
+  }
+
+  /** Uploads all segments that are ready, in order. */
+  store(signal: AbortSignal): Promise<StoredChanges | null> {
+    const uploading = this.#store(signal);
+    this.#uploading = uploading.catch(() => undefined);
+    return uploading;
+  }
+
+  /**
+   * Stores everything that the local etcd has now, with or without quorum. With `owner`, the change
+   * log is looked up in the backup store instead of being the one that this node followed.
+   */
+  async storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
+    await Promise.all([this.close(), this.#uploading]);
+    // Upload the spooled segments first, because etcd may not respond in time.
+    await this.store(signal);
+    if (owner !== undefined) {
+      const entry = await findLatestLogBase(await this.#parts.open(), { ...owner, signal });
+      this.#log = entry && this.#createLog({ snapshotId: entry.id, endpoint: owner.endpoint });
+    }
+    await this.#log?.catchUp(signal);
+    const stored = await this.store(signal);
+    await this.#log?.recordIdle(signal);
+    return stored;
+  }
+
+  /** Stops all watches. */
+  async close(): Promise<void> {
+    await Promise.all([this.#log?.stop(), this.#early?.discard()]);
+  }
+
+  /** The snapshot whose change log is being written; null for none. */
+  get followedId(): string | null {
+    return this.#log?.isFollowing ? this.#log.snapshotId : null;
+  }
+
+  /** The snapshot whose change log differs from etcd's history; null while none is known. */
+  get abandonedId(): string | null {
+    return this.#abandonedId;
+  }
+
+  report(): StoreUsageReport {
+    return { monthly: this.#usage.monthly() };
+  }
+
+  async #store(signal: AbortSignal): Promise<StoredChanges | null> {
+    const { clock, open } = this.#parts;
+    const { objects } = (await open()).catalogue.store;
+    // A restore must know of changed users before it sees the segments after the change.
+    if (this.#records.hasWarning) await this.#records.flush(signal);
+    for (;;) {
+      const segment = await this.#spool.storeFirst(objects, { signal });
+      const log = this.#log;
+      if (segment === null) {
+        if (!log?.storedRevision || this.#spool.lost.has(log.snapshotId)) return null;
+        return { snapshotId: log.snapshotId, revision: log.storedRevision, atMs: clock.nowMs() };
+      }
+      this.#usage.note(segment.sizeBytes);
+      if (segment.start.snapshotId !== log?.snapshotId) continue;
+      log.storedRevision = Math.max(log.storedRevision, segment.name.last);
+    }
+  }
+
+  #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+    const { clock, config, open, onProblem } = this.#parts;
+    return new ChangeLog({
+      ...request,
+      clock,
+      open,
+      onProblem,
+      spool: this.#spool,
+      records: this.#records,
+      delayMs: config.backupDelayMs ?? defaultDelayMs,
+      onAbandoned: () => {
+        this.#abandonedId = request.snapshotId;
+      },
+    });
+  }
+
+  #startLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+    const log = this.#createLog(request);
+    log.run();
+    return log;
+  }
+}

@@ -1,0 +1,69 @@
+import { defectOf } from '../../../machines/backup/defects.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { pause } from '../../clock/pause.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import { listChangeLog } from '../chain/change-log-layout.ts';
+import type { StoreView } from '../snapshots/open-snapshots.ts';
+import type { Bounds } from '../store/object-store.ts';
+import { ChangeLogEndedError } from './change-log-end.ts';
+
+const checkIntervalMs = 60_000;
+/** Listing a day of segments takes about twenty requests. */
+const listIntervalMs = 3_600_000;
+
+interface WatchedChangeLog extends StoreView {
+  readonly snapshotId: string;
+  /** Returns the last revision known to be stored; null while the snapshot is being uploaded. */
+  readonly storedRevision: () => number | null;
+  /** When the segments were last listed, on the monotonic clock. It persists across watches. */
+  listedMs: number;
+}
+
+/**
+ * S24: throws `ChangeLogEndedError` when new changes would no longer be restorable, because the base snapshot
+ * is missing or failed its restore test, or because segments are missing.
+ */
+export async function watchChangeLog(
+  chain: WatchedChangeLog,
+  { clock, signal }: Bounds & { readonly clock: Clock },
+): Promise<never> {
+  const { catalogue, keys, snapshotId, storedRevision } = chain;
+  for (;;) {
+    // Read this before the pause, because new objects may take time to appear in a listing.
+    const stored = storedRevision();
+    await pause(checkIntervalMs, clock, signal);
+    if (stored === null) continue;
+    try {
+      const record = requireBaseSnapshot(
+        await catalogue.list({ signal, isLatestEnough: true }),
+        snapshotId,
+      );
+      if (clock.nowMs() - chain.listedMs < listIntervalMs) continue;
+      const { end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
+      chain.listedMs = clock.nowMs();
+      if (end.revision >= stored) continue;
+      throw new ChangeLogEndedError(
+        `the segment after revision ${end.revision} is missing`,
+        end.revision,
+      );
+    } catch (error) {
+      // S1: a backup store error does not show that anything is missing. The uploader reports it.
+      if (error instanceof ChangeLogEndedError) throw error;
+    }
+  }
+}
+
+/** Returns the base snapshot of a change log. Throws `ChangeLogEndedError` if the log would be unusable. */
+export function requireBaseSnapshot(
+  { entries }: Pick<Listing, 'entries'>,
+  snapshotId: string,
+): SnapshotRecord {
+  const entry = entries.filter(isE2dEntry).find(({ id }) => id === snapshotId);
+  if (entry === undefined)
+    throw new ChangeLogEndedError('its snapshot is missing from the backup store', 0);
+  if (defectOf(entry) !== null) throw new ChangeLogEndedError('its snapshot cannot be restored', 0);
+  if (entry.proof?.withoutChanges === undefined) return entry.record;
+  throw new ChangeLogEndedError('it failed its restore test', entry.record.revision);
+}

@@ -1,0 +1,209 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { LiveHash } from '../../../machines/backup/change-log-segments.ts';
+import { defectOf, needsNewerEtcd } from '../../../machines/backup/defects.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Clock } from '../../clock/clock.ts';
+import { textOf } from '../../errors/e2d-error.ts';
+import { isEnvironmentError } from '../../errors/environment-error.ts';
+import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { restoreTestKey } from '../catalogue/layout.ts';
+import { toStoredRestoreTest } from '../catalogue/snapshot-record.ts';
+import { BrokenChangeLogError } from '../chain/change-log-errors.ts';
+import { BackupReader } from '../snapshots/backup-reader.ts';
+import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
+import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
+import { jsonBody } from '../store/source.ts';
+import { isAlreadyExistsError } from '../store/store-error.ts';
+import { contentBytesOf, replaySpaceBytes, requireDiskSpace } from './disk-space.ts';
+import { type FetchPlanRequest, fetchPlan } from './fetch-plan.ts';
+import { planRestoreTest } from './plan-restore-test.ts';
+import { refuseNewerSnapshot } from './refuse-newer.ts';
+import { isCorruptionError, retryOnCorruptDownload } from './retry-corrupt-download.ts';
+
+export interface RestoreTestDeps {
+  readonly snapshots: OpenSnapshots;
+  /** An empty directory, usually on etcd's disk. */
+  readonly workDir: string;
+  readonly clock: Clock;
+  readonly binaries: EtcdBinaries;
+  readonly signal: AbortSignal;
+  readonly onProgress?: (storedBytes: number) => void;
+}
+
+/** etcd preallocates the current WAL segment and the next one. */
+const walBytes = 2 * 64 * 2 ** 20;
+const maxOffsetSeconds = 30;
+
+/**
+ * Runs a restore test, from the download to a serving etcd, and stores the result with the
+ * snapshot. An internal error is a failed test. Rejects only if the environment prevents the test:
+ * for example with `E2D_DISK_FULL` before anything is written, or with `E2D_SNAPSHOT_NEWER`.
+ */
+export async function restoreTestEntry(
+  entry: SnapshotEntry,
+  parts: RestoreTestDeps,
+): Promise<RestoreTestRecord> {
+  if (needsNewerEtcd(entry, parts.binaries.version)) refuseNewerSnapshot(entry, parts.binaries);
+  await requireRestoreTestSpace(entry, parts.workDir);
+  const proof = await testWithFallback(entry, parts);
+  // The latest result wins, so an inconclusive test must not clear an earlier failure.
+  const keepsEarlierFailure = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
+  if (entry.kind === 'e2d' && !keepsEarlierFailure)
+    await storeRestoreTestResult(entry.id, proof, parts);
+  return proof;
+}
+
+/** A result's name has a resolution of one second, so another test may have taken it. */
+async function storeRestoreTestResult(
+  id: string,
+  proof: RestoreTestRecord,
+  parts: RestoreTestDeps,
+): Promise<void> {
+  const { snapshots, clock, signal } = parts;
+  const nowMs = clock.wallTime().getTime();
+  for (let offsetSeconds = 0; ; offsetSeconds += 1) {
+    try {
+      const key = restoreTestKey(id, nowMs + offsetSeconds * 1_000);
+      await snapshots.catalogue.store.objects.create(key, jsonBody(toStoredRestoreTest(proof)), {
+        signal,
+      });
+      return;
+    } catch (problem) {
+      if (!isAlreadyExistsError(problem) || offsetSeconds >= maxOffsetSeconds) throw problem;
+    }
+  }
+}
+
+/**
+ * S19: a restore test must not fill the live etcd's disk. It reserves enough space for that etcd to
+ * rewrite its database, as defragmentation does, and to keep writing its WAL.
+ */
+function requireRestoreTestSpace(entry: SnapshotEntry, folder: string): Promise<void> {
+  return requireDiskSpace({
+    directory: folder,
+    // The snapshot content, the databases built from it, and the scratch etcd's WAL.
+    bytes: replaySpaceBytes(contentBytesOf(entry)),
+    reserveBytes: reserveBytesFor(entry),
+    operation: 'a restore test',
+  });
+}
+
+function reserveBytesFor(entry: SnapshotEntry): number {
+  return contentBytesOf(entry) + walBytes;
+}
+
+/** Tests the snapshot with its changes. If that test cannot finish, tests the snapshot alone. */
+async function testWithFallback(
+  entry: SnapshotEntry,
+  parts: RestoreTestDeps,
+): Promise<RestoreTestRecord> {
+  const header = {
+    version: 1 as const,
+    provenAt: utcSeconds(parts.clock.wallTime().getTime()),
+    etcdVersion: parts.binaries.version,
+  };
+  const withChanges = await attempt(entry, parts, fetchForRestoreTest);
+  if (withChanges.isFinal) return { ...header, ...withChanges.found };
+  const { found } = await attempt(entry, parts, fetchSnapshotOnly);
+  if (found.outcome === 'failed') return { ...header, ...found };
+  return { ...header, ...found, withoutChanges: withChanges.found.sentence };
+}
+
+interface Attempt {
+  readonly found: Omit<RestoreTestRecord, 'version' | 'provenAt' | 'etcdVersion'>;
+  /** False if the test could not finish, possibly because of the changes or a bug in e2d. */
+  readonly isFinal: boolean;
+}
+
+/** Rejects only for an error of the environment. */
+async function attempt(
+  entry: SnapshotEntry,
+  { snapshots, workDir, clock, binaries, signal, onProgress }: RestoreTestDeps,
+  fetchFor: typeof fetchForRestoreTest,
+): Promise<Attempt> {
+  const file = join(workDir, 'content');
+  const begunMs = clock.nowMs();
+  try {
+    await rm(file, { force: true });
+    const progress = onProgress === undefined ? {} : { onProgress };
+    const request = { to: file, signal, ...progress };
+    const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries });
+    const { hasTrailer, hashKv, problem } = await retryOnCorruptDownload(fetch, { signal });
+    const fetchedMs = clock.nowMs() - begunMs;
+    const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
+    const { proveSnapshot } = await import('./offline/verify-snapshot.ts');
+    const { outcome, sentence, keys, revision, servingMs } = await proveSnapshot(proof);
+    const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
+    const changes = problem === null ? {} : { withoutChanges: problem };
+    // A wrong hash is final and fails the snapshot too, because a restore would not notice it.
+    const isFinal = servingMs !== null || problem !== null;
+    return { found: { outcome, sentence, keys, revision, rtoMs, ...changes }, isFinal };
+  } catch (problem) {
+    signal.throwIfAborted();
+    if (isEnvironmentError(problem)) throw problem;
+    const emptyResult = { keys: null, revision: null, rtoMs: null };
+    if (isCorruptionError(problem)) {
+      return {
+        found: { outcome: 'failed', sentence: problem.message, ...emptyResult },
+        isFinal: true,
+      };
+    }
+    const sentence = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
+    // A bug in e2d must not make a restore skip a snapshot that may be sound.
+    return { found: { outcome: 'inconclusive', sentence, ...emptyResult }, isFinal: false };
+  }
+}
+
+async function fetchSnapshotOnly(
+  entry: SnapshotEntry,
+  request: RestoreTestFetchRequest,
+): Promise<RestoreTestInput> {
+  const { hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
+  return { hasTrailer, hashKv: recordedHashOf(entry), problem: null };
+}
+
+function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
+  const record = entry.kind === 'e2d' ? entry.record : null;
+  return record?.hashKv ? { ...record.hashKv, etcdVersion: record.etcdVersion } : null;
+}
+
+type RestoreTestFetchRequest = Omit<FetchPlanRequest, 'backup' | 'binaries'> &
+  Pick<RestoreTestDeps, 'binaries'>;
+
+interface RestoreTestInput {
+  readonly hasTrailer: boolean;
+  /** The latest hash of the live keys that was recorded. */
+  readonly hashKv: LiveHash | null;
+  /** Why the changes after the snapshot could not be included, or null if they were. */
+  readonly problem: string | null;
+}
+
+/** Builds what a restore would build from this snapshot, and reports any refusal of the planner. */
+async function fetchForRestoreTest(
+  entry: SnapshotEntry,
+  request: RestoreTestFetchRequest,
+): Promise<RestoreTestInput> {
+  if (entry.kind !== 'e2d') return fetchSnapshotOnly(entry, request);
+  const backup = await BackupReader.open(request.snapshots, request);
+  const { plan, problem } = await planRestoreTest(entry, backup);
+  const binaries = async () => request.binaries;
+  const planRequest = {
+    ...request,
+    backup,
+    binaries,
+    isToProve: true,
+    reserveBytes: reserveBytesFor(entry),
+  };
+  try {
+    const { hasTrailer, liveHash } = await fetchPlan(plan, planRequest);
+    return { hasTrailer, hashKv: liveHash ?? recordedHashOf(entry), problem };
+  } catch (thrown) {
+    // A broken change log does not mean that the snapshot is bad.
+    if (!(thrown instanceof BrokenChangeLogError)) throw thrown;
+    await rm(request.to, { force: true });
+    return { ...(await fetchSnapshotOnly(entry, request)), problem: thrown.message };
+  }
+}

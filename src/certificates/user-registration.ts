@@ -1,0 +1,101 @@
+import { X509Certificate } from 'node:crypto';
+import type { Clock } from '../clock/clock.ts';
+import { pollUntilAborted } from '../clock/polling.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EndpointTls } from '../etcd/client/connection.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { EtcdFault, isEtcdAuthError } from '../etcd/client/etcd-error.ts';
+import { registerE2dUser } from '../etcd/users/e2d-users.ts';
+import type { Log } from '../log/create-log.ts';
+import type { OwnMember } from '../runtime/host.ts';
+
+/**
+ * Returns the etcd user of a certificate (PEM), which is its CN. Returns '' unless the input is a
+ * certificate with exactly one CN.
+ */
+export function userOf(certificate: Buffer | undefined): string {
+  try {
+    const { subject } = new X509Certificate(certificate ?? '').toLegacyObject();
+    return typeof subject.CN === 'string' ? subject.CN : '';
+  } catch {
+    return '';
+  }
+}
+
+export interface UserRegistrationDeps {
+  readonly shown: () => EndpointTls;
+  /** The local etcd's server key (PEM), which authenticates the entry. */
+  readonly serverKey: () => Promise<Buffer>;
+  /** The local etcd. */
+  readonly own: EtcdEndpoint;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimeout' | 'clearTimeout'>;
+  readonly log: Pick<Log, 'info' | 'warn'>;
+}
+
+const checkIntervalMs = 10_000;
+/** How often to recheck the entry. Others can overwrite it, and the server key may change. */
+const recheckIntervalMs = 60_000;
+const timeoutMs = 2_000;
+
+/**
+ * Registers this e2d's etcd user in the cluster, so that "e2d etcd auth enable" does not lock it
+ * out. Registers again if the certificate or the entry changes. Also logs when e2d is locked out,
+ * which is noticed here first.
+ */
+export function keepUserRegistered(
+  { shown, serverKey, own, clock, log }: UserRegistrationDeps,
+  member: OwnMember,
+  signal: AbortSignal,
+): Promise<never> {
+  let registered: string | null = null;
+  let checkedAtMs = 0;
+  let lastWarning = '';
+  const check = async () => {
+    const user = userOf(shown().certificate);
+    if (user !== registered || clock.nowMs() - checkedAtMs >= recheckIntervalMs) {
+      try {
+        const request = { user, node: member.name, bounds: { signal, timeoutMs } };
+        const key = { serverKey: await serverKey() };
+        const isNew = await registerE2dUser(own, member.id, { ...request, ...key });
+        if (isNew || user !== registered) {
+          log.info({ user }, "Registered the CN of e2d's client certificate with the cluster.");
+        }
+        [registered, checkedAtMs, lastWarning] = [user, clock.nowMs(), ''];
+      } catch (error) {
+        // Other code monitors whether etcd responds at all.
+        const isRefused = error instanceof EtcdFault && isEtcdAuthError(error);
+        if (isRefused && textOf(error) !== lastWarning) {
+          lastWarning = textOf(error);
+          log.warn(
+            { user, fault: lastWarning },
+            'The etcd user of e2d cannot write to the cluster.',
+          );
+        }
+      }
+    }
+    return checkIntervalMs;
+  };
+  return pollUntilAborted(check, clock, signal);
+}
+
+const logIntervalMs = 60_000;
+
+/**
+ * Returns a function that logs when etcd rejects this e2d's user: immediately, then periodically.
+ */
+export function logAuthRejections({
+  clock,
+  log,
+}: {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: Pick<Log, 'warn'>;
+}): (etcdError: EtcdFault) => void {
+  let loggedAtMs: number | null = null;
+  return (etcdError) => {
+    const nowMs = clock.nowMs();
+    if (!isEtcdAuthError(etcdError) || (loggedAtMs !== null && nowMs - loggedAtMs < logIntervalMs))
+      return;
+    loggedAtMs = nowMs;
+    log.warn({ fault: etcdError.message }, 'etcd is running, but denies e2d access.');
+  };
+}

@@ -1,0 +1,150 @@
+import type { ClusterId } from '../../../machines/facts.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
+import { isSecure } from '../../../machines/schemes.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { requireQuorumOf } from '../../etcd/client/require-quorum.ts';
+import type { NodeAddress } from '../client/remote-node.ts';
+import type { Invocation } from '../command.ts';
+import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
+import { refuseBadFlags } from '../own-flags.ts';
+import { inSession, type Session } from '../session.ts';
+
+export interface Bounds {
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+/** What else the command knows about the cluster. */
+export interface ClusterContext {
+  readonly endpoints: EndpointPool;
+  /** All members that can be queried, this node's first. Any of them may be removed meanwhile. */
+  readonly everywhere: readonly EtcdEndpoint[];
+  /** The status of the queried e2d, or null if it did not answer. */
+  readonly report: StatusReport | null;
+  readonly address: NodeAddress;
+  /** Gets that status again. */
+  readonly askAgain: () => Promise<StatusReport | null>;
+}
+
+/** A connection to a member that has quorum, shared by the steps of one command. */
+export interface QuorumConnection {
+  readonly etcd: EtcdEndpoint;
+  readonly bounds: Bounds;
+  readonly known: ClusterContext;
+}
+
+/** Everything that a command needs to read or change the cluster. */
+export interface ClusterCall extends QuorumConnection {
+  readonly invocation: Invocation;
+  readonly session: Session;
+}
+
+/** Checks the flags, opens a session and runs the command `work` with `throughQuorum`. */
+export async function inCluster(
+  invocation: Invocation,
+  work: (call: ClusterCall) => Promise<number>,
+): Promise<number> {
+  refuseBadFlags(invocation);
+  return inSession(invocation, (session) => throughQuorum(invocation, session, work));
+}
+
+/**
+ * Runs `work` with a member that has quorum. Tries the node's own member first, then the others
+ * that its e2d knows, because its own etcd may be under maintenance. Rejects with `E2D_ETCD_FAILED`
+ * if there is none, and with the error of `refuseChangeInObserveMode`.
+ */
+async function throughQuorum(
+  invocation: Invocation,
+  session: Session,
+  work: (call: ClusterCall) => Promise<number>,
+): Promise<number> {
+  refuseChangeInObserveMode(invocation, session);
+  const bounds = { signal: session.signal, timeoutMs: 5_000 };
+  return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
+    const askAgain = async () => (await node()).report;
+    const { report, address, clusterId: remembered } = await node();
+    const { clientUrls, ...reported } = clusterEndpointsOf(report);
+    // S22: a different etcd may answer at this node's address.
+    const clusterId = reported.clusterId ?? remembered;
+    const errors: unknown[] = [];
+    const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
+    for (const etcd of everywhere) {
+      const quorumCheck = requireQuorumOf(clusterId, etcd, { ...bounds, timeoutMs: 2_000 });
+      const failure = await quorumCheck.then(
+        () => null,
+        (problem: unknown) => ({ problem }),
+      );
+      bounds.signal.throwIfAborted();
+      if (failure === null) {
+        const known = { endpoints, everywhere, report, address, askAgain };
+        return work({ etcd, bounds, known, invocation, session });
+      }
+      errors.push(failure.problem);
+    }
+    if (report === null && clusterId === null) throw noLocalNodeError(own.url);
+    // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
+    const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
+    const quorumErrors = lacksCa ? [] : errors.filter((failure) => !isAccessError(failure));
+    throw quorumErrors.length === 0 ? noAccessError(errors[0]) : noQuorumError(quorumErrors[0]);
+  });
+}
+
+interface ClusterEndpoints {
+  /** Null if unknown. */
+  readonly clusterId: ClusterId | null;
+  readonly clientUrls: readonly string[];
+}
+
+/** Returns the other client URLs of a node's cluster. A new node uses the cluster that it sees. */
+function clusterEndpointsOf(report: StatusReport | null): ClusterEndpoints {
+  if (report === null) return { clusterId: null, clientUrls: [] };
+  const running = report.peers.filter(runsWithQuorum);
+  const seen = report.cluster.id === null ? running.map((peer) => peer.clusterId) : [];
+  const [clusterId = null, ...others] = new Set([report.cluster.id, ...seen].filter(Boolean));
+  // S22: if several clusters are visible, the intended one cannot be determined.
+  if (clusterId === null || others.length > 0) return { clusterId: null, clientUrls: [] };
+  const peers = running.filter((peer) => peer.clusterId === clusterId);
+  const clientUrls = [...report.members, ...peers].flatMap(({ clientUrl }) => clientUrl ?? []);
+  return { clusterId, clientUrls };
+}
+
+/** With neither a running e2d nor a stored identity, the data directory is probably wrong. */
+function noLocalNodeError(url: string): E2dError {
+  return new E2dError(`No e2d node uses this data directory, and no etcd is serving at ${url}.`, {
+    code: 'E2D_ETCD_FAILED',
+    remedy: "Pass the node's data directory with --data-dir, or another node with --endpoint.",
+  });
+}
+
+/** A failed connection or a rejected user says nothing about quorum. */
+function isAccessError(problem: unknown): boolean {
+  const failure = toEtcdFault(problem);
+  return failure.code === 'unavailable' || isEtcdAuthError(failure);
+}
+
+function noAccessError(cause: unknown): E2dError {
+  return new E2dError(`Cannot access etcd on any member: ${textOf(cause)}.`, {
+    code: 'E2D_ETCD_FAILED',
+    remedy:
+      'If the cluster uses TLS, pass the node’s --config file, or its --ca-cert, --client-cert ' +
+      'and --client-key. Otherwise run "e2d status" to see whether etcd is running.',
+    cause,
+  });
+}
+
+function noQuorumError(cause: unknown): E2dError {
+  return new E2dError(
+    `The cluster cannot accept writes, because no member has quorum: ${textOf(cause)}.`,
+    {
+      code: 'E2D_ETCD_FAILED',
+      remedy:
+        'e2d does not change members without quorum. Run "e2d status" to see which are ' +
+        "missing. Also check that your flags and TLS files match the node's.",
+      cause,
+    },
+  );
+}

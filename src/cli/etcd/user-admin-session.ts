@@ -1,0 +1,109 @@
+import { endpointTls } from '../../certificates/tls.ts';
+import { userOf } from '../../certificates/user-registration.ts';
+import { deadline, hasExpired } from '../../clock/deadline.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import type { EndpointTls } from '../../etcd/client/connection.ts';
+import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
+import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { rootUser } from '../../etcd/users/ensure-users.ts';
+import { openUserAdmin, type UserAdmin } from '../../etcd/users/user-admin.ts';
+import type { Invocation } from '../command.ts';
+import { helpOf } from '../own-flags.ts';
+import type { Session } from '../session.ts';
+import { issueFor } from './issue-user.ts';
+import { nodeConfigOf } from './own-cluster.ts';
+
+/** A connection to this node's etcd with one client certificate. */
+export interface EtcdAsUser {
+  readonly tls: EndpointTls;
+  readonly endpoint: EtcdEndpoint;
+  readonly admin: UserAdmin;
+  /** The etcd user of this node's e2d, even if the connection uses another user's certificate. */
+  readonly ownUser: string;
+  readonly bounds: CallOptions;
+}
+
+/**
+ * The deadline for the whole operation, with or without quorum. e2d's predecessor used the same.
+ */
+const limitMs = 60_000;
+const rootLifetimeMs = 5 * 60_000;
+
+/**
+ * Runs `work` on etcd's users as this node's e2d, for at most a minute. If etcd denies access and
+ * the CA key is available, retries as root. Rejects with `E2D_AUTH_UNSAFE` if no certificates are
+ * given, or if etcd does not require client certificates.
+ */
+export async function withUsersOf<T>(
+  invocation: Invocation,
+  session: Session,
+  work: (etcd: EtcdAsUser) => Promise<T>,
+): Promise<T> {
+  const config = await nodeConfigOf(invocation, session);
+  const limit = deadline(limitMs, session.signal);
+  const bounds = { signal: limit, timeoutMs: 5_000 };
+  const { tls } = await endpointTls(config.tls);
+  if (tls === undefined) throw noCertificatesError(invocation.command);
+  if (config.tls?.clientCertAuth !== true) throw noClientAuthError();
+  const url = config.urls.clientAdvertise;
+  const ownUser = userOf(tls.certificate);
+  const runAs = async (clientTls: EndpointTls) => {
+    const endpoint = createEtcdEndpoint(url, { tls: clientTls });
+    const admin = openUserAdmin(url, { tls: clientTls });
+    try {
+      return await work({ tls: clientTls, endpoint, admin, ownUser, bounds });
+    } finally {
+      endpoint.close();
+      admin.close();
+    }
+  };
+  try {
+    return await runAs(tls).catch(async (problem) => {
+      const { values } = session;
+      const isLockedOut = isEtcdAuthError(toEtcdFault(problem)) && values['ca-key'] !== undefined;
+      if (!isLockedOut) throw problem;
+      const help = helpOf(invocation.command);
+      const root = await issueFor(rootUser, rootLifetimeMs, { ...session, help });
+      const { certificate, key } = root;
+      return runAs({ ...tls, certificate: Buffer.from(certificate), key: Buffer.from(key) });
+    });
+  } catch (problem) {
+    if (hasExpired(limit)) throw timeoutError(problem);
+    throw problem;
+  }
+}
+
+/** Returns the error for a command that was given no certificates. The node may still have them. */
+function noCertificatesError({ words }: Invocation['command']): E2dError {
+  return new E2dError(
+    `"e2d ${words.join(' ')}" requires TLS certificates to access etcd's users, and none were ` +
+      'given.',
+    {
+      code: 'E2D_AUTH_UNSAFE',
+      remedy:
+        'Nothing was changed. Pass the flags, variables or --config that this node runs with. ' +
+        'If the node does not use TLS, see docs/security/users.md.',
+    },
+  );
+}
+
+function noClientAuthError(): E2dError {
+  return new E2dError(
+    'This node does not require client certificates, so etcd cannot identify users.',
+    {
+      code: 'E2D_AUTH_UNSAFE',
+      remedy:
+        'Nothing was changed. First configure --ca-cert and the certificates described in ' +
+        'docs/security/tls.md.',
+    },
+  );
+}
+
+function timeoutError(cause: unknown): E2dError {
+  return new E2dError(`The operation on etcd did not finish within ${limitMs / 1000} seconds.`, {
+    code: 'E2D_AUTH_UNFINISHED',
+    remedy: 'Run the command again. It resumes where it stopped.',
+    cause,
+  });
+}

@@ -1,0 +1,101 @@
+import { randomBytes } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { restorePointName } from '../../../machines/backup/snapshot-id.ts';
+import { type ManualRestore, withManualRestore } from '../../backup/restore/manual-restore.ts';
+import type { ManualRestoreSource } from '../../backup/restore/restore-source.ts';
+import { systemClock } from '../../clock/clock.ts';
+import type { Invocation } from '../command.ts';
+import { nodeConfigOf } from '../etcd/own-cluster.ts';
+import { byteProgress } from '../output/byte-progress.ts';
+import { commandLineWith } from '../output/command-line.ts';
+import { confirm } from '../output/confirm.ts';
+import { isOn, ownFlag } from '../own-flags.ts';
+import { inSession, type Session } from '../session.ts';
+import { locateEtcdFor } from '../snapshot/locate-etcd.ts';
+import { pointInTimeOf } from '../snapshot/point-in-time.ts';
+import { withSource } from './manual-source.ts';
+import { memberPlanOf } from './member-plan.ts';
+import { renderPreview, renderReceipt } from './render.ts';
+import { pinnedTo } from './restore-point.ts';
+import { confirmLineage } from './submit-request.ts';
+
+export async function run(invocation: Invocation): Promise<number> {
+  return inSession(invocation, async (session) => {
+    const config = await nodeConfigOf(invocation, session);
+    // Validate the flags before downloading anything.
+    memberPlanOf(membersGiven(invocation), config, null);
+    const { signal } = session;
+    const binaries = await locateEtcdFor(invocation, signal);
+    const parts = { config, binaries, clock: systemClock, signal };
+    return withSource(invocation, session, (source) =>
+      withManualRestore(parts, async (restore) => {
+        const memberPlan = memberPlanOf(membersGiven(invocation), config, restore.present.identity);
+        return restoreFrom(source, restore, { invocation, session, memberPlan, parts });
+      }),
+    );
+  });
+}
+
+interface RestoreContext {
+  readonly invocation: Invocation;
+  readonly session: Session;
+  readonly memberPlan: ReturnType<typeof memberPlanOf>;
+  readonly parts: Parameters<typeof withManualRestore>[0];
+}
+
+async function restoreFrom(
+  source: ManualRestoreSource,
+  restore: ManualRestore,
+  { invocation, session, memberPlan, parts: { config, binaries } }: RestoreContext,
+): Promise<number> {
+  const { terminal } = invocation;
+  const totalBytes = await storedBytes(source);
+  const progress = byteProgress(terminal);
+  const fetched = await restore
+    .fetch(source, {
+      onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
+      onReplay: (revision) => {
+        const what = `Replaying changes, now at revision ${revision}`;
+        progress.show({ what, doneBytes: 0, totalBytes: null });
+      },
+    })
+    .finally(() => progress.end());
+  const { id, revision } = fetched.facts;
+  const name = fetched.changesUpTo === null ? id : restorePointName(id, revision);
+  const pinned = source.kind === 'file' ? invocation : pinnedTo(name, invocation);
+  const nowMs = systemClock.wallTime().getTime();
+  const preview = renderPreview({ fetched, restore, memberPlan, config, binaries, nowMs });
+  terminal.err(preview);
+  const excludesNoMember = restore.leftOut(memberPlan.members).length === 0;
+  if (!excludesNoMember) {
+    const lineage = restore.present.identity?.lineage ?? fetched.facts.lineage ?? 'unknown';
+    await confirmLineage(lineage, pinned, session);
+  } else if (!isOn('yes', invocation)) {
+    await confirm({
+      sentence: `\nThis restores ${config.dataDir} as a new, separate cluster.`,
+      word: 'restore',
+      command: commandLineWith('--yes', pinned),
+      terminal,
+      signal: session.signal,
+    });
+  }
+  const { receipt, path } = await restore.carryOut(fetched, memberPlan);
+  const asJson = isOn('json', invocation);
+  terminal.out(asJson ? `${JSON.stringify(receipt, null, 2)}\n` : renderReceipt(receipt, path));
+  return 0;
+}
+
+function membersGiven(invocation: Invocation) {
+  const moment = pointInTimeOf(invocation);
+  return {
+    initialCluster: ownFlag('initial-cluster', invocation) as string | undefined,
+    token: ownFlag('initial-cluster-token', invocation) as string | undefined,
+    generateToken: () => `restored-${randomBytes(5).toString('hex')}`,
+    isLatest: moment === null ? invocation.argument === 'latest' : moment.kind === 'time',
+  };
+}
+
+async function storedBytes(source: ManualRestoreSource): Promise<number> {
+  if (source.kind === 'file') return (await stat(source.path)).size;
+  return source.plan.entry.storedBytes;
+}

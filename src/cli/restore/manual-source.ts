@@ -1,0 +1,60 @@
+import { resolve } from 'node:path';
+import type { ManualRestoreSource } from '../../backup/restore/restore-source.ts';
+import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
+import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
+import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { isFile } from '../../files/is-file.ts';
+import type { Invocation } from '../command.ts';
+import { usageError } from '../own-flags.ts';
+import type { Session } from '../session.ts';
+import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
+import { pointInTimeOf } from '../snapshot/point-in-time.ts';
+import { withStore } from '../snapshot/session.ts';
+import { requestOf, warnOfLaterChanges } from './restore-point.ts';
+
+/**
+ * Runs `work` with the source that the argument names: a file if that path exists, or else a
+ * snapshot in the backup store. `latest`, `--to-time` and `--to-revision` also include the changes
+ * after the snapshot.
+ */
+export async function withSource<T>(
+  invocation: Invocation,
+  session: Session,
+  work: (source: ManualRestoreSource) => Promise<T>,
+): Promise<T> {
+  const { environment, values } = session;
+  const moment = pointInTimeOf(invocation);
+  const { argument } = invocation;
+  if (argument === undefined && moment === null) {
+    throw usageError('Specify a snapshot, a file or a point in time.', invocation);
+  }
+  const path = resolve(environment.cwd, argument ?? '');
+  if (argument !== undefined && (await isFile(path))) {
+    if (moment !== null)
+      throw usageError(
+        '--to-time and --to-revision cannot be used with a file, which has no change log.',
+        invocation,
+      );
+    const keys = await readKeys(snapshotKeyFilesOf(values, environment));
+    return work({ kind: 'file', path, keys });
+  }
+  if (argument?.startsWith('/') || argument?.startsWith('.')) throw fileNotFoundError(path);
+  return withStore(session, invocation, async (opened) => {
+    const backup = await readBackup(opened, invocation);
+    const query = {
+      request: requestOf(invocation, backup),
+      seeker: restoreTargetFor(null, backup),
+    };
+    const plan = await requirePlan(backup, query);
+    await warnOfLaterChanges(plan, backup, invocation);
+    return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
+  });
+}
+
+function fileNotFoundError(path: string): E2dError {
+  return new E2dError(`The file ${path} was not found.`, {
+    code: 'E2D_SNAPSHOT_UNKNOWN',
+    remedy: 'Pass a snapshot file, or an ID from "e2d snapshot list".',
+  });
+}

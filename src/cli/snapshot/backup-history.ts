@@ -1,0 +1,111 @@
+import type { History } from '../../../machines/backup/histories.ts';
+import { historiesOf } from '../../../machines/backup/planner/plan-restore.ts';
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { findEntry } from '../../backup/catalogue/find.ts';
+import {
+  anyEtcdVersion,
+  BackupReader,
+  type RestoreRequester,
+} from '../../backup/snapshots/backup-reader.ts';
+import type { Query } from '../../backup/snapshots/follow-plan.ts';
+import { resolvePaths } from '../../config/paths.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { askLocalStatus } from '../client/ask-reports.ts';
+import type { Invocation } from '../command.ts';
+import { ownFlag } from '../own-flags.ts';
+import type { Session } from '../session.ts';
+import { inStore, printWarnings, type StoreSession } from './session.ts';
+
+/** Lists the backup store for the planner, and warns about anything that the listing skipped. */
+export async function readBackup(
+  { snapshots, signal }: Pick<StoreSession, 'snapshots' | 'signal'>,
+  invocation: Pick<Invocation, 'terminal'>,
+): Promise<BackupReader> {
+  const backup = await BackupReader.open(snapshots, { signal });
+  printWarnings(backup.listing.problems, invocation);
+  return backup;
+}
+
+/** Selects the lineage if the backup store has it, and otherwise the only cluster in the store. */
+export function restoreTargetFor(
+  lineage: string | null,
+  { listing }: BackupReader,
+): RestoreRequester {
+  const isStored = lineage !== null && hasLineage(listing.entries, lineage);
+  return {
+    lineages: isStored ? [lineage] : [],
+    isLineageCertain: isStored,
+    etcdVersion: anyEtcdVersion,
+  };
+}
+
+/** One cluster's history in the backup store. */
+export interface BackupHistory extends StoreSession {
+  readonly backup: BackupReader;
+  readonly seeker: RestoreRequester;
+  /** The histories that the cluster went through, the latest first. */
+  readonly lived: readonly History[];
+}
+
+/**
+ * Like `inStore`, for the cluster that `--lineage` names or else the local one. Throws
+ * `E2D_SNAPSHOT_UNKNOWN` if that is ambiguous.
+ */
+export async function withBackupHistory(
+  invocation: Invocation,
+  work: (history: BackupHistory) => Promise<number>,
+): Promise<number> {
+  return inStore(invocation, async (session) => {
+    const backup = await readBackup(session, invocation);
+    const { entries } = backup.listing;
+    const named = ownFlag('lineage', invocation) as string | undefined;
+    const lineage =
+      named === undefined ? await localLineage(session) : lineageNamed(named, entries);
+    const seeker = restoreTargetFor(lineage, backup);
+    const lived = historiesOf(entries, seeker);
+    if ('kind' in lived) {
+      const remedy = 'Pass the lineage, or one of its snapshot IDs, with --lineage.';
+      throw new E2dError(lived.message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
+    }
+    return work({ ...session, backup, seeker, lived });
+  });
+}
+
+/** Returns a query whose refusal suggests a revision after `prefix`, such as `--at`. */
+export function queryFor(
+  request: PointInTime & { from?: string },
+  history: BackupHistory,
+  prefix: string,
+): Query {
+  return {
+    request,
+    seeker: history.seeker,
+    isReadOnly: true,
+    optionFor: ({ revision }) => `${prefix} ${revision}`,
+  };
+}
+
+/**
+ * Returns the local cluster's lineage, or null if no node runs here or this user may not query it.
+ * The backup store alone must then identify the cluster, as on any other machine.
+ */
+export async function localLineage({ values, environment }: Session): Promise<string | null> {
+  const { stateDir } = resolvePaths(values, environment);
+  const report = await askLocalStatus(stateDir).catch((problem) => {
+    if (problem instanceof E2dError && problem.code === 'E2D_CONTROL_DENIED') return null;
+    throw problem;
+  });
+  return report?.cluster.lineage ?? null;
+}
+
+function hasLineage(entries: readonly SnapshotEntry[], lineage: string): boolean {
+  return entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
+}
+
+function lineageNamed(text: string, entries: readonly SnapshotEntry[]): string {
+  if (hasLineage(entries, text)) return text;
+  const entry = findEntry(entries, text);
+  return isE2dEntry(entry) ? entry.record.lineage : text;
+}

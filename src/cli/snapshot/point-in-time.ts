@@ -1,0 +1,39 @@
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import { systemClock } from '../../clock/clock.ts';
+import type { Invocation } from '../command.ts';
+import { ownFlag, usageError } from '../own-flags.ts';
+import type { GivenTime } from './point-in-time-flags.ts';
+
+/** The nodes' clocks may be ahead of this machine's. */
+const clockSkewMs = 5 * 60_000;
+
+/** Returns the time that a flag gives, in milliseconds, or null if the flag is absent. */
+export function timeOf(name: string, invocation: Invocation): number | null {
+  const given = ownFlag(name, invocation) as GivenTime | undefined;
+  return given === undefined ? null : wallTimeOf(given);
+}
+
+function wallTimeOf(given: GivenTime): number {
+  return 'atMs' in given ? given.atMs : systemClock.wallTime().getTime() - given.agoMs;
+}
+
+/** Converts a parsed argument to a point in time. No backup covers `now`, so it means `latest`. */
+export function toPointInTime(given: GivenTime | { readonly revision: number }): PointInTime {
+  if ('revision' in given) return { kind: 'revision', revision: given.revision };
+  if ('agoMs' in given && given.agoMs === 0) return { kind: 'latest' };
+  return { kind: 'time', timeMs: wallTimeOf(given) };
+}
+
+/** Returns the point in time from `--to-time` or `--to-revision`, or null without either. */
+export function pointInTimeOf(invocation: Invocation): PointInTime | null {
+  const revision = ownFlag('to-revision', invocation) as number | undefined;
+  const timeMs = timeOf('to-time', invocation);
+  if (revision !== undefined && timeMs !== null) {
+    throw usageError('Pass --to-revision or --to-time, not both.', invocation);
+  }
+  if (timeMs !== null && timeMs > systemClock.wallTime().getTime() + clockSkewMs) {
+    throw usageError(`--to-time ${new Date(timeMs).toISOString()} is in the future.`, invocation);
+  }
+  if (revision !== undefined) return { kind: 'revision', revision };
+  return timeMs === null ? null : { kind: 'time', timeMs };
+}

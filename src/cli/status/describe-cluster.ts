@@ -1,0 +1,113 @@
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import {
+  describePauseAuthor,
+  describePauseDuration,
+} from '../../../machines/membership/refuse-paused.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { type HealthInputs, healthOf } from '../../node/reports/health.ts';
+import { countOf, formatAge } from '../output/amounts.ts';
+
+type ClusterView = Pick<
+  StatusReport,
+  'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'
+>;
+
+/**
+ * Returns the verdict line, such as `Cluster 8e9e05c52164694d — degraded (2 of 3 voters healthy)`.
+ * It also mentions a pause.
+ */
+export function headline(
+  report: ClusterView & HealthInputs & Pick<StatusReport, 'warnings'>,
+): string {
+  const [first = '', ...rest] = describeCluster(report);
+  const status = report.cluster.id === null ? '' : ` — ${describeStatus(report)}`;
+  const { length } = report.warnings;
+  const warnings = length === 0 ? '' : `, ${countOf(length, 'warning')}`;
+  return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${describePause(report)}${warnings}`;
+}
+
+/** `, resizing to 5 members` */
+function describeResize({ cluster: { wantedSize }, members }: ClusterView): string {
+  // The record is updated shortly after the size is reached.
+  const isReached = members.length === wantedSize && members.every(({ learner }) => !learner);
+  return wantedSize === undefined || isReached
+    ? ''
+    : `, resizing to ${countOf(wantedSize, 'member')}`;
+}
+
+/** `, paused for another 1h59m by ann@db1 (moving racks)` */
+function describePause({ pause }: ClusterView): string {
+  if (!pause) return '';
+  return `, paused${describePauseDuration(pause, formatAge)} ${describePauseAuthor(pause)}`;
+}
+
+/** Names the cluster, as in `cluster 8e9e05c52164694d`. A non-member names those that it sees. */
+export function describeCluster({ cluster, peers }: ClusterView): string {
+  if (cluster.id !== null) return `cluster ${cluster.id}`;
+  const seen = peers.filter(runsWithQuorum).flatMap(({ clusterId }) => clusterId ?? []);
+  const ids = [...new Set(seen)];
+  if (ids.length > 0)
+    return `cluster ${joinWithAnd(ids)} is running, but this node is not a member yet`;
+  const withData = peers.filter(({ data, clusterId }) => data === 'readable' && clusterId !== null);
+  return withData.length === 0
+    ? `no cluster yet (size ${cluster.requiredSize})`
+    : `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
+}
+
+/** `degraded (2 of 3 voters healthy; n3 unreachable for 4m)` */
+function describeStatus(report: ClusterView & HealthInputs): string {
+  const unreachable = report.members.flatMap(({ name, peerUrl, silentMs }) =>
+    silentMs === null ? [] : [`${name || peerUrl} unreachable for ${formatAge(silentMs)}`],
+  );
+  const { verdict, count } = clusterHealth(report);
+  return `${verdict} (${[count, ...unreachable].join('; ')})`;
+}
+
+interface ClusterHealth {
+  readonly verdict: string;
+  readonly count: string;
+}
+
+function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
+  const { cluster, etcd, members, quorum } = report;
+  const voters = members.filter(({ learner }) => !learner);
+  const { requiredSize, wantedSize = requiredSize } = cluster;
+  const wanted = Math.max(voters.length, Math.min(requiredSize, wantedSize));
+  const lost = quorumStatus(quorum);
+  if (etcd.accessDenied && etcd.state !== 'healthy') {
+    return { verdict: 'health unknown', count: 'e2d lacks credentials for etcd' };
+  }
+  if (voters.length === 0) {
+    return { verdict: lost ?? 'has quorum', count: 'member list unavailable' };
+  }
+  const reachable = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
+  if (lost !== null) {
+    return { verdict: lost, count: `${reachable.length} of ${wanted} voters reachable` };
+  }
+  const healthy = voters.filter(({ health }) => health === 'healthy').length;
+  const count = `${healthy} of ${wanted} voters healthy`;
+  // For clients, these alarms are as serious as a loss of quorum.
+  if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, rejecting writes', count };
+  if (etcd.alarms?.includes('nospace')) return { verdict: 'full, rejecting writes', count };
+  if (voters.length === wanted) {
+    return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
+  }
+  const healthyNote = healthy === voters.length ? '' : `, ${healthy} healthy`;
+  const missing = `${voters.length} of ${wanted} required voters${healthyNote}`;
+  return { verdict: 'degraded', count: missing };
+}
+
+/**
+ * Describes a lost or unknown quorum. Returns null if this node's etcd or a peer reports quorum.
+ */
+function quorumStatus({ state, witnesses }: ClusterView['quorum']): string | null {
+  if (state === 'held' || witnesses.length > 0) return null;
+  return state === 'lost' ? 'quorum lost' : 'quorum unknown';
+}
+
+/** Returns `held for 5m`, or the peers that report quorum if the local etcd cannot tell. */
+export function describeQuorum({ quorum: { state, sinceMs, witnesses } }: ClusterView): string {
+  if (witnesses.length > 0) return `held, according to ${joinWithAnd(witnesses)}`;
+  return sinceMs === null ? state : `${state} for ${formatAge(sinceMs)}`;
+}

@@ -1,0 +1,100 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { defaultConfigFile, nodeSelectorOptions } from '../../config/choose-config-file.ts';
+import { shellQuote } from '../../errors/sanitize.ts';
+import { remoteFlags } from '../client/remote-node.ts';
+import type { Invocation } from '../command.ts';
+import type { Terminal } from '../output/terminal.ts';
+import { isOn, ownFlag } from '../own-flags.ts';
+
+type Caller = Pick<Invocation, 'commands' | 'flags'>;
+
+/**
+ * Wraps a terminal so that suggested commands get the flags that reach the queried node.
+ * Machine-readable output and usage errors are not changed.
+ */
+export function terminalWithNodeFlags(
+  terminal: Terminal,
+  invocation: Omit<Invocation, 'terminal'>,
+): Terminal {
+  if (invocation.flags.problems.length > 0) return terminal;
+  const defaultFormat = invocation.command.flags['format']?.default;
+  const isHumanReadable =
+    !isOn('json', invocation) && ownFlag('format', invocation) === defaultFormat;
+  return {
+    ...terminal,
+    out: (text) => terminal.out(isHumanReadable ? addNodeFlags(text, invocation) : text),
+    err: (text) => terminal.err(addNodeFlags(text, invocation)),
+  };
+}
+
+type ReportMessages = Pick<StatusReport, 'waitingFor' | 'next' | 'warnings'>;
+
+/** Applies `addNodeFlags` to a report's messages before they are wrapped into lines. */
+export function reportWithNodeFlags<Report extends ReportMessages>(
+  report: Report,
+  invocation: Caller,
+): Report {
+  const withFlags = (text: string) => addNodeFlags(text, invocation);
+  const { waitingFor, next, warnings } = report;
+  const waits = waitingFor && {
+    ...waitingFor,
+    sentence: withFlags(waitingFor.sentence),
+    command: waitingFor.command && withFlags(waitingFor.command),
+    ...(waitingFor.remedies && {
+      remedies: waitingFor.remedies.map((remedy) => ({ ...remedy, text: withFlags(remedy.text) })),
+    }),
+  };
+  return { ...report, waitingFor: waits, next: withFlags(next), warnings: warnings.map(withFlags) };
+}
+
+/**
+ * Matches the text after a command that is meant for another node: `"e2d status" there says why`.
+ */
+const elsewhere = /^[^"]*" (there|on)\b/;
+
+/**
+ * Adds flags to the commands in a text so that they reach the queried node, as in `e2d recover
+ * --data-dir /srv/n2`. The node that wrote the text does not know the caller's flags. A command for
+ * another machine gets only the cluster name, because directories may differ there. A named cluster
+ * also has its own systemd unit.
+ */
+export function addNodeFlags(text: string, { commands, flags }: Caller): string {
+  const isRemote = flags.given.some(({ option }) => option === 'endpoint');
+  const targetOptions = isRemote
+    ? [...nodeSelectorOptions, ...Object.keys(remoteFlags)]
+    : nodeSelectorOptions;
+  const given = new Map(
+    flags.given
+      .filter(({ option }) => targetOptions.includes(option))
+      .map(({ option, text }) => [option, text]),
+  );
+  // Every command reads the default config file automatically.
+  const isDefaultConfig = given.size === 1 && given.get('config') === defaultConfigFile;
+  if (given.size === 0 || isDefaultConfig) return text;
+  const byWords = new Map(commands.map((command) => [command.words.join(' '), command]));
+  const calls = new RegExp(`\\be2d (${[...byWords.keys()].join('|')})(?![\\w-]| --help)`, 'g');
+  const cluster = given.get('cluster-name');
+  const instance = cluster === undefined ? '' : `@${shellQuote(cluster)}`;
+  return text
+    .replaceAll(/\bsystemctl \w+ e2d\b/g, (line) => line + instance)
+    .replace(calls, (line: string, words: string, at: number, whole: string) => {
+      const rest = whole.slice(at + line.length);
+      // `e2d replay FILE` reads only that file.
+      if (words === 'replay' && /^ [^-]/.test(rest)) return line;
+      // `$(e2d endpoints)` appears inside a command for another node.
+      const isElsewhere = whole[at - 1] === '(' || elsewhere.test(rest);
+      const [present = ''] = /^[^"]*/.exec(rest) ?? [];
+      const known = byWords.get(words)?.flags ?? {};
+      const applicable = [...given].filter(
+        ([option]) =>
+          option in known &&
+          // A command without `--endpoint` runs locally and uses the node's own certificates.
+          (nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
+          !present.includes(`--${option}`) &&
+          (!isElsewhere || option === 'cluster-name'),
+      );
+      return [line, ...applicable.map(([option, text]) => `--${option} ${shellQuote(text)}`)].join(
+        ' ',
+      );
+    });
+}

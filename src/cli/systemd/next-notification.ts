@@ -1,0 +1,62 @@
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { oneLineStatus } from '../status/render.ts';
+
+/** The last notification sent to systemd, with its monotonic time. */
+export interface LastNotification {
+  readonly isReady: boolean;
+  readonly words: string;
+  readonly atMs: number;
+}
+
+/** The node state to report to systemd. */
+export interface ServiceStatus {
+  readonly serves: boolean;
+  readonly words: string;
+  /**
+   * True if the statechart has stopped receiving events, although etcd is probed every few seconds.
+   */
+  readonly isDeaf: boolean;
+}
+
+/** The states in which etcd is running and being probed. */
+const probedStates = ['starting', 'healthy', 'unhealthy'];
+const chartStalledAfterMs = 30_000;
+/** Each notification spawns a process, so changes are reported at most once a second. */
+const minIntervalMs = 1_000;
+
+/** Returns the state to report. `quietMs` is the time since the statechart's last step. */
+export function serviceStatusOf(status: StatusReport | E2dError, quietMs: number): ServiceStatus {
+  if (status instanceof E2dError) {
+    return { serves: false, words: sanitize(status.message), isDeaf: false };
+  }
+  const { state } = status.etcd;
+  return {
+    serves: state === 'healthy',
+    words: sanitize(oneLineStatus(status)),
+    isDeaf: probedStates.includes(state) && quietMs > chartStalledAfterMs,
+  };
+}
+
+/**
+ * Returns the `sd_notify` variables of the next notification, or none if it is not due. Each one
+ * resets the watchdog unless `isDeaf` is set. systemd then restarts e2d, which reattaches to its
+ * etcd.
+ */
+export function nextNotification(
+  last: LastNotification,
+  { serves, words, isDeaf }: ServiceStatus,
+  { nowMs, everyMs }: { readonly nowMs: number; readonly everyMs: number },
+): readonly string[] {
+  const ageMs = nowMs - last.atMs;
+  const isReadyNow = serves && !last.isReady;
+  const isNew = withoutAges(words) !== withoutAges(last.words);
+  if (!isReadyNow && ageMs < everyMs && !(isNew && ageMs >= minIntervalMs)) return [];
+  return [...(isReadyNow ? ['READY=1'] : []), `STATUS=${words}`, ...(isDeaf ? [] : ['WATCHDOG=1'])];
+}
+
+/** Removes ages, so that `n3 silent for 4m` does not count as a change a minute later. */
+function withoutAges(words: string): string {
+  return words.replaceAll(/\b(\d+(ms|[smhdy]))+\b/g, '');
+}

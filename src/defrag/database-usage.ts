@@ -1,0 +1,49 @@
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
+import type { QuotaUsageReport } from '../../machines/status-report.ts';
+import type { Clock } from '../clock/clock.ts';
+import { startPolling } from '../clock/polling.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { Log } from '../log/create-log.ts';
+import type { LogEvent } from '../runtime/log-events.ts';
+import { almostFullWarning } from './database-log-events.ts';
+
+const pollIntervalMs = { known: 30_000, unknown: 5_000 };
+
+export interface DatabaseUsageWatch {
+  /**
+   * Returns the size and quota from the latest check, or null if the local etcd did not respond.
+   */
+  room(): QuotaUsageReport | null;
+  stop(): void;
+}
+
+/** Checks periodically how full the databases are, and warns once when one is almost full. */
+export function watchDatabaseUsage(
+  own: Pick<EtcdEndpoint, 'room'>,
+  {
+    clock,
+    log,
+    driver,
+  }: {
+    readonly clock: Clock;
+    readonly log: Pick<Log, 'warn'>;
+    /** Provides the status of the other members. */
+    readonly driver: { readonly snapshot: Pick<NodeSnapshot, 'context'> };
+  },
+): DatabaseUsageWatch {
+  let room: QuotaUsageReport | null = null;
+  let wasAlmostFull = false;
+  const poll = async (signal: AbortSignal) => {
+    const usage = await own.room({ signal }).catch(() => null);
+    signal.throwIfAborted();
+    room = usage;
+    const warning = almostFullWarning(room, driver.snapshot.context);
+    const news: LogEvent['news'] = 'database.filling';
+    if (warning !== null && !wasAlmostFull)
+      log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
+    wasAlmostFull = warning !== null || (wasAlmostFull && room === null);
+    return pollIntervalMs[room === null ? 'unknown' : 'known'];
+  };
+  const { stop } = startPolling(poll, { clock, firstAfterMs: 0 });
+  return { room: () => room, stop };
+}

@@ -1,0 +1,94 @@
+import type { ConnectionOptions } from './connection.ts';
+import { createEtcdEndpoint } from './create-endpoint.ts';
+import type { EtcdEndpoint, Transaction } from './endpoint.ts';
+import { createEndpointPool, type EndpointPool } from './endpoint-pool.ts';
+import { EtcdFault } from './etcd-error.ts';
+
+type Method = Exclude<keyof EtcdEndpoint, 'url' | 'close' | 'transact'>;
+
+/** Whether each method is read-only. A new method does not compile until it is listed here. */
+const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
+  memberList: true,
+  status: true,
+  raftProgress: true,
+  linearizableRead: true,
+  serializableRead: true,
+  get: true,
+  keySizes: true,
+  countKeys: true,
+  timeToLive: true,
+  grantedTime: true,
+  room: true,
+  metrics: true,
+  wasSentDatabase: true,
+  transfers: true,
+  versions: true,
+  roles: true,
+  usersMark: true,
+  watch: true,
+  hashKv: true,
+  snapshot: true,
+  addLearner: false,
+  addMember: false,
+  promote: false,
+  remove: false,
+  setPeerUrls: false,
+  moveLeader: false,
+  put: false,
+  grantLease: false,
+  renewLease: false,
+  revokeLease: false,
+  compact: false,
+  defragment: false,
+  disarm: false,
+  raise: false,
+  downgrade: false,
+  addRole: false,
+  deleteRole: false,
+};
+
+/** The names of all methods of an endpoint, except `close`. */
+export const endpointMethods = [
+  ...(Object.keys(isReadOnlyMethod) as Method[]),
+  'transact',
+] as const;
+
+/**
+ * Creates a pool of read-only endpoints. `onRefused` is called for every attempted write, even if
+ * the caller ignores the error.
+ */
+export function createReadOnlyPool(
+  options: ConnectionOptions,
+  onRefused?: () => void,
+): EndpointPool {
+  return createEndpointPool(options, (url, endpointOptions) =>
+    readOnlyEndpoint(createEtcdEndpoint(url, endpointOptions), onRefused),
+  );
+}
+
+/** Wraps an endpoint so that it refuses every write. */
+export function readOnlyEndpoint(
+  endpoint: EtcdEndpoint,
+  onRefused: () => void = () => undefined,
+): EtcdEndpoint {
+  const refuse = async (): Promise<never> => {
+    onRefused();
+    throw new EtcdFault('aborted', 'This e2d is in observe mode and makes no changes.');
+  };
+  const methods = Object.entries(isReadOnlyMethod).map(([name, isReadOnly]) => [
+    name,
+    isReadOnly ? endpoint[name as Method] : refuse,
+  ]);
+  return {
+    ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
+    url: endpoint.url,
+    transact: (transaction, options) =>
+      isReadOnlyTransaction(transaction) ? endpoint.transact(transaction, options) : refuse(),
+    close: () => endpoint.close(),
+  };
+}
+
+/** etcd serves a read-only transaction without writing to its log. */
+function isReadOnlyTransaction({ success, failure = [] }: Transaction): boolean {
+  return [...success, ...failure].every(({ kind }) => kind === 'get');
+}

@@ -1,0 +1,113 @@
+import type { ErrorInfo, MemberId, MemberList } from '../../../machines/facts.ts';
+import { chooseNextLeader, followedLeader } from '../../../machines/membership/switchover.ts';
+import { votersOf } from '../../../machines/quorum.ts';
+import type { Timers } from '../../clock/clock.ts';
+import { pause } from '../../clock/pause.ts';
+import type { EtcdEndpoint } from '../client/endpoint.ts';
+import type { EndpointPool } from '../client/endpoint-pool.ts';
+import { plainErrorOf } from '../client/etcd-error.ts';
+import { type MemberStatusResults, queryMembers } from './member-statuses.ts';
+
+/** One member's endpoint, and those of all members. */
+export interface EtcdCluster {
+  readonly own: EtcdEndpoint;
+  readonly endpoints: EndpointPool;
+}
+
+/**
+ * If the local member is the leader, transfers leadership to the healthy voter with the longest
+ * log, excluding `excluded`.
+ */
+export async function transferOwnLeadership(
+  { own, endpoints }: EtcdCluster,
+  excluded: readonly MemberId[],
+  signal: AbortSignal,
+): Promise<{ readonly moved: boolean }> {
+  const callOptions = { signal, timeoutMs: 1_000 };
+  const { memberId, leaderId } = await own.status(callOptions);
+  if (leaderId !== memberId) return { moved: false };
+  const { clusterId, members } = await own.memberList({ ...callOptions, linearizable: false });
+  const others = votersOf(members).filter(({ id }) => id !== memberId);
+  const { statuses } = await queryMembers({ clusterId, members: others }, endpoints, callOptions);
+  const to = chooseNextLeader({ members, statuses }, memberId, excluded);
+  if (to === undefined) return { moved: false };
+  await own.moveLeader(to.id, { signal, timeoutMs: 2_000 });
+  return { moved: true };
+}
+
+/** The member list and the members' statuses. */
+export type ClusterObservation = MemberList & MemberStatusResults;
+
+/**
+ * Gets the member list from the local member, and the status of every member on it. Without quorum,
+ * or on a learner, it uses the local list, which is enough to tell who is unreachable.
+ */
+export async function probeCluster(
+  { own, endpoints }: EtcdCluster,
+  signal: AbortSignal,
+): Promise<ClusterObservation> {
+  const callOptions = { signal, timeoutMs: 3_000 };
+  const list = await own
+    .memberList(callOptions)
+    .catch(() => own.memberList({ ...callOptions, linearizable: false }));
+  return { ...list, ...(await queryMembers(list, endpoints, callOptions)) };
+}
+
+/** A leadership transfer request, with the observation that it is based on. */
+export interface LeadershipTransfer {
+  readonly seen: ClusterObservation;
+  readonly from: MemberId;
+  readonly to: MemberId;
+}
+
+/** What a majority of the voters reported after a leadership transfer. */
+export interface LeadershipTransferResult {
+  /** The leader that the majority follows, or null if there is none. */
+  readonly leaderId: MemberId | null;
+  /** The longest time for which there may have been no leader. */
+  readonly leaderlessMs: number;
+  /** Why the transfer failed. Null if it succeeded or the old leader has not answered yet. */
+  readonly fault: ErrorInfo | null;
+}
+
+/** raft aborts a transfer after one election timeout, which is one second by default. */
+const transferTimeoutMs = 5_000;
+const watchLimitMs = 10_000;
+const pollTimeoutMs = 500;
+const pollIntervalMs = 5;
+
+/**
+ * Transfers leadership, and resolves once a majority of the voters follows a new leader, or the
+ * transfer has failed. It polls the voters, because the old leader answers only some time after the
+ * new one has taken over.
+ */
+export async function handOver(
+  { seen: { clusterId, members, statuses: before, found }, from, to }: LeadershipTransfer,
+  { own, endpoints, clock, signal }: EtcdCluster & { clock: Timers; signal: AbortSignal },
+): Promise<LeadershipTransferResult> {
+  // A member that was already unreachable would delay every poll.
+  const polled = { clusterId, members: votersOf(members).filter(({ id }) => id in before) };
+  const transfer: { fault: ErrorInfo | null } = { fault: null };
+  let oldLeaderSeenAtMs = clock.nowMs();
+  const deadlineMs = oldLeaderSeenAtMs + watchLimitMs;
+  const leader = found.get(from) ?? own;
+  leader.moveLeader(to, { signal, timeoutMs: transferTimeoutMs }).catch((error) => {
+    transfer.fault = plainErrorOf(error);
+  });
+  for (;;) {
+    // Read before the poll, because the voters may answer before the leader aborts the transfer.
+    const { fault } = transfer;
+    const polledAtMs = clock.nowMs();
+    const { statuses } = await queryMembers(polled, endpoints, {
+      signal,
+      timeoutMs: pollTimeoutMs,
+    });
+    const leaderId = followedLeader({ members, statuses });
+    const nowMs = clock.nowMs();
+    if (leaderId === from) oldLeaderSeenAtMs = polledAtMs;
+    const isDone = leaderId === from ? fault !== null : leaderId !== null;
+    if (isDone || nowMs >= deadlineMs)
+      return { leaderId, leaderlessMs: nowMs - oldLeaderSeenAtMs, fault };
+    await pause(pollIntervalMs, clock, signal);
+  }
+}

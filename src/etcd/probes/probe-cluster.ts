@@ -1,0 +1,203 @@
+import { isDeepStrictEqual } from 'node:util';
+import {
+  distinctUntilChanged,
+  type Observable,
+  of,
+  repeat,
+  type SchedulerLike,
+  switchMap,
+  timer,
+} from 'rxjs';
+import type {
+  ClusterAnswer,
+  ClusterId,
+  ClusterSummary,
+  ReplacementCluster,
+} from '../../../machines/facts.ts';
+import { wasDiscardedFor } from '../../../machines/lifecycle/ancestry.ts';
+import {
+  type ClusterQuery,
+  chooseCluster,
+  mayBelongToOtherCluster,
+  type SeenCluster,
+} from '../../../machines/lifecycle/choose-cluster.ts';
+import { memberName } from '../../../machines/quorum.ts';
+import type { CallOptions } from '../client/endpoint.ts';
+import type { EndpointPool } from '../client/endpoint-pool.ts';
+import {
+  EtcdFault,
+  isCertificateError,
+  isEtcdAuthError,
+  toEtcdFault,
+} from '../client/etcd-error.ts';
+import { readClusterRecord } from '../membership/cluster-record.ts';
+import { queryMembers } from '../membership/member-statuses.ts';
+import { abortable$ } from './repeat-probe.ts';
+
+/** An address at which a node of a cluster may answer. */
+export interface ClusterProbeTarget {
+  readonly clientUrl: string;
+  /** The cluster that the node claims to belong to, or null if it claims none. */
+  readonly clusterId: ClusterId | null;
+  /** The node is alive, and says that its cluster has quorum. */
+  readonly serves?: boolean;
+}
+
+export interface ClusterProbeParts {
+  readonly endpoints: EndpointPool;
+  readonly seeker: ClusterQuery;
+}
+
+/**
+ * Queries all client endpoints in parallel, and takes the first answer with quorum from each
+ * cluster. If there are several clusters, it picks out the seeker's own. If none has quorum, it may
+ * still find the cluster that replaced the seeker's. Never rejects.
+ */
+export async function surveyCluster(
+  targets: readonly ClusterProbeTarget[],
+  { endpoints, seeker }: ClusterProbeParts,
+  callOptions: CallOptions,
+): Promise<ClusterAnswer> {
+  const distrusted: string[] = [];
+  const refused: string[] = [];
+  const query = async ({ clientUrl, clusterId }: ClusterProbeTarget): Promise<SeenCluster> => {
+    try {
+      const cluster = await queryCluster(clientUrl, endpoints, callOptions);
+      if (clusterId === null || clusterId === cluster.clusterId) return cluster;
+      const message = `${clientUrl} is served by cluster ${cluster.clusterId}, not ${clusterId}.`;
+      throw new EtcdFault('wrong-cluster', message);
+    } catch (error) {
+      const etcdError = toEtcdFault(error);
+      if (isCertificateError(etcdError)) distrusted.push(clientUrl);
+      if (isEtcdAuthError(etcdError)) refused.push(clientUrl);
+      throw etcdError;
+    }
+  };
+  const firstResponses = claimedClusters(targets).map((claimed) =>
+    Promise.any(targets.filter(({ clusterId }) => clusterId === claimed).map(query)).catch(
+      () => [],
+    ),
+  );
+  const successor = findSuccessorCluster(targets, { endpoints, seeker }, callOptions);
+  const seen = distinct((await Promise.all(firstResponses)).flat());
+  const chosen = chooseCluster(seen, seeker);
+  const [cluster, ...others] = chosen;
+  if (cluster === undefined) {
+    const found = await successor;
+    return {
+      kind: 'silent',
+      ...(distrusted.length === 0 ? {} : { distrusted }),
+      ...(refused.length === 0 ? {} : { refused }),
+      ...(found === null ? {} : { heir: found }),
+    };
+  }
+  if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };
+  // An endpoint that refuses this node does not count as unreachable.
+  const servingTargets = targets.filter(
+    ({ clientUrl, serves }) => serves && ![...distrusted, ...refused].includes(clientUrl),
+  );
+  const unreachableClusters = claimedClusters(servingTargets).flatMap((id) =>
+    id === null || seen.some(({ clusterId }) => clusterId === id) ? [] : [id],
+  );
+  const { clusterId, members, record } = cluster;
+  if (mayBelongToOtherCluster(cluster, seeker, unreachableClusters))
+    return { kind: 'silent', candidate: clusterId };
+  const { statuses } = await queryMembers(cluster, endpoints, callOptions);
+  return { kind: 'answers', clusterId, members, answering: Object.keys(statuses), record };
+}
+
+function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
+  const names = members.map(memberName);
+  return { clusterId, requiredSize: record?.requiredSize ?? null, names };
+}
+
+function claimedClusters(targets: readonly ClusterProbeTarget[]): readonly (ClusterId | null)[] {
+  return [...new Set(targets.map(({ clusterId }) => clusterId))];
+}
+
+function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
+  return [...new Map(clusters.map((cluster) => [cluster.clusterId, cluster])).values()];
+}
+
+/**
+ * S15: reads the local records of other clusters' members, even without quorum. An operator may
+ * have replaced the seeker's cluster with theirs.
+ */
+async function findSuccessorCluster(
+  targets: readonly ClusterProbeTarget[],
+  { endpoints, seeker }: ClusterProbeParts,
+  callOptions: CallOptions,
+): Promise<ReplacementCluster | null> {
+  if (seeker.clusterId === null) return null;
+  const others = targets.filter(
+    ({ clusterId }) => clusterId !== null && clusterId !== seeker.clusterId,
+  );
+  const query = async ({
+    clientUrl,
+    clusterId,
+  }: ClusterProbeTarget): Promise<ReplacementCluster> => {
+    const successor = await queryCluster(clientUrl, endpoints, {
+      ...callOptions,
+      linearizable: false,
+    });
+    const isSuccessor =
+      successor.clusterId === clusterId && wasDiscardedFor(successor.record, seeker.lineage);
+    return isSuccessor
+      ? successor
+      : Promise.reject(new Error(`${clientUrl} is not a successor of this cluster`));
+  };
+  return Promise.any(others.map(query)).catch(() => null);
+}
+
+async function queryCluster(
+  clientUrl: string,
+  endpoints: EndpointPool,
+  callOptions: CallOptions & { readonly linearizable?: boolean },
+): Promise<ReplacementCluster> {
+  const endpoint = endpoints.at(clientUrl);
+  const [list, record] = await Promise.all([
+    endpoint.memberList(callOptions),
+    readClusterRecord(endpoint, callOptions),
+  ]);
+  return { ...list, record };
+}
+
+export interface ClusterProbeOptions {
+  readonly targets$: Observable<readonly ClusterProbeTarget[]>;
+  /** The time from the end of a survey to the start of the next. */
+  readonly pauseMs: number;
+  readonly scheduler: SchedulerLike;
+  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is . */
+  readonly survey$: (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer>;
+}
+
+/** Surveys repeatedly, and restarts immediately when the targets change. */
+export function probeClusters$(options: ClusterProbeOptions): Observable<ClusterAnswer> {
+  const { targets$, pauseMs, scheduler, survey$ } = options;
+  return targets$.pipe(
+    distinctUntilChanged(areSame),
+    switchMap((targets) =>
+      survey$(targets).pipe(repeat({ delay: () => timer(pauseMs, scheduler) })),
+    ),
+  );
+}
+
+/** One survey over a pool of endpoints, for `probeClusters
+/** One survey over a pool of endpoints, for . */
+export function probeClustersOnce$(
+  parts: ClusterProbeParts,
+  timeoutMs: number,
+): (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer> {
+  return (targets) =>
+    targets.length === 0
+      ? of({ kind: 'silent' })
+      : abortable$((signal) => surveyCluster(targets, parts, { timeoutMs, signal }));
+}
+
+function areSame(
+  before: readonly ClusterProbeTarget[],
+  after: readonly ClusterProbeTarget[],
+): boolean {
+  const isAmong = (one: ClusterProbeTarget) => after.some((other) => isDeepStrictEqual(one, other));
+  return before.length === after.length && before.every(isAmong);
+}

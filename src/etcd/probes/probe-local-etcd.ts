@@ -1,0 +1,67 @@
+import { type Observable, of, type SchedulerLike } from 'rxjs';
+import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
+import { isEtcdAuthError, plainErrorOf, toEtcdFault } from '../client/etcd-error.ts';
+import { alarmKindOf } from '../membership/client-lockout.ts';
+import { desiredStateReader } from '../membership/pause.ts';
+import { abortable$, repeatProbe$ } from './repeat-probe.ts';
+
+/** A probe result, and when it completed on this node's monotonic clock. */
+export interface TimedProbe {
+  readonly atMs: number;
+  readonly probe: OwnProbe;
+}
+
+export interface ProbeTiming {
+  /** The timeout of each request. All requests run in parallel. */
+  readonly timeoutMs: number;
+  readonly scheduler: SchedulerLike;
+  /** The node's monotonic clock, in milliseconds. */
+  readonly now: () => number;
+}
+
+/** Probes the local etcd repeatedly. Failures are emitted as values, and probes never overlap. */
+export function probeOwn$(
+  endpoint: EtcdEndpoint,
+  { intervalMs, ...timing }: ProbeTiming & { readonly intervalMs: number },
+): Observable<TimedProbe> {
+  const cadence = { everyMs$: of(intervalMs), scheduler: timing.scheduler };
+  const { timeoutMs, now } = timing;
+  const readWanted = desiredStateReader(endpoint, now);
+  const probe = (signal: AbortSignal) =>
+    probeOwn(endpoint, { bounds: { timeoutMs, signal }, now, readWanted });
+  return repeatProbe$(cadence, () => abortable$(probe));
+}
+
+interface ProbeParts {
+  readonly bounds: CallOptions;
+  readonly now: () => number;
+  readonly readWanted: ReturnType<typeof desiredStateReader>;
+}
+
+async function probeOwn(
+  endpoint: EtcdEndpoint,
+  { bounds, now, readWanted }: ProbeParts,
+): Promise<TimedProbe> {
+  const [throughQuorum, serializable, status] = await Promise.all([
+    readWanted(bounds).then(
+      (desired) => ({ linearizable: 'ok' as const, ...desired }),
+      resultOfFailedRead,
+    ),
+    endpoint.serializableRead(bounds).then(() => 'ok' as const, plainErrorOf),
+    endpoint.status(bounds).catch(plainErrorOf),
+  ]);
+  const alarms = 'alarms' in status ? status.alarms.map(alarmKindOf) : [];
+  return { atMs: now(), probe: { ...throughQuorum, serializable, status, alarms } };
+}
+
+/**
+ * A read that is denied has still passed through the quorum, but does not show whether the cluster
+ * is paused.
+ */
+function resultOfFailedRead(error: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
+  const etcdError = toEtcdFault(error);
+  return isEtcdAuthError(etcdError)
+    ? { linearizable: 'ok', pauseIsHidden: true }
+    : { linearizable: etcdError.fault() };
+}

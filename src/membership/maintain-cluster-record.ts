@@ -1,0 +1,65 @@
+import type { ClusterRecord } from '../../machines/facts.ts';
+import {
+  isForeignRecord,
+  isOutdated,
+  settledRecord,
+} from '../../machines/lifecycle/cluster-record.ts';
+import { pause } from '../clock/pause.ts';
+import { repairClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
+import { orderDeparture } from '../etcd/membership/cluster-requests.ts';
+import { type NodeResources, peersOf } from '../runtime/resources.ts';
+
+/** Writes the cluster record if there is none, and returns the authoritative one (S22). */
+export async function recordCluster(
+  resources: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const written = await writeClusterRecord(resources.own, record, { signal });
+  const standing = isOutdated(written, record)
+    ? written
+    : await withdrawOwnDeparture(resources, written, signal);
+  const records = { remembered: record, standing };
+  return settledRecord(records, resources.belonging, peersOf(resources));
+}
+
+/**
+ * S25: withdraws the departure that this node requested when it stopped, because it is running
+ * again.
+ */
+async function withdrawOwnDeparture(
+  { own, config, clock }: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const stopping = (record.leaving ?? []).filter(({ isEnding }) => isEnding);
+  if (stopping.length === 0) return record;
+  const bounds = { signal, timeoutMs: 2_000 };
+  const { memberId } = await own.status(bounds);
+  const member = stopping.find(({ id }) => id === memberId);
+  if (member === undefined) return record;
+  const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
+  return (await orderDeparture(own, request, bounds)).record;
+}
+
+const recordCheckIntervalMs = 5_000;
+
+/**
+ * Checks the cluster record periodically, and returns it once it had to be rewritten. A failed
+ * check is retried, because other code monitors whether etcd responds.
+ */
+export async function keepRecord(
+  resources: NodeResources,
+  record: ClusterRecord,
+  signal: AbortSignal,
+): Promise<ClusterRecord> {
+  const { own, clock } = resources;
+  const isWrong = (standing: ClusterRecord) =>
+    isOutdated(standing, record) ||
+    isForeignRecord(standing, resources.belonging, peersOf(resources));
+  for (;;) {
+    await pause(recordCheckIntervalMs, clock, signal);
+    const renewed = await repairClusterRecord(own, record, isWrong, { signal }).catch(() => null);
+    if (renewed !== null) return renewed;
+  }
+}

@@ -1,0 +1,23 @@
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { ignoreAuthError } from '../etcd/client/etcd-error.ts';
+import { clusterRecordKey } from '../etcd/membership/keys.ts';
+
+/** Conditions of the local etcd. Each one implies the one before. */
+export type EtcdCondition = 'answers' | 'has quorum' | 'leads';
+
+const bounds = { timeoutMs: 1_000 };
+
+/**
+ * Checks with a fresh call to the local etcd, because an observation from before this machine
+ * stalled may be stale (S24). A linearizable read comes first, because an etcd that was stalled
+ * still believes that it is the leader.
+ */
+export async function standsNow(own: EtcdEndpoint, condition: EtcdCondition): Promise<boolean> {
+  try {
+    if (condition !== 'answers') await own.get(clusterRecordKey, bounds).catch(ignoreAuthError);
+    const { memberId, leaderId } = await own.status(bounds);
+    return condition !== 'leads' || leaderId === memberId;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,106 @@
+import type { NodeContext } from '../../../machines/context.ts';
+import type { MemberId } from '../../../machines/facts.ts';
+import {
+  isNodeOfReportedMember,
+  membersWithoutE2d,
+} from '../../../machines/membership/members-without-e2d.ts';
+import type { MemberReport } from '../../../machines/status-report.ts';
+import { memberReports, namesOf } from '../../membership/member-reports.ts';
+import type { DriverEntry } from '../../runtime/driver.ts';
+import type { LogEvent } from '../../runtime/log-events.ts';
+import { isStuck } from './outlook.ts';
+
+type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
+
+/** A restart of etcd or e2d is shorter than this, and is not reported. */
+const reportAfterMs = 10_000;
+
+/** The problems of another member where only one of etcd and e2d works. */
+const problemMessages = {
+  etcd: {
+    begins: (name: string) =>
+      `etcd on ${name} is unresponsive. Its e2d is running and handling this. Run "e2d status" ` +
+      'there for details',
+    ends: (name: string) => `etcd on ${name} is responding again`,
+  },
+  stuck: {
+    begins: (name: string) =>
+      `etcd on ${name} is unresponsive, and needs an operator. Run "e2d status" there for details`,
+    ends: (name: string) => `etcd on ${name} is responding again`,
+  },
+  e2d: {
+    begins: (name: string) =>
+      `etcd on ${name} is serving, but its e2d is unreachable, so nothing would restart it ` +
+      "after a crash. Start e2d there, or give it this node's gossip key",
+    ends: (name: string) => `e2d on ${name} is reachable again`,
+  },
+} as const;
+
+interface MemberProblem {
+  readonly kind: keyof typeof problemMessages;
+  readonly sinceMs: number;
+  readonly isTold: boolean;
+}
+
+/**
+ * Reports other members where only etcd or only e2d is missing, so that each node's log matches its
+ * status. A node that is completely down is reported from gossip.
+ */
+export function memberEvents(): (step: Step) => readonly LogEvent[] {
+  const known = new Map<MemberId, MemberProblem>();
+  return ({ atMs, snapshot }) => {
+    // Without quorum, every member may be unresponsive. That has its own event.
+    if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
+    return classifyOtherMembers(snapshot.context, atMs).flatMap(
+      ({ member, kind: found }): readonly LogEvent[] => {
+        const before = known.get(member.id);
+        // A node that needs an operator retries occasionally, and briefly appears not to need one.
+        const kind = before?.kind === 'stuck' && found === 'etcd' ? 'stuck' : found;
+        const name = namesOf([member]);
+        if (kind === 'none' || kind === 'gone') {
+          known.delete(member.id);
+          if (!before?.isTold || kind === 'gone') return [];
+          return [
+            {
+              level: 'warn',
+              news: 'member.whole',
+              sentence: problemMessages[before.kind].ends(name),
+            },
+          ];
+        }
+        const problem = before?.kind === kind ? before : { kind, sinceMs: atMs, isTold: false };
+        const isDue = !problem.isTold && atMs - problem.sinceMs >= reportAfterMs;
+        known.set(member.id, { ...problem, isTold: problem.isTold || isDue });
+        if (!isDue) return [];
+        return [
+          { level: 'warn', news: 'member.half', sentence: problemMessages[kind].begins(name) },
+        ];
+      },
+    );
+  };
+}
+
+interface ClassifiedMember {
+  readonly member: MemberReport;
+  /** `gone`: neither etcd nor e2d answers. */
+  readonly kind: MemberProblem['kind'] | 'none' | 'gone';
+}
+
+function classifyOtherMembers(context: NodeContext, nowMs: number): readonly ClassifiedMember[] {
+  const { peers, identity } = context;
+  const members = memberReports(context, nowMs);
+  const etcd = { memberId: identity.memberId };
+  const unsupervised = new Set(membersWithoutE2d({ members, peers, etcd }).map(({ id }) => id));
+  const alive = peers.filter(({ liveness }) => liveness === 'alive');
+  const kindOf = (member: MemberReport): ClassifiedMember['kind'] => {
+    if (unsupervised.has(member.id)) return 'e2d';
+    // A member without a name has never served.
+    if (member.health !== 'unhealthy' || member.name === '') return 'none';
+    const peersOfMember = alive.filter((peer) => isNodeOfReportedMember(peer, member));
+    if (peersOfMember.length === 0) return 'gone';
+    return peersOfMember.some(isStuck) ? 'stuck' : 'etcd';
+  };
+  return members
+    .filter(({ id }) => id !== identity.memberId)
+    .map((member) => ({ member, kind: kindOf(member) }));
+}

@@ -1,0 +1,82 @@
+import {
+  BehaviorSubject,
+  distinctUntilChanged,
+  map,
+  type Observable,
+  type SchedulerLike,
+  shareReplay,
+} from 'rxjs';
+import type { DataOwner } from '../../../machines/disk-facts.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
+
+/** The state of the etcd that another manager runs on this machine, from a probe of its address. */
+export type ObservedEtcd =
+  /** Nothing listens at the address. */
+  | { readonly kind: 'gone' }
+  /** Something may be listening, but does not identify itself. */
+  | {
+      readonly kind: 'silent';
+      /** Why it closes e2d's connection, as a clause. Absent if it just does not answer. */
+      readonly hangsUp?: string;
+    }
+  | {
+      readonly kind: 'answers';
+      readonly owner: DataOwner;
+      readonly version: string;
+      readonly isFull: boolean;
+    };
+
+const probeIntervalMs = 1_000;
+const statusTimeoutMs = 1_000;
+/** Probes slow down after repeated rejections, because etcd logs each failed connection. */
+const persistentRejection = { afterLooks: 3, lookEveryMs: 30_000 };
+
+/** Probes repeatedly while there are subscribers. A late subscriber gets the latest result. */
+export function observedEtcd$(
+  endpoint: Pick<EtcdEndpoint, 'url' | 'status'>,
+  scheduler: SchedulerLike,
+): Observable<ObservedEtcd> {
+  const probe = (signal: AbortSignal) => probeEtcd(endpoint, signal);
+  const everyMs$ = new BehaviorSubject(probeIntervalMs);
+  let rejections = 0;
+  /** An etcd that exits also closes the connection, but only once. */
+  const debounceRejections = (seen: ObservedEtcd): ObservedEtcd => {
+    rejections = 'hangsUp' in seen ? rejections + 1 : 0;
+    const isPersistent = rejections >= persistentRejection.afterLooks;
+    everyMs$.next(isPersistent ? persistentRejection.lookEveryMs : probeIntervalMs);
+    return rejections === 0 || isPersistent ? seen : { kind: 'silent' };
+  };
+  return repeatProbe$({ everyMs$, scheduler }, () => abortable$(probe)).pipe(
+    map(debounceRejections),
+    distinctUntilChanged((before, after) => JSON.stringify(before) === JSON.stringify(after)),
+    shareReplay({ bufferSize: 1, refCount: true }),
+  );
+}
+
+async function probeEtcd(
+  endpoint: Pick<EtcdEndpoint, 'url' | 'status'>,
+  signal: AbortSignal,
+): Promise<ObservedEtcd> {
+  try {
+    const status = await endpoint.status({ signal, timeoutMs: statusTimeoutMs });
+    const { memberId, clusterId, version, alarms } = status;
+    const isFull = alarms.some(({ kind }) => kind === 'nospace');
+    return { kind: 'answers', owner: { memberId, clusterId }, version, isFull };
+  } catch (problem) {
+    const { code, message } = toEtcdFault(problem);
+    // Only a refused connection proves that nothing listens. Other errors say nothing of etcd (S1).
+    if (message.includes('ECONNREFUSED')) return { kind: 'gone' };
+    return code === 'unavailable'
+      ? { kind: 'silent', hangsUp: causeIn(message) }
+      : { kind: 'silent' };
+  }
+}
+
+/** Returns the part of the message that names the cause and does not vary between attempts. */
+function causeIn(message: string): string {
+  const [cause = 'it closes the connection'] =
+    /alert [a-z ]+|[^:(]*certificate.*?(?=\)?$)/.exec(message) ?? [];
+  return cause.trim();
+}

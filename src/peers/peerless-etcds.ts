@@ -1,0 +1,124 @@
+import { type Observable, of } from 'rxjs';
+import type { EtcdWithoutGossip, Peer } from '../../machines/facts.ts';
+import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
+import { parseAddress } from '../config/address.ts';
+import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-error.ts';
+import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
+import type { UngossipedEtcd } from '../runtime/host.ts';
+import { clientUrlAt } from '../runtime/host-of.ts';
+import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+
+const probeIntervalMs = 1_000;
+const probeTimeoutMs = 1_000;
+
+/** The current peers, and the etcds at addresses where gossip sees no node ("unheard" etcds). */
+interface GossipState {
+  readonly peers: readonly Peer[];
+  readonly unheard?: EtcdWithoutGossip;
+  readonly undiscovered?: readonly string[];
+}
+
+/** Includes unheard etcds only once all required nodes are present. Nothing acts on them before. */
+export function currentGossipState(resources: ReadOnlyNodeResources): GossipState {
+  const { gossip, unheard: known } = resources;
+  const undiscovered = gossip?.discoveryProblems() ?? [];
+  const peers = gossip?.peers() ?? [];
+  const state = { peers, ...(undiscovered.length === 0 ? {} : { undiscovered }) };
+  if (!areAllNodesPresent(peers, resources)) return state;
+  const peerlessUrls = clientUrlsWithoutPeer(resources);
+  const unheard = peerlessUrls.some((url) => !known.has(url))
+    ? 'unasked'
+    : peerlessUrls.filter((url) => known.get(url) !== null);
+  return unheard.length === 0 ? state : { ...state, unheard };
+}
+
+function areAllNodesPresent(
+  peers: readonly Peer[],
+  { config, requiredSize = config.requiredSize }: ReadOnlyNodeResources,
+): boolean {
+  return 1 + peers.filter(({ liveness }) => liveness === 'alive').length >= requiredSize;
+}
+
+/**
+ * Repeatedly probes for etcd at addresses where gossip sees no node, once the answer matters, and
+ * emits after each round. An etcd that stops answering may only be restarting, so it stays listed
+ * until a peer appears at its address, even across a restart of this machine (S7).
+ */
+export function probePeerlessEtcds$(resources: ReadOnlyNodeResources): Observable<unknown> {
+  const { endpoints, gossip, host, unheard, scheduler } = resources;
+  const probed = new Set<string>();
+  let written = JSON.stringify([...unheard]);
+  const probe = async (url: string, signal: AbortSignal) => {
+    probed.add(url);
+    const found = await etcdAt(endpoints.at(url), signal);
+    if (!signal.aborted) unheard.set(url, found ?? stillRelevant(unheard.get(url), resources));
+  };
+  // This is not an effect of the chart, because it only matters for this machine's next start.
+  const persist = async () => {
+    const etcds = [...unheard].flatMap(([url, found]) => {
+      const etcd = stillRelevant(found, resources);
+      return etcd === null ? [] : [[url, etcd] as const];
+    });
+    const text = JSON.stringify(etcds);
+    if (text === written) return;
+    // An unwritable disk is handled elsewhere. The next round retries.
+    await host.unheard.write(new Map(etcds)).then(
+      () => {
+        written = text;
+      },
+      () => undefined,
+    );
+  };
+  const round = async (signal: AbortSignal) => {
+    if (!areAllNodesPresent(gossip?.peers() ?? [], resources)) {
+      // Forget negative results, because an etcd may appear there before it matters again.
+      for (const [url, found] of unheard) if (found === null) unheard.delete(url);
+      return;
+    }
+    const urls = clientUrlsWithoutPeer(resources);
+    // A peer that reappears and later disappears is probed again. An entry that was remembered from
+    // before the start stays until its address is known again.
+    for (const url of probed) {
+      if (!urls.includes(url) && probed.delete(url)) unheard.delete(url);
+    }
+    await Promise.all(urls.map((url) => probe(url, signal)));
+    await persist();
+  };
+  return repeatProbe$({ everyMs$: of(probeIntervalMs), scheduler }, () => abortable$(round));
+}
+
+async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<UngossipedEtcd | null> {
+  try {
+    const { clusterId } = await endpoint.status({ timeoutMs: probeTimeoutMs, signal });
+    return { clusterId };
+  } catch (error) {
+    const etcdError = toEtcdFault(error);
+    return isCertificateError(etcdError) || isEtcdAuthError(etcdError) ? { clusterId: null } : null;
+  }
+}
+
+/**
+ * Returns an etcd found earlier if it still counts although it no longer answers. It counts only
+ * for a node without a cluster, and not if it belonged to the cluster that this node has lost,
+ * which is to be restored.
+ */
+function stillRelevant(
+  found: UngossipedEtcd | null | undefined,
+  { voters, belonging: { clusterId: own } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
+): UngossipedEtcd | null {
+  if (found === null || found === undefined || voters.length > 0) return null;
+  const isOther = own === null || (found.clusterId !== null && found.clusterId !== own);
+  return isOther ? found : null;
+}
+
+/** Returns the client URLs on the hosts where gossip sees no node. */
+function clientUrlsWithoutPeer({ gossip, config }: ReadOnlyNodeResources): readonly string[] {
+  const urls = (gossip?.search().silent ?? []).flatMap((address) => {
+    const host = parseAddress(address)?.host ?? null;
+    return host === null ? [] : [clientUrlAt(host, config.urls.clientAdvertise)];
+  });
+  // An etcd at our own address is not another node (S22).
+  const isRemote = (url: string) => url !== config.urls.clientAdvertise && !isLoopbackPeerUrl(url);
+  return [...new Set(urls)].filter(isRemote);
+}

@@ -1,0 +1,171 @@
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
+import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
+import { callE2d } from '../../../support/call-e2d.ts';
+import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
+import { putOf, storeRevisions } from '../../backup/chain/samples.ts';
+
+const { signal } = new AbortController();
+const jump = 1_000_000_000;
+const second = (count: number) => NOW_MS + count * 1_000;
+const at = (count: number) => new Date(second(count)).toISOString();
+const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });
+
+/** A snapshot and the changes after it, keyed by the second in which each was seen. */
+type StoredHistory = readonly [SnapshotRecord, Readonly<Record<number, StoredEvent>>];
+
+async function storeOf(...histories: readonly StoredHistory[]): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-past-'));
+  const { objects } = openFileStore(directory);
+  for (const [record, changes] of histories) {
+    for (const [key, content] of Object.entries(objectsOf(record))) {
+      await mkdir(dirname(join(directory, key)), { recursive: true });
+      await writeFile(join(directory, key), content);
+    }
+    const revisions = Object.entries(changes).map(([count, event], index) => {
+      const seen = { fromMs: second(Number(count)), toMs: second(Number(count)) };
+      return { revision: record.revision + 1 + index, seen, leases: [], events: [event] };
+    });
+    const { id: snapshotId, lineage, revision } = record;
+    const from = { snapshotId, lineage, revision };
+    if (revisions.length > 0) await storeRevisions(objects, revisions, { from, key: null });
+  }
+  return directory;
+}
+
+const taken = (count: number, lineage: string, revision: number, overrides = {}) =>
+  buildRecord({ takenAtMs: second(count), lineage, revision, ...overrides });
+
+const first = taken(0, 'oak', 10);
+const beforeRollback = taken(20, 'oak', 13);
+/** The cluster rolled back from oak to revision 12 as elm, then undid that as fir. */
+const elm = { parent: { lineage: 'oak', snapshotId: first.id, revision: 12, replaces: 'oak' } };
+const fir = {
+  parent: { lineage: 'oak', snapshotId: beforeRollback.id, revision: 13, replaces: 'elm' },
+};
+const undone: readonly StoredHistory[] = [
+  [first, { 11: putOf('a', 'of oak'), 12: putOf('b', 'of oak'), 13: del('a') }],
+  [beforeRollback, {}],
+  [taken(30, 'elm', jump + 14, elm), { 34: putOf('a', 'of elm'), 35: del('b') }],
+  [taken(40, 'elm', jump + 16, elm), {}],
+  [taken(50, 'fir', 2 * jump + 15, fir), { 55: putOf('c', 'of fir') }],
+];
+
+let directory: string;
+beforeEach(async () => {
+  directory = await storeOf(...undone);
+  return () => rm(directory, { recursive: true });
+});
+
+const runSnapshot = (...args: readonly string[]) =>
+  callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${directory}`);
+
+describe('a time refers to the cluster’s state at that time, even after a rollback', () => {
+  test.each([
+    [12, 'of oak'],
+    [36, 'of elm'],
+  ])('after %i seconds', async (count, value) => {
+    const result = await runSnapshot('get-key', 'a', '--at', at(count));
+    expect(result).toEqual({ exit: 0, out: `${value}\n`, err: '' });
+  });
+
+  test('and is refused during a rollback, naming both states', async () => {
+    const { exit, err } = await runSnapshot('get-key', 'a', '--at', at(45));
+    expect(exit).toBe(1);
+    expect(err).toContain(`revision ${jump + 16} and revision ${2 * jump + 15}`);
+  });
+
+  test('R4: and is refused after a total loss, until the first snapshot of the new lineage', async () => {
+    const parent = { lineage: 'oak', snapshotId: first.id, revision: 11 };
+    const successor = taken(90, 'elm', jump + 12, { parent, trigger: 'after-restore' });
+    const lost = await storeOf([first, { 11: putOf('a', 'of oak') }], [successor, {}]);
+    onTestFinished(() => rm(lost, { recursive: true }));
+    const url = `file://${lost}`;
+    const call = ['get-key', 'a', '--at', at(60), '--snapshot-backup-url', url];
+    const refusal = { exit: 1, out: '', err: expect.stringContaining('--at 11 or') };
+    expect(await callE2d('snapshot', ...call)).toEqual(refusal);
+  });
+
+  test('and an unreachable point gets a remedy with this command’s flag', async () => {
+    const { err } = await runSnapshot('get-key', 'a', '--at', '5000');
+    expect(err).toContain('Use --at 13 or');
+    expect(err).toContain('Cannot read the data at revision 5000: ');
+    expect(err).toContain('A restore between them made the revision number jump.');
+  });
+
+  test('and the revision of a deletion gets a remedy with the revision before it', async () => {
+    const { err } = await runSnapshot('get-key', 'a', '--at', '13');
+    expect(err).toContain('If revision 13 deleted the key, use --at 12.');
+  });
+});
+
+test('the log continues across rollbacks', async () => {
+  const { exit, out, err } = await runSnapshot('log', '--since', at(12));
+  expect({ exit, err }).toEqual({ exit: 0, err: '' });
+  const lines = out.split('\n').map((line) => line.replace(/^\S+ +/, ''));
+  expect(lines).toEqual([
+    '13  delete  a',
+    `restored or rolled back to revision 12; the log continues from revision ${jump + 14} ` +
+      'of lineage elm',
+    expect.stringContaining('put     a'),
+    `${jump + 16}  delete  b`,
+    'restored or rolled back to revision 13; the log continues from revision ' +
+      `${2 * jump + 15} of lineage fir`,
+    expect.stringContaining('put     c'),
+    '',
+  ]);
+  const early = await runSnapshot('log', '--since', at(-100));
+  expect(early.err).toContain('(revision 10). Earlier changes are not available');
+  expect(early.out.split('\n')).toHaveLength(9);
+});
+
+test('diff compares two points in chronological order', async () => {
+  const result = { exit: 0, out: '- a\n', err: '' };
+  expect(await runSnapshot('diff', '12', '13')).toEqual(result);
+  expect(await runSnapshot('diff', '13', '12')).toEqual(result);
+  expect(await runSnapshot('diff', at(16), at(12))).toEqual(result);
+  const { err } = await runSnapshot('diff', '15s');
+  expect(err).toContain('takes POINT POINT, but got 1');
+});
+
+test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {
+  const ash = taken(60, 'ash', 7);
+  const shared = await storeOf(...undone, [ash, { 61: putOf('a', 'of ash') }]);
+  onTestFinished(() => rm(shared, { recursive: true }));
+  const read = (...flags: readonly string[]) =>
+    callE2d('snapshot', 'log', ...flags, '--snapshot-backup-url', `file://${shared}`);
+  expect((await read()).err).toContain('--lineage');
+  expect((await read('--lineage', 'fir')).out).toContain('put     c');
+  expect((await read('--lineage', ash.id)).out).toContain('put     a');
+});
+
+test('a restore point shows when its last change was seen', async () => {
+  const { objects } = openFileStore(directory);
+  const catalogue = new Catalogue({ objects, single: async () => null });
+  const backup = await BackupReader.open({ catalogue, keys: [] }, { signal });
+  const seeker = { lineages: ['fir'], etcdVersion: '3.6.14' };
+  const plan = await requirePlan(backup, { request: { kind: 'revision', revision: 11 }, seeker });
+  expect(await previewPlan(plan, backup)).toMatchObject({
+    shown: { id: `${first.id}@11` },
+    changedAtMs: second(11),
+  });
+});
+
+test('the ranges show every lineage, the latest first', async () => {
+  const { ranges } = JSON.parse((await runSnapshot('list', '--ranges', '--json')).out);
+  const iso = (count: number) => at(count).replace('.000', '');
+  expect(ranges.map(({ lineage, from, to }) => [lineage, from, to])).toEqual([
+    ['fir', iso(50), iso(55)],
+    ['elm', iso(30), iso(40)],
+    ['oak', iso(0), iso(20)],
+  ]);
+  expect((await runSnapshot('list', '--ranges')).out).toMatch(/ 10 to 13 +oak$/m);
+});
