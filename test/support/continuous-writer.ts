@@ -11,8 +11,10 @@ export interface Acknowledged {
 }
 
 const writeTimeoutMs = 1_000;
-/** At 100 writes a second, a writer costs twice as much CPU as the idle cluster it writes to. */
-const defaultIntervalMs = 50;
+/** The pace of a new writer, and of retries. A test that measures short gaps keeps this pace. */
+export const fullPaceMs = 50;
+/** At full pace, a writer costs half as much CPU as its cluster, so a long-lived one slows down. */
+const slowPaceMs = 250;
 /** The pace while a test is waiting for writes. */
 const awaitedIntervalMs = 5;
 /** A timer that is later than this shows that the test's own process was not running. */
@@ -25,7 +27,7 @@ const tickMs = 100;
 export class ContinuousWriter {
   readonly acknowledged: Acknowledged[] = [];
   readonly #gateways: EtcdGateway[];
-  readonly #intervalMs: number;
+  readonly #intervalMs: number | undefined;
   readonly #prefix: string;
   #sequence = 0;
   #awaitedCount = 0;
@@ -36,7 +38,7 @@ export class ContinuousWriter {
   readonly #loop: Promise<void>;
 
   /** Each writer of a cluster needs its own prefix. */
-  constructor(endpoints: readonly string[], intervalMs = defaultIntervalMs, prefix = '/written/') {
+  constructor(endpoints: readonly string[], intervalMs?: number, prefix = '/written/') {
     this.#gateways = endpoints.map((endpoint) => new EtcdGateway(endpoint));
     this.#intervalMs = intervalMs;
     this.#prefix = prefix;
@@ -97,19 +99,22 @@ export class ContinuousWriter {
   }
 
   async #write(): Promise<void> {
+    const startedMs = performance.now();
     let preferred = 0;
     while (this.#running) {
       const gateway = this.#gateways[preferred % this.#gateways.length];
       if (gateway === undefined) throw new Error('a writer needs at least one endpoint');
       this.#sequence += 1;
       const sequence = this.#sequence;
-      let pauseMs = this.#intervalMs;
+      let pauseMs = this.#intervalMs ?? fullPaceMs;
       try {
         const revision = await gateway.put(this.#keyOf(sequence), String(sequence), writeTimeoutMs);
         this.#tick();
         const [atMs, stalledMs] = [this.#tickedAtMs, this.#stalledMs];
         this.acknowledged.push({ sequence, revision, atMs, stalledMs });
         if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedIntervalMs;
+        else
+          pauseMs = this.#intervalMs ?? Math.min(fullPaceMs + (atMs - startedMs) / 100, slowPaceMs);
       } catch {
         preferred += 1;
       }

@@ -8,9 +8,6 @@ import { expectRestored, fillAndSnapshot, loseAll } from './total-loss.ts';
 
 const flags = ['--health-check-timeout', '5s', '--max-removals-per-hour', '100'];
 
-/** Write slowly, because every stage reads all writes back from every member. */
-const writeIntervalMs = 60;
-
 /** Takes a cluster from its first start through every kind of loss, in sequence. */
 export class ClusterLifecycle {
   readonly cluster: TestCluster;
@@ -25,7 +22,7 @@ export class ClusterLifecycle {
 
   async bootstraps(): Promise<void> {
     await this.cluster.startHealthy();
-    const writer = this.cluster.writer(this.cluster.nodes, writeIntervalMs);
+    const writer = this.cluster.writer();
     this.#monitors = { writer, recorder: this.cluster.recorder() };
     await this.#activeMonitors.writer.hasWritten(5);
   }

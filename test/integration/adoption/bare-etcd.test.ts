@@ -6,6 +6,7 @@ import {
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../support/cluster-assertions.ts';
+import { fullPaceMs } from '../../support/continuous-writer.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { startPlainEtcd } from '../../support/plain-etcd.ts';
@@ -33,7 +34,7 @@ describe.each(binDirs)('the etcd of %s', (binDir) => {
   beforeAll(async () => {
     for (const node of cluster.nodes) await startPlainEtcd(cluster, node, binDir);
     before = await cluster.isHealthy();
-    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
+    witnesses = { writer: cluster.writer(cluster.nodes, fullPaceMs), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(20);
   });
 

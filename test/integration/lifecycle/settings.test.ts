@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
-import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { type ContinuousWriter, fullPaceMs } from '../../support/continuous-writer.ts';
 import { runE2d } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
@@ -11,7 +11,7 @@ beforeAll(async () => {
   cluster = new TestCluster({ size: 3 });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  writer = cluster.writer();
+  writer = cluster.writer(cluster.nodes, fullPaceMs);
   await writer.hasWritten(20);
 });
 

@@ -5,6 +5,7 @@ import {
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../support/cluster-assertions.ts';
+import { fullPaceMs } from '../../support/continuous-writer.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
@@ -20,7 +21,7 @@ describe('a single node', () => {
     node = cluster.node(0);
     before = await cluster.startHealthy();
     await node.isSettled();
-    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
+    witnesses = { writer: cluster.writer(cluster.nodes, fullPaceMs), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(50);
   });
 

@@ -6,7 +6,7 @@ import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { installToCache, withWorkDir } from '../../../src/etcd/binaries/install-to-cache.ts';
 import { readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
 import { TestCluster } from '../../support/cluster.ts';
-import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { type ContinuousWriter, fullPaceMs } from '../../support/continuous-writer.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -56,7 +56,7 @@ beforeAll(async () => {
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  writer = cluster.writer();
+  writer = cluster.writer(cluster.nodes, fullPaceMs);
   await writer.hasWritten(20);
 });
 
