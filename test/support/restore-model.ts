@@ -124,7 +124,10 @@ export class Checker {
     const label = `${command} at ${point.text}`;
     const { exit, err } = await this.#compare(command, point, label, key);
     if (exit === 0) return null;
-    expect({ exit, err }, label).toEqual({ exit: 1, err: expect.stringMatching(/Cannot restore/) });
+    expect({ exit, err }, label).toEqual({
+      exit: 1,
+      err: expect.stringMatching(/Cannot (restore|read the data at) /),
+    });
     if (point.isCovered && !(await this.#isAllowedRefusal(point, err))) {
       expect.fail(`${label} was refused, although the backup store covers it: ${err}`);
     }
