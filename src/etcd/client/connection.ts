@@ -1,6 +1,8 @@
 import { rootCertificates } from 'node:tls';
 import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
-import type { Etcd3 } from 'etcd3';
+import type { Etcd3, IResponseHeader } from 'etcd3';
+import type { DataOwner } from '../../../machines/disk-facts.ts';
+import { idFromWire } from './decode.ts';
 import type { CallOptions } from './endpoint.ts';
 import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
@@ -96,6 +98,7 @@ export class Connection {
   #tlsInUse: EndpointTls | undefined;
   /** The time of the last answer from etcd, or of the last dial when that was later. */
   #lastResponseAtMs = 0;
+  #lastResponder: DataOwner | null = null;
 
   constructor(url: string, options: ConnectionOptions) {
     this.#url = url;
@@ -113,6 +116,11 @@ export class Connection {
    */
   quorum<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
     return this.#call(rpc, options, true);
+  }
+
+  /** Returns the IDs in the header of the last response. Null if that call failed or had none. */
+  lastResponder(): DataOwner | null {
+    return this.#lastResponder;
   }
 
   close(): void {
@@ -133,8 +141,10 @@ export class Connection {
       const interceptors = [callInterceptor(vendor, signals, { leader, token })];
       const response = await rpc(client, { deadline, interceptors });
       this.#lastResponseAtMs = performance.now();
+      this.#lastResponder = responderOf(response);
       return response;
     } catch (thrown) {
+      this.#lastResponder = null;
       const error = toEtcdFault(thrown);
       if (error.code === 'deadline') this.#redialIfUnresponsive(client);
       if (aborted()) throw this.#aborted();
@@ -191,6 +201,12 @@ export class Connection {
   #aborted(): EtcdFault {
     return new EtcdFault('aborted', `The request to ${this.#url} was cancelled.`);
   }
+}
+
+function responderOf(response: unknown): DataOwner | null {
+  const { header }: { header?: IResponseHeader | null } = Object(response);
+  if (!header) return null;
+  return { memberId: idFromWire(header.member_id), clusterId: idFromWire(header.cluster_id) };
 }
 
 function credentialsOf(tls: EndpointTls | undefined) {

@@ -63,6 +63,7 @@ export function createEtcdEndpoint(
   const withCloseSignal = (signal?: AbortSignal) => anySignal([closing.signal, signal]);
   return {
     url,
+    lastResponder: () => connection.lastResponder(),
     ...membersOf(connection),
     ...healthOf(connection),
     ...keysOf(connection),

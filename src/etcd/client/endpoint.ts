@@ -1,3 +1,4 @@
+import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { MemberId, MemberList, MemberStatus, RaftProgress } from '../../../machines/facts.ts';
 import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type { WatchResponse } from './watch-messages.ts';
@@ -141,6 +142,8 @@ export interface WatchOptions {
  */
 export interface EtcdEndpoint {
   readonly url: string;
+  /** Returns who answered the last unary call, if it succeeded and this endpoint can tell. */
+  lastResponder?(): DataOwner | null;
 
   /**
    * The member list. Linearizable by default: it contains every change that was acknowledged before

@@ -1,7 +1,7 @@
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdFault, toEtcdFault } from './etcd-error.ts';
 import { endpointMethods } from './read-only-endpoint.ts';
 
 export interface OwnEtcd {
@@ -14,9 +14,9 @@ export interface OwnEtcd {
 }
 
 /**
- * Returns a pool that verifies who answers at this node's own address before any read or write
- * there (S22). It could be another etcd, such as the distribution's or another cluster's. It must
- * report the ids of the data that the local etcd runs on.
+ * Returns a pool that verifies who answers at this node's own address, for every read and before
+ * every write (S22). It could be another etcd, such as the distribution's or another cluster's.
+ * It must report the ids of the data that the local etcd runs on.
  */
 export function withOwnEtcd(pool: EndpointPool, own: OwnEtcd): EndpointPool {
   const checked = checkedEndpoint(own, () => pool.at(own.clientUrl));
@@ -35,12 +35,28 @@ async function ownStatus(
   const owner = await own.owner();
   if (owner === null) throw new EtcdFault('unavailable', 'etcd is not running on this node.');
   const answer = await open().status(options);
+  if (isOwner(answer, owner)) return answer;
   const { memberId, clusterId } = answer;
-  if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;
   const responder = `member ${memberId} of cluster ${clusterId}`;
   const message = `${own.clientUrl} is served by ${responder}, which is not this node's etcd (S22).`;
   throw new EtcdFault('wrong-member', message);
 }
+
+function isOwner(responder: DataOwner | null, owner: DataOwner | null): boolean {
+  if (responder === null || owner === null) return false;
+  return responder.memberId === owner.memberId && responder.clusterId === owner.clusterId;
+}
+
+/**
+ * These frequent reads change nothing, and their response names its sender. While the local etcd
+ * keeps answering, they are verified afterwards, which saves a third of a node's requests.
+ */
+const selfIdentifyingReads: ReadonlySet<string> = new Set([
+  'memberList',
+  'linearizableRead',
+  'serializableRead',
+  'get',
+]);
 
 function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
   const status: EtcdEndpoint['status'] = (options) => ownStatus(own, open, options);
@@ -55,9 +71,19 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
   const checked = endpointMethods.map((name) => [
     name,
     async (...args: readonly unknown[]) => {
-      await check();
+      const last = selfIdentifyingReads.has(name) ? (open().lastResponder?.() ?? null) : null;
+      const isCheckedAfter = last !== null && isOwner(last, await own.owner());
+      if (!isCheckedAfter) await check();
       const endpoint = open();
-      return Reflect.apply(endpoint[name], endpoint, args);
+      const response: Promise<unknown> = Reflect.apply(endpoint[name], endpoint, args);
+      if (!isCheckedAfter) return response;
+      const result = await response.catch(async (error: unknown) => {
+        // An error has no header, and may be the other etcd's too.
+        if (!['aborted', 'deadline'].includes(toEtcdFault(error).code)) await check();
+        throw error;
+      });
+      if (!isOwner(endpoint.lastResponder?.() ?? null, last)) await check();
+      return result;
     },
   ]);
   return {

@@ -4,7 +4,7 @@ import type { EtcdEndpoint, Transaction } from './endpoint.ts';
 import { createEndpointPool, type EndpointPool } from './endpoint-pool.ts';
 import { EtcdFault } from './etcd-error.ts';
 
-type Method = Exclude<keyof EtcdEndpoint, 'url' | 'close' | 'transact'>;
+type Method = Exclude<keyof EtcdEndpoint, 'url' | 'lastResponder' | 'close' | 'transact'>;
 
 /** Whether each method is read-only. A new method does not compile until it is listed here. */
 const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
@@ -47,7 +47,7 @@ const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   deleteRole: false,
 };
 
-/** The names of all methods of an endpoint, except `close`. */
+/** The names of all methods of an endpoint, that send a request. */
 export const endpointMethods = [
   ...(Object.keys(isReadOnlyMethod) as Method[]),
   'transact',

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { DataOwner } from '../../../../machines/disk-facts.ts';
 import { withOwnEtcd } from '../../../../src/etcd/client/own-endpoint.ts';
 import { status } from '../../../support/builders.ts';
@@ -36,4 +36,48 @@ test.each([
   await expect(own.put('k', 'v')).rejects.toMatchObject({ code });
   await expect(own.status()).rejects.toMatchObject({ code });
   expect(written).toEqual([]);
+});
+
+describe('an address where the node’s own etcd answered last', () => {
+  const owner = { memberId: 'ma', clusterId: 'c1' };
+
+  function answeredByOwn() {
+    const address = { servedBy: 'a', isRefusing: false, calls: [] as string[] };
+    let responder: DataOwner | null = owner;
+    const answer = async (method: string) => {
+      address.calls.push(method);
+      const isRefused = address.isRefusing && method !== 'status';
+      responder = isRefused ? null : status(address.servedBy);
+      if (isRefused) throw new Error('no leader');
+      return { ...status(address.servedBy), alarms: [] };
+    };
+    const endpoint = {
+      ...scriptedEndpoint(clientUrl, {
+        status: () => answer('status'),
+        get: () => answer('get').then(() => null),
+        put: () => answer('put').then(() => '1'),
+      }),
+      lastResponder: () => responder,
+    };
+    const pool = withOwnEtcd(scriptedPool(endpoint), { clientUrl, owner: async () => owner });
+    return { own: pool.at(clientUrl), address };
+  }
+
+  test('is read with one request, but still checked before a write', async () => {
+    const { own, address } = answeredByOwn();
+    await own.get('k');
+    await own.put('k', 'v');
+    expect(address.calls).toEqual(['get', 'status', 'put']);
+  });
+
+  test.each([
+    ['response', false],
+    ['error', true],
+  ])('S22: does not pass on the %s of another etcd that took over', async (_, isRefusing) => {
+    const { own, address } = answeredByOwn();
+    Object.assign(address, { servedBy: 'b', isRefusing });
+    await expect(own.get('k')).rejects.toMatchObject({ code: 'wrong-member' });
+    await expect(own.get('k')).rejects.toMatchObject({ code: 'wrong-member' });
+    expect(address.calls).toEqual(['get', 'status', 'status']);
+  });
 });
