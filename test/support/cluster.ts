@@ -27,7 +27,7 @@ export interface TestClusterOptions {
   readonly tls?: ClusterTlsOptions;
 }
 
-const shortTimeouts = ['--health-check-timeout', '6s', '--health-check-interval', '1s'];
+const shortTimeouts = ['--health-check-timeout', '6s', '--health-check-interval', '2s'];
 
 /** A flag that keeps the leader in place when the machine stalls for a few seconds. */
 export const stableLeader = '--etcd-extra-args=--election-timeout=5000';
