@@ -137,7 +137,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'the etcd at this node’s address must be the member whose data is here',
     prevents: 'A node writes to an unrelated etcd, and records it as its own.',
     file: 'src/etcd/client/own-endpoint.ts',
-    find: 'if (memberId === owner.memberId && clusterId === owner.clusterId) return answer;',
+    find: 'if (isOwner(answer, owner)) return answer;',
     without: 'if (answer) return answer;',
     caughtBy: {
       file: 'test/unit/etcd/client/own-endpoint.test.ts',

@@ -201,13 +201,13 @@ describe('the page of what the simulation reaches', () => {
   });
 
   test.each(['States', 'Transitions'])(
-    '%s are all reached: by seeds, by hand or by a walk',
+    '%s are all reached: by seeds, by an injected event or by a walk',
     (title) => {
       const reached = title === 'States' ? walkCoverage().states : walkCoverage().transitions;
       const missed = [...rowsOf(title)].filter(
         ([name, count]) =>
           !(Number(count) > 0) &&
-          count !== 'by hand' &&
+          count !== 'injected' &&
           !unreachable.includes(name) &&
           !reached.has(name) &&
           !walkedByChartTests.includes(name.split(' ', 2).join(' ')),
