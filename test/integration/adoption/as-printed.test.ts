@@ -48,7 +48,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     await machine.run('systemctl enable --now etcd; etcdctl put a 1');
     const block = printed('docs/migration/plain-etcd.md: Migrate from plain etcd');
     const output = await machine.run(block.replace('--yes', '--yes --host 127.0.0.5'));
-    expect(output).toContain('e2d looks after machine now.');
+    expect(output).toContain('e2d now manages machine.');
     const etcdctl = 'etcdctl --endpoints 127.0.0.5:2379';
     await machine.run(
       `until ${etcdctl} member list | grep http://127.0.0.5:2380; do sleep 0.2; done`,
@@ -78,7 +78,7 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     const block = printed('docs/migration/go-e2d.md: Adopt the members, 2');
     await machine.run(block.replace('--yes', '--yes --etcd-bin-dir /opt/first'));
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
-    expect(await machine.run('e2d status')).toMatch(/Node 5f3a91c2 .*\n.*\n.*etcd 3\.4\.23/);
+    expect(await machine.run('e2d status')).toMatch(/This node: 5f3a91c2 .*etcd 3\.4\.23/);
     await machine.run(printed('docs/migration/go-e2d.md: Undo'));
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('2');
     await stopEtcd();
