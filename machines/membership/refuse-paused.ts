@@ -13,7 +13,10 @@ export function refusePaused({ pause }: { readonly pause?: Pause }): Refusal | n
   };
 }
 
-/** Returns text such as ` for another 2h`, to precede `describePauseAuthor`. Empty if the end is unknown. */
+/**
+ * Returns text such as ` for another 2h`, to precede `describePauseAuthor`. Empty if the end is
+ * unknown.
+ */
 export function describePauseDuration(
   { leftMs, isEndless, at }: PauseReport,
   formatDuration: (spanMs: number) => string,

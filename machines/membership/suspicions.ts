@@ -51,8 +51,8 @@ function suspicionReason(member: Member, facts: SuspicionFacts): Suspicion['grou
 
 /**
  * Returns the next removal whose timeout has expired, or null. While there is a learner, no voter
- * may be removed (S13), so only the learner can be due. If the removal of `lastRefusedId` was refused or
- * failed, the other members are tried first.
+ * may be removed (S13), so only the learner can be due. If the removal of `lastRefusedId` was
+ * refused or failed, the other members are tried first.
  */
 export function dueRemoval(
   suspicions: readonly Suspicion[],

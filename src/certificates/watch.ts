@@ -15,7 +15,8 @@ import { renewalTimes } from './renewal.ts';
 import { endpointTls } from './tls.ts';
 
 /**
- * The number of checks during the shortest certificate lifetime. `checkIntervalMs` limits the interval.
+ * The number of checks during the shortest certificate lifetime. `checkIntervalMs` limits the
+ * interval.
  */
 const checksPerLifetime = 60;
 const checkIntervalMs = { least: 500, most: 10_000 };

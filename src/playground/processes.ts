@@ -63,8 +63,8 @@ export function processesIn(directory: string, binaryName?: string): number[] {
 }
 
 /**
- * Kills every process of `folder`, and waits up to `timeoutMs` for them to exit. It rescans, because
- * one process may start another meanwhile. Returns the pids that are still running.
+ * Kills every process of `folder`, and waits up to `timeoutMs` for them to exit. It rescans,
+ * because one process may start another meanwhile. Returns the pids that are still running.
  */
 export function killAllIn(directory: string, timeoutMs = 5_000): number[] {
   const startedMs = performance.now();

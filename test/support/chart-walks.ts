@@ -88,7 +88,7 @@ export const chartScenarios: Readonly<Record<string, () => ChartRun>> = {
       .send(certificatesRead({ due: ['peer'], inFiles: 'y' }))
       .done('renewCertificates', null)
       .done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 15_000 })
-      .send(certificatesRead({ due: ['peer'], inFiles: 'y' }))
+      .send(certificatesRead({ rotation: { work: 'trust-both' }, inFiles: 'y' }))
       .done('handOverLeadership', { moved: true }, 'handOverBeforeRestart')
       .done('stopEtcd', null, 'endBeforeRestart'),
   'a crash and a stop': () =>

@@ -1,7 +1,11 @@
 /** Test files that share a process each start with real timers, globals and variables. */
 import { afterAll, vi } from 'vitest';
 
+// "e2d run" tightens the umask, also when a test calls it in this process.
+const umask = process.umask();
+
 afterAll(() => {
+  process.umask(umask);
   vi.useRealTimers();
   vi.restoreAllMocks();
   vi.unstubAllEnvs();

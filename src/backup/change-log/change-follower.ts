@@ -24,7 +24,10 @@ export interface FollowerDeps {
   readonly endpoint: EtcdEndpoint;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
-  /** Throws `ChangeLogEndedError` when the change log ends for a reason that an etcd watch cannot detect. */
+  /**
+   * Throws `ChangeLogEndedError` when the change log ends for a reason that an etcd watch cannot
+   * detect.
+   */
   readonly watchForEnd: (signal: AbortSignal) => Promise<never>;
   readonly delayMs: number;
   /**

@@ -22,8 +22,8 @@ interface WatchedChangeLog extends StoreView {
 }
 
 /**
- * S24: throws `ChangeLogEndedError` when new changes would no longer be restorable, because the base snapshot
- * is missing or failed its restore test, or because segments are missing.
+ * S24: throws `ChangeLogEndedError` when new changes would no longer be restorable, because the
+ * base snapshot is missing or failed its restore test, or because segments are missing.
  */
 export async function watchChangeLog(
   chain: WatchedChangeLog,
@@ -55,7 +55,10 @@ export async function watchChangeLog(
   }
 }
 
-/** Returns the base snapshot of a change log. Throws `ChangeLogEndedError` if the log would be unusable. */
+/**
+ * Returns the base snapshot of a change log. Throws `ChangeLogEndedError` if the log would be
+ * unusable.
+ */
 export function requireBaseSnapshot(
   { entries }: Pick<Listing, 'entries'>,
   snapshotId: string,

@@ -6,6 +6,7 @@ import type {
 } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName, restorePointName } from '../../../machines/backup/snapshot-id.ts';
+import { largest } from '../../../machines/largest.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { findEntry } from '../catalogue/find.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from '../chain/change-log-errors.ts';
@@ -127,7 +128,7 @@ function lastReachable(
   const earlier = nearest
     .map(({ revision }) => revision)
     .filter((revision) => revision < targetRevision);
-  return Math.max(damage.safe, ...earlier);
+  return largest(earlier, damage.safe);
 }
 
 function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {

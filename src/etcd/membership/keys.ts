@@ -47,8 +47,8 @@ export function additionsPrefixOf(peerUrl: string): string {
 }
 
 /**
- * Returns the peer URL of a key under `additionsPrefixOf`. Null for a malformed key, which any client
- * could have written.
+ * Returns the peer URL of a key under `additionsPrefixOf`. Null for a malformed key, which any
+ * client could have written.
  */
 export function addedUrlOf(key: string): string | null {
   try {

@@ -167,7 +167,9 @@ export interface ClusterProbeOptions {
   /** The time from the end of a survey to the start of the next. */
   readonly pauseMs: number;
   readonly scheduler: SchedulerLike;
-  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce  /** Runs one survey, which unsubscribing cancels. Outside of tests, this is . */
+  /**
+   * Runs one survey, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce$`.
+   */
   readonly survey$: (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer>;
 }
 

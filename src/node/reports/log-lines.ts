@@ -55,14 +55,7 @@ export function logSteps(
     const next = statePath(value);
     if (next !== state) log.debug({ from: state, to: next, event: event.type }, 'State changed.');
     state = next;
-    for (const effect of effects) {
-      const why = reasonOf(effect);
-      if (why === null) continue;
-      if (effect.id === 'endBeforeRestart') {
-        log.info({ rule: why.rule }, sentence(`restarting etcd: ${why.sentence}`));
-      }
-      log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect started.');
-    }
+    logEffects(log, effects, sentence);
     if (event.type === 'etcd.exited') logExit(log, snapshot, sentence);
     // A fatal failure is logged only once, as the error that the node exits with.
     const isNew = isNewFailure(entry);
@@ -92,6 +85,21 @@ export function logSteps(
     );
     lastCapMessage = isCapped ? outcomeMessage : '';
   };
+}
+
+function logEffects(
+  log: Log,
+  effects: DriverEntry['effects'],
+  sentence: (text: string) => string,
+): void {
+  for (const effect of effects) {
+    const why = reasonOf(effect);
+    if (why === null) continue;
+    if (effect.id === 'endBeforeRestart') {
+      log.info({ rule: why.rule }, sentence(`restarting etcd: ${why.sentence}`));
+    }
+    log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect started.');
+  }
 }
 
 /**

@@ -16,8 +16,8 @@ const defaultBatchBytes = 128 * 1024 * 1024;
  * Applies the changes after a snapshot in a scratch etcd, so that every key gets its original
  * revisions, version and lease. Returns the resulting revision.
  *
- * Throws `BrokenChangeLogError` for every failure that the changes can have caused, including a bug in e2d.
- * Errors of the disk, the backup store or the snapshot, and a cancellation, are passed on.
+ * Throws `BrokenChangeLogError` for every failure that the changes can have caused, including a bug
+ * in e2d. Errors of the disk, the backup store or the snapshot, and a cancellation, are passed on.
  */
 export async function replayChanges(request: ReplayRequest): Promise<number> {
   const { binaries, signal, portionBytes = defaultBatchBytes } = request;

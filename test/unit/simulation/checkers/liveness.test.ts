@@ -30,7 +30,7 @@ test('reports a machine on which e2d is not running', async () => {
   const run = await settledWorld();
   machineAt(run.world, 1).powerOff();
   await run.pass(1_000);
-  expect(verdict(run.world)).toEqual({ isWell: false, said: ['liveness n2 does not run'] });
+  expect(verdict(run.world)).toEqual({ isWell: false, said: ['liveness n2 is not running'] });
 });
 
 test('reports a hung e2d, even if its last state was healthy', async () => {
