@@ -4,7 +4,7 @@ import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { readOnlyEndpoint } from '../../../src/etcd/client/read-only-endpoint.ts';
 
 const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
-  (name) => !['url', 'close', 'transact'].includes(name),
+  (name) => !['url', 'lastResponder', 'close', 'transact'].includes(name),
 );
 /** The only methods that an observer may call. */
 const readOnlyMethods = [

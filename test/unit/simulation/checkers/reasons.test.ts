@@ -37,7 +37,7 @@ test.each<[string, unknown]>([
   const checker = new EffectReasonChecker();
   checker.stepped(e2dProcess, { ...entry, effects: [effect] });
   expect(checker.violations).toEqual([
-    { rule: 'reason', sentence: 'n1 began stop without a reason', atMs: 10_000 },
+    { rule: 'reason', sentence: 'n1 started stop without a reason', atMs: 10_000 },
   ]);
 });
 
