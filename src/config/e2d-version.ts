@@ -1,6 +1,6 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { packageRoot } from '../files/package-root.ts';
 
 /** Returns the version from e2d's package.json, which is above both the sources and the build. */
 export function e2dVersion(): string {
@@ -14,12 +14,3 @@ declare const commitOfBuild: string | null;
 
 /** The commit that this e2d was built from, or null if it is unknown. */
 export const e2dCommit = typeof commitOfBuild === 'undefined' ? null : commitOfBuild;
-
-/** Finds e2d's own directory by searching upwards, which works in both src/ and dist/. */
-export function packageRoot(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
-  while (!existsSync(join(directory, 'package.json')) && directory !== dirname(directory)) {
-    directory = dirname(directory);
-  }
-  return directory;
-}

@@ -1,6 +1,5 @@
-import { randomBytes } from 'node:crypto';
+import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isToken } from '../control/control-token.ts';
 
 /**
  * Admits only the first browser that opens the secret path, which e2d prints for the user. A cookie
@@ -55,4 +54,10 @@ export class SessionGate {
     const pairs = (headers.cookie ?? '').split(';').map((pair) => pair.trim().split('='));
     return pairs.find(([name]) => name === this.#cookie)?.[1] ?? '';
   }
+}
+
+/** Compares two tokens in constant time. */
+function isToken(given: string, token: string): boolean {
+  const [a, b] = [Buffer.from(given), Buffer.from(token)];
+  return a.length === b.length && timingSafeEqual(a, b);
 }

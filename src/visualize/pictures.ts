@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { packageRoot } from '../config/e2d-version.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import { packageRoot } from '../files/package-root.ts';
 
 /**
  * Reads the SVG of a picture that ships with e2d, by a name such as `node` or `backup`. Nothing is

@@ -11,7 +11,7 @@ import {
   throwIfNodeWouldRefuse,
 } from '../restore/submit-request.ts';
 import { checkNode } from './check-node.ts';
-import { type ClusterCall } from './cluster-session.ts';
+import type { ClusterCall } from './cluster-session.ts';
 
 /**
  * Copies all keys into a new cluster, for a version that etcd cannot migrate to in place. The nodes

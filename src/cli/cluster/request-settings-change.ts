@@ -15,7 +15,7 @@ import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { checkNode } from './check-node.ts';
-import { type ClusterCall, type QuorumConnection } from './cluster-session.ts';
+import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { describeActiveRequests } from './describe-request.ts';
 import {
   type AwaitedRequest,

@@ -15,7 +15,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
-import { type ClusterCall, type QuorumConnection } from './cluster-session.ts';
+import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
 

@@ -11,8 +11,8 @@ import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { type ClusterCall, type QuorumConnection } from './cluster-session.ts';
-import { type Change } from './request-settings-change.ts';
+import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
+import type { Change } from './request-settings-change.ts';
 import { describeEtcdFlags } from './restarts.ts';
 
 type Flags = EtcdSettings['flags'];

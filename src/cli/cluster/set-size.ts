@@ -18,7 +18,7 @@ import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
-import { type Bounds, type ClusterCall, type QuorumConnection } from './cluster-session.ts';
+import type { Bounds, ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { describeActiveRequests } from './describe-request.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch } from './operator-watch.ts';

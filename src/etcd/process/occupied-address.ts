@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
-import { ipToBytes } from '../../gossip/address.ts';
+import { createServer, isIPv4 } from 'node:net';
 import { flagValue } from './adopt.ts';
 import { allPids, readCommandLine, readOpenSockets } from './proc.ts';
 
@@ -57,11 +56,22 @@ function conflictsWith({ address }: Listener, own: string): boolean {
 
 /** Formats an address as the kernel prints it: four-byte words in host byte order. */
 function kernelHexAddress(address: string): string {
-  const bytes = ipToBytes(address) ?? new Uint8Array(16);
+  const bytes = isIPv4(address) ? address.split('.').map(Number) : ipv6Bytes(address);
   const words = Array.from({ length: bytes.length / 4 }, (_, at) =>
     bytes.slice(at * 4, at * 4 + 4),
   );
   return words.map((word) => Buffer.from(word.reverse()).toString('hex').toUpperCase()).join('');
+}
+
+/** URLs hold IPv6 addresses in hexadecimal groups only, the longest run of zeros as `::`. */
+function ipv6Bytes(address: string): readonly number[] {
+  const [head = [], tail] = address.split('::').map((part) => part.split(':').filter(Boolean));
+  const known = [...head, ...(tail ?? [])];
+  const groups = [...head, ...Array(8 - known.length).fill('0'), ...(tail ?? [])];
+  return groups.flatMap((group) => {
+    const value = Number.parseInt(group, 16);
+    return [value >> 8, value & 0xff];
+  });
 }
 
 /** Only a real bind is conclusive: an IPv6 listener may or may not also take the IPv4 port. */

@@ -40,7 +40,7 @@ test('a lost disk is replaced only after the pause ends', async () => {
   });
   const paused = await runClusterCommand(peer, 'pause', '--for', '2h', '--why', 'moving racks');
   expect(paused).toMatchObject({ code: 0, stderr: '' });
-  expect(paused.stdout).toMatch(/^The cluster is paused for 2h: /);
+  expect(paused.stdout).toMatch(/^The cluster is paused for 2h\. /);
   for (const node of cluster.nodes) await waitForPauseState(node, true);
   const { stdout } = await runE2d('status', '--data-dir', other.dataDir);
   expect(stdout).toMatch(/^Cluster .*, paused for another 1h59m by \S+@\S+ \(moving racks\)\n/);

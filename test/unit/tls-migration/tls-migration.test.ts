@@ -40,15 +40,15 @@ describe('the etcd flags at each step', () => {
       advertiseClientUrls: [urls.clientAdvertise],
       ...etcdTlsFlags(tls),
     });
-    const valueOf = (flag: string) =>
+    const flagValue = (flag: string) =>
       args.find((one) => one.startsWith(`--${flag}=`))?.slice(flag.length + 3);
     return [
-      valueOf('listen-client-urls')?.split(',').slice(0, -1).slice(0, 2).map(schemeOf).join(),
-      schemeOf(valueOf('advertise-client-urls') ?? ''),
-      schemeOf(valueOf('listen-peer-urls') ?? ''),
-      valueOf('client-cert-auth') ?? 'false',
-      valueOf('peer-client-cert-auth') ?? 'false',
-      valueOf('peer-cert-file') ?? 'none',
+      flagValue('listen-client-urls')?.split(',').slice(0, -1).slice(0, 2).map(schemeOf).join(),
+      schemeOf(flagValue('advertise-client-urls') ?? ''),
+      schemeOf(flagValue('listen-peer-urls') ?? ''),
+      flagValue('client-cert-auth') ?? 'false',
+      flagValue('peer-client-cert-auth') ?? 'false',
+      flagValue('peer-cert-file') ?? 'none',
     ];
   };
 
