@@ -10,7 +10,7 @@ const mockingTests = ['test/unit/{etcd/data-dir/check-data,preflight/free-space}
  * other integration test is part of `npm test`.
  */
 const faultTests = [
-  '{adoption,docs,linearizability,packaging,recovery,shadow}/*',
+  '{adoption,docs,kubernetes,linearizability,packaging,recovery,shadow}/*',
   'cli/snapshot-restore',
   'e2db/failover',
   'inspect-page/{for-everybody,recorded-logs}',
