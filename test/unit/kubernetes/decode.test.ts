@@ -1,0 +1,63 @@
+import { describe, expect, test } from 'vitest';
+import { type Field, message } from '../../../src/etcd/data-dir/protobuf.ts';
+import { decodeKubernetesValue } from '../../../src/kubernetes/decode.ts';
+
+const text = (number: number, value: string): Field => [number, Buffer.from(value)];
+const metadata: Field = [1, message(text(1, 'web'), text(3, 'shop'), [9, message([1, 86_400])])];
+const decodedMetadata = {
+  name: 'web',
+  namespace: 'shop',
+  deletionTimestamp: '1970-01-02T00:00:00Z',
+};
+
+function stored(apiVersion: string, kind: string, ...fields: Field[]): Buffer {
+  const typeMeta = message(text(1, apiVersion), text(2, kind));
+  return Buffer.concat([Buffer.from('k8s\0'), message([1, typeMeta], [2, message(...fields)])]);
+}
+
+describe('decoding a Kubernetes value', () => {
+  test('shows the metadata of a kind without a schema', async () => {
+    const value = stored('example.com/v1', 'Widget', metadata, text(2, 'spec'));
+    expect(await decodeKubernetesValue(value)).toEqual({
+      kind: 'object',
+      object: { apiVersion: 'example.com/v1', kind: 'Widget', metadata: decodedMetadata },
+      incomplete: true,
+    });
+  });
+
+  test('reports a field from a newer Kubernetes only if it is set', async () => {
+    const withField = (value: string) => stored('v1', 'ConfigMap', metadata, text(99, value));
+    expect(await decodeKubernetesValue(withField('new'))).toHaveProperty('incomplete', true);
+    expect(await decodeKubernetesValue(withField(''))).not.toHaveProperty('incomplete');
+  });
+
+  test('keeps a map key named __proto__', async () => {
+    const value = stored('v1', 'ConfigMap', metadata, [
+      2,
+      message(text(1, '__proto__'), text(2, 'x')),
+    ]);
+    expect(JSON.stringify(await decodeKubernetesValue(value))).toContain(
+      '"data":{"__proto__":"x"}',
+    );
+  });
+
+  test.each([
+    ['k8s:enc:aescbc:v1:key1:\xff:\x00', 'aescbc', 'key1'],
+    ['k8s:enc:kms:v2:my-vault:\x0a', 'kms', 'my-vault'],
+  ])('names the provider and key of %j', async (value, provider, keyName) => {
+    const decoded = await decodeKubernetesValue(Buffer.from(value, 'latin1'));
+    expect(decoded).toEqual({ kind: 'encrypted', provider, keyName });
+  });
+
+  test.each([
+    ['an empty value', Buffer.alloc(0)],
+    ['text', Buffer.from('true')],
+    ['JSON of another application', Buffer.from('{"kind":"apple"}')],
+    ['damaged JSON', Buffer.from('{"kind":')],
+    ['a bare prefix', Buffer.from('k8s\0')],
+    ['truncated protobuf', stored('v1', 'Pod', metadata).subarray(0, -3)],
+    ['a field of the wrong type', stored('v1', 'Pod', [1, 5])],
+  ])('does not take %s for an object', async (_, value) => {
+    expect(await decodeKubernetesValue(value)).toEqual({ kind: 'other' });
+  });
+});
