@@ -53,6 +53,12 @@ export function lockIsGranted(_: RestartContext, outcome: RestartLockOutcome): b
   return outcome.kind === 'granted';
 }
 
+/** The checks before the lock can take seconds, and the request may be withdrawn meanwhile. */
+export function lockIsNotNeeded(context: RestartContext, outcome: RestartLockOutcome): boolean {
+  const runsAsRequested = context.startedWith === requestedSettingsHash(context);
+  return lockIsGranted(context, outcome) && runsAsRequested && !etcdHasOutdatedCas(context);
+}
+
 /** Another etcd version is requested, and this node does not have its binaries yet. */
 export function binaryIsMissing(context: RestartContext): boolean {
   return isSettled(context) && versionToFetch(context) !== null;

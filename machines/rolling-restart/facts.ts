@@ -15,7 +15,7 @@ export interface RestartState {
     /** Null if etcd restarts without a lock, because it has no quorum. */
     readonly leaseId: string | null;
     readonly untilMs: number | null;
-    /** True once etcd has been stopped. */
+    /** True once etcd has been stopped, or if it no longer has to be. */
     readonly isUsed: boolean;
   } | null;
   /** The answer to the last request for the lock. */

@@ -12,6 +12,7 @@ import {
   etcdWasStopped,
   lockIsGranted,
   lockIsLost,
+  lockIsNotNeeded,
   newVersionHasServed,
   noMemberIsNext,
   restartedEtcdIsDown,
@@ -35,6 +36,7 @@ import {
   recordUpgradeSnapshot,
   recordVersionError,
   restartWithoutLock,
+  skipRestart,
   takeTurn,
 } from './results.ts';
 
@@ -53,6 +55,7 @@ const chart = chartSetup({
     downgradeIsCancelled,
     lockIsGranted,
     lockIsLost,
+    lockIsNotNeeded,
     stoppedWithoutLock,
     newVersionHasServed,
     restartedEtcdServes,
@@ -63,6 +66,7 @@ const chart = chartSetup({
     recordBinary,
     recordVersionError,
     takeTurn,
+    skipRestart,
     recordRestartError,
     becomeIdle,
     becomeBusy,
@@ -171,6 +175,11 @@ const active = chart.createStateConfig({
         src: 'takeTurn',
         input: ({ context }) => lockRequest(context),
         onDone: [
+          {
+            guard: withOutput('lockIsNotNeeded'),
+            target: 'yielding',
+            actions: withOutput('skipRestart'),
+          },
           {
             guard: withOutput('lockIsGranted'),
             target: 'restarting',

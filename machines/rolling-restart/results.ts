@@ -34,6 +34,12 @@ export function takeTurn(context: RestartContext, outcome: RestartLockOutcome): 
   return withRestart(context, { turn, lastTurn: outcome, deniedRestarts: 0 });
 }
 
+/** Keeps only what is needed to release the lock, so that the member does not restart etcd. */
+export function skipRestart(context: RestartContext, outcome: RestartLockOutcome): RestartUpdate {
+  const leaseId = outcome.kind === 'granted' ? outcome.leaseId : null;
+  return withRestart(context, { turn: { leaseId, untilMs: null, isUsed: true } });
+}
+
 /** A member without quorum restarts without the lock, because the cluster cannot miss it. */
 export function restartWithoutLock(context: RestartContext): RestartUpdate {
   return withRestart(context, { turn: { leaseId: null, untilMs: null, isUsed: false } });

@@ -304,6 +304,10 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
     reading({ inFiles: 'y' }).fails('takeTurn').elapse('certificateRetry'),
   'the turn to restart etcd is refused': () =>
     reading({ inFiles: 'y' }).done('takeTurn', { kind: 'busy', holder: 'b' }),
+  'the restart is no longer needed when the lock is granted': () =>
+    reading({ inFiles: 'y' })
+      .send(read({}))
+      .done('takeTurn', { kind: 'granted', leaseId: '1', untilMs: 9 }),
   'etcd is restarted': () => restarted().send(probed()).done('yieldTurn', null),
   'the turn is not given back': () => restarted().send(probed()).fails('yieldTurn'),
   'etcd does not come back while its turn lasts': () => restarted().elapse('turnDeadline'),

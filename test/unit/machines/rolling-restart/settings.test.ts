@@ -70,6 +70,13 @@ describe('S25: cluster-wide etcd settings', () => {
     }
   });
 
+  test('do not restart etcd if they are withdrawn while the lock is requested', () => {
+    const run = request(leader({ settingsMark: mark }), { wantedSettings: { flags: {} } });
+    run.done('takeTurn', { kind: 'granted', leaseId: '7', untilMs: 9 });
+    expect(run.running).not.toContain('handOverBeforeRestart');
+    expect(run.input('yieldTurn').leaseId).toBe('7');
+  });
+
   test('are applied on the leader last', () => {
     const run = leader({ settingsMark: '0' });
     expect(run.running).not.toContain('takeTurn');
