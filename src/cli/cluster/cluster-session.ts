@@ -6,7 +6,8 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
-import { requireQuorumOf } from '../../etcd/client/require-quorum.ts';
+import { firstWithQuorum, requireQuorumOf } from '../../etcd/client/require-quorum.ts';
+import { withFailover } from '../../etcd/client/with-failover.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
@@ -72,15 +73,18 @@ async function throughQuorum(
     const clusterId = reported.clusterId ?? remembered;
     const errors: unknown[] = [];
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
-    for (const etcd of everywhere) {
-      const quorumCheck = requireQuorumOf(clusterId, etcd, { ...bounds, timeoutMs: 2_000 });
-      const failure = await quorumCheck.then(
+    const probeBounds = { ...bounds, timeoutMs: 2_000 };
+    for (const member of everywhere) {
+      const failure = await requireQuorumOf(clusterId, member, probeBounds).then(
         () => null,
         (problem: unknown) => ({ problem }),
       );
       bounds.signal.throwIfAborted();
       if (failure === null) {
         const known = { endpoints, everywhere, report, address, askAgain };
+        const etcd = withFailover(member, () =>
+          firstWithQuorum(clusterId, everywhere, probeBounds),
+        );
         return work({ etcd, bounds, known, invocation, session });
       }
       errors.push(failure.problem);

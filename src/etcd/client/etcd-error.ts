@@ -93,6 +93,11 @@ export function isCertificateError({ code, message }: ErrorInfo): boolean {
   return code === 'unavailable' && /certificate|unknown ca/i.test(message);
 }
 
+/** Returns true if no connection could be made, so etcd cannot have received the request. */
+export function wasNeverSent({ code, message }: ErrorInfo): boolean {
+  return code === 'unavailable' && message.includes('no connection (');
+}
+
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
 export function errorAtEndpoint(url: string, { code, message, cause }: EtcdFault): EtcdFault {
   const hint = isEtcdAuthError({ code }) ? authErrorHint : '';

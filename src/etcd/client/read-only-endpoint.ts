@@ -7,7 +7,7 @@ import { EtcdFault } from './etcd-error.ts';
 type Method = Exclude<keyof EtcdEndpoint, 'url' | 'lastResponder' | 'close' | 'transact'>;
 
 /** Whether each method is read-only. A new method does not compile until it is listed here. */
-const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
+export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   memberList: true,
   status: true,
   raftProgress: true,
@@ -89,6 +89,6 @@ export function readOnlyEndpoint(
 }
 
 /** etcd serves a read-only transaction without writing to its log. */
-function isReadOnlyTransaction({ success, failure = [] }: Transaction): boolean {
+export function isReadOnlyTransaction({ success, failure = [] }: Transaction): boolean {
   return [...success, ...failure].every(({ kind }) => kind === 'get');
 }

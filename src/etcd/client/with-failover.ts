@@ -1,0 +1,38 @@
+import type { EtcdEndpoint, Transaction } from './endpoint.ts';
+import { toEtcdFault, wasNeverSent } from './etcd-error.ts';
+import { endpointMethods, isReadOnlyMethod, isReadOnlyTransaction } from './read-only-endpoint.ts';
+
+type Method = (typeof endpointMethods)[number];
+
+/**
+ * Wraps an endpoint so that it moves to another member when this one stops, as it does in a rolling
+ * restart. A write is repeated only if it was never sent. Use it only where any member will do.
+ */
+export function withFailover(
+  first: EtcdEndpoint,
+  findMember: () => Promise<EtcdEndpoint>,
+): EtcdEndpoint {
+  let current = first;
+  async function send(method: Method, args: readonly unknown[]): Promise<unknown> {
+    try {
+      return await Reflect.apply(current[method], current, args);
+    } catch (error) {
+      const isRead =
+        method === 'transact'
+          ? isReadOnlyTransaction(args[0] as Transaction)
+          : isReadOnlyMethod[method];
+      const failure = toEtcdFault(error);
+      if (!(isRead ? failure.code === 'unavailable' : wasNeverSent(failure))) throw error;
+      current = await findMember().catch(() => Promise.reject(error));
+      return Reflect.apply(current[method], current, args);
+    }
+  }
+  const methods = endpointMethods.map((name) => [name, (...args: unknown[]) => send(name, args)]);
+  return {
+    ...(Object.fromEntries(methods) as Pick<EtcdEndpoint, Method>),
+    get url() {
+      return current.url;
+    },
+    close: () => current.close(),
+  };
+}
