@@ -26,6 +26,7 @@ import { listChangeLogs } from '../chain/list-change-logs.ts';
 import { readChangeLog } from '../chain/read-change-log.ts';
 import { RunningHash } from '../chain/running-hash.ts';
 import type { Bounds, StoredObject } from '../store/object-store.ts';
+import { type KeySelection, latin1Of, matcherOf } from './key-selection.ts';
 import type { StoreView } from './open-snapshots.ts';
 
 /** A requester without its keys, which the reader adds. */
@@ -167,6 +168,18 @@ export class BackupReader {
         onDigest?.(leg, hash?.digest ?? mark);
         if (change.revision >= leg.first) yield change;
       }
+    }
+  }
+
+  /** Like `changes`, with only the events of the selected keys, and no revision without any. */
+  async *selectedChanges(
+    legs: readonly ChangeRange[],
+    selection: KeySelection,
+  ): AsyncGenerator<StoredRevision> {
+    const isSelected = matcherOf(selection);
+    for await (const change of this.changes(legs)) {
+      const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
+      if (events.length > 0) yield { ...change, events };
     }
   }
 

@@ -12,8 +12,15 @@ import { isBefore, type PointInTime } from '../../../machines/backup/point-in-ti
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';
+import { allKeys, type KeySelection } from './key-selection.ts';
 
 type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
+
+interface ChangeFilter {
+  readonly selection?: KeySelection;
+  /** The last revision to read. It must be a revision of this history. */
+  readonly until?: number | undefined;
+}
 
 /**
  * Yields the changes of one history after a point, in order, and the gaps between them. `latest`
@@ -23,6 +30,7 @@ export async function* changesSince(
   since: PointInTime,
   history: History,
   { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
+  { selection = allKeys, until }: ChangeFilter = {},
 ): AsyncGenerator<Step> {
   const { snapshots, lineage, heir } = history;
   const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
@@ -39,8 +47,10 @@ export async function* changesSince(
   const requester = backup.requester(seeker);
   const { contents } = backup;
   const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
+  const endMs = heir === undefined || until !== undefined ? Infinity : takenAtMs(heir) + 1_000;
   const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
   for (const step of changesAfter(after, history, contents, requester)) {
+    if (until !== undefined && ('kind' in step ? step.from : step.first) > until) return;
     if ('kind' in step) {
       const missingKeyEntry = snapshots.find(
         (entry) =>
@@ -60,10 +70,11 @@ export async function* changesSince(
     // A segment's name has whole seconds.
     const firstSegment = step.chain.segments.find(({ seenMs }) => seenMs + 1_000 > sinceMs);
     if (firstSegment === undefined || firstSegment.first > step.last) continue;
-    const range = { ...step, first: Math.max(step.first, firstSegment.first) };
-    for await (const change of backup.changes([range])) {
+    const first = Math.max(step.first, firstSegment.first);
+    const range = { ...step, first, last: Math.min(step.last, until ?? Infinity) };
+    for await (const change of backup.selectedChanges([range], selection)) {
       // The next history may be a copy, whose original kept writing here.
-      if (heir !== undefined && change.seen.fromMs >= takenAtMs(heir) + 1_000) return;
+      if (change.seen.fromMs >= endMs) return;
       if (change.seen.toMs > sinceMs) yield { kind: 'change', change };
     }
   }

@@ -13,6 +13,7 @@ import {
   tls,
 } from '../common-flags.ts';
 import { pointInTime, pointInTimeFlags, time } from './point-in-time-flags.ts';
+import { selectorFlags } from './selector-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -150,7 +151,8 @@ export const snapshotCommands: readonly Command[] = [
     words: ['snapshot', 'log'],
     summary: 'list key changes over time, using only the backup store',
     flags: {
-      prefix: option(text, { help: 'show only keys with this prefix' }),
+      ...selectorFlags,
+      deletions: option(toggle, { help: 'show only deletions' }),
       since: option(time, {
         help: 'start time: a timestamp, or an age such as 1h',
         defaultNote: 'the newest snapshot',
@@ -172,7 +174,14 @@ export const snapshotCommands: readonly Command[] = [
   {
     words: ['snapshot', 'diff'],
     summary: 'list the keys that differ between two points in time in the backup store',
-    flags: { lineage, ...store, ...decryptionKeyFlags, ...nodeSelectionFlags, json },
+    flags: {
+      ...selectorFlags,
+      lineage,
+      ...store,
+      ...decryptionKeyFlags,
+      ...nodeSelectionFlags,
+      json,
+    },
     argument: { name: 'POINT POINT', count: 2 },
     examples: [
       { does: 'Compare two revisions', line: 'e2d snapshot diff 120345 120400' },

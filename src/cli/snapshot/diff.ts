@@ -3,6 +3,7 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
+import type { KeySelection } from '../../backup/snapshots/key-selection.ts';
 import { keysAt } from '../../backup/snapshots/keys-at.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
@@ -10,6 +11,7 @@ import { isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import { pointInTime } from './point-in-time-flags.ts';
+import { readFilter } from './read-selector.ts';
 
 /** Whether a key existed at the first point in time, and at the second. */
 interface KeyPresence {
@@ -28,6 +30,7 @@ interface Point {
 
 /** Shows which keys differ between two points in time, using only the backup store. */
 export async function run(invocation: Invocation): Promise<number> {
+  const { selection, matches } = await readFilter(invocation);
   return withBackupHistory(invocation, async (backupHistory) => {
     const points: Point[] = [];
     for (const text of invocation.args) {
@@ -36,9 +39,9 @@ export async function run(invocation: Invocation): Promise<number> {
     points.sort((a, b) => b.place - a.place || a.revision - b.revision);
     const [from, to] = points as [Point, Point];
     const presences =
-      (await changedBetween(from, to, backupHistory)) ??
+      (await changedBetween(from, to, selection, backupHistory)) ??
       (await compareAllKeys(from, to, backupHistory));
-    const changed = [...presences].filter(([, { was, is }]) => was || is);
+    const changed = [...presences].filter(([key, { was, is }]) => (was || is) && matches(key));
     const rows = changed.map(([key, presence]) => ({
       key: Buffer.from(key, 'latin1'),
       ...presence,
@@ -81,6 +84,7 @@ async function pointAt(at: PointInTime, backupHistory: BackupHistory): Promise<P
 async function changedBetween(
   from: Point,
   to: Point,
+  selection: KeySelection,
   backupHistory: BackupHistory,
 ): Promise<KeyPresences | null> {
   const history = backupHistory.lived[from.place];
@@ -88,12 +92,12 @@ async function changedBetween(
   const presences = new Map<string, KeyPresence>();
   const since: PointInTime = { kind: 'revision', revision: from.revision };
   if (from.revision === to.revision) return presences;
-  for await (const step of changesSince(since, history, backupHistory)) {
+  const filter = { selection, until: to.revision };
+  for await (const step of changesSince(since, history, backupHistory, filter)) {
     if (step.kind === 'gap') return null;
     for (const event of step.change.events) recordEvent(event, presences);
-    if (step.change.revision === to.revision) return presences;
   }
-  return null;
+  return presences;
 }
 
 /** A key's first change shows whether it existed before. */

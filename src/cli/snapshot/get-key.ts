@@ -7,6 +7,7 @@ import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
+import type { KeySelection } from '../../backup/snapshots/key-selection.ts';
 import { withSnapshotFile } from '../../backup/snapshots/keys-at.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
@@ -47,6 +48,10 @@ export async function run(invocation: Invocation): Promise<number> {
 
 type KeyQueryContext = BackupHistory & { readonly invocation: Invocation };
 
+function only(key: Buffer): KeySelection {
+  return { names: [key.toString()], prefixes: [], component: null };
+}
+
 /** Returns the value at a point; null if the key did not exist then. */
 function valueAt(
   key: Buffer,
@@ -56,8 +61,8 @@ function valueAt(
   return runWithPlan(backupHistory.backup, queryFor(at, backupHistory, '--at'), async (plan) => {
     printWarnings(plan.warnings, backupHistory.invocation);
     let value: Buffer | null | undefined;
-    for await (const { events } of backupHistory.backup.changes(plan.legs)) {
-      for (const event of events.filter((one) => key.equals(one.key))) {
+    for await (const { events } of backupHistory.backup.selectedChanges(plan.legs, only(key))) {
+      for (const event of events) {
         value = event.kind === 'put' ? Buffer.from(event.value) : null;
       }
     }
@@ -106,13 +111,11 @@ async function lastValue(key: Buffer, backupHistory: KeyQueryContext): Promise<B
 async function lastDeletionOf(key: Buffer, history: History, backupHistory: BackupHistory) {
   let deletion: number | null = null;
   let laterGap: Gap | undefined;
-  for await (const step of changesSince(
-    { kind: 'revision', revision: 0 },
-    history,
-    backupHistory,
-  )) {
+  for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, backupHistory, {
+    selection: only(key),
+  })) {
     if (step.kind === 'gap') laterGap = step;
-    else if (step.change.events.some((one) => one.kind === 'delete' && key.equals(one.key))) {
+    else if (step.change.events.some((one) => one.kind === 'delete')) {
       [deletion, laterGap] = [step.change.revision, undefined];
     }
   }

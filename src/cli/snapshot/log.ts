@@ -5,17 +5,20 @@ import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { refusalToError } from '../../backup/snapshots/follow-plan.ts';
+import { type KeySelection, latin1Of } from '../../backup/snapshots/key-selection.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { isOn } from '../own-flags.ts';
 import { type BackupHistory, withBackupHistory } from './backup-history.ts';
 import { timeOf } from './point-in-time.ts';
+import { readFilter } from './read-selector.ts';
 import { formatSeenSpan } from './render-changes.ts';
 
 /** Shows which keys changed when. Uses only the backup store, so the cluster may be gone. */
 export async function run(invocation: Invocation): Promise<number> {
-  const prefix = Buffer.from((ownFlag('prefix', invocation) as string | undefined) ?? '');
+  const { selection, matches } = await readFilter(invocation);
+  const showsPuts = !isOn('deletions', invocation);
   const timeMs = timeOf('since', invocation);
   const isJson = isOn('json', invocation);
   const render = isJson ? asJson : asLines;
@@ -23,7 +26,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const since =
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
     let isEmpty = true;
-    for await (const step of stepsSince(since, backupHistory, invocation)) {
+    for await (const step of stepsSince(since, selection, backupHistory, invocation)) {
       if (step.kind === 'return') {
         invocation.terminal.out(isJson ? restoreAsJson(step.heir) : restoreAsLine(step.heir));
         continue;
@@ -36,8 +39,8 @@ export async function run(invocation: Invocation): Promise<number> {
         continue;
       }
       const { change } = step;
-      const events = change.events.filter(({ key }) =>
-        prefix.equals(key.subarray(0, prefix.length)),
+      const events = change.events.filter(
+        ({ kind, key }) => (showsPuts || kind === 'delete') && matches(latin1Of(key)),
       );
       if (events.length > 0) invocation.terminal.out(render({ ...change, events }));
       isEmpty &&= events.length === 0;
@@ -54,6 +57,7 @@ export async function run(invocation: Invocation): Promise<number> {
 /** Yields the changes of each history since a point, and the restores or rollbacks between them. */
 async function* stepsSince(
   since: PointInTime,
+  selection: KeySelection,
   backupHistory: BackupHistory,
   { terminal }: Invocation,
 ) {
@@ -70,7 +74,7 @@ async function* stepsSince(
   for (const history of backupHistory.lived
     .slice(0, historyIndex < 0 ? undefined : historyIndex + 1)
     .reverse()) {
-    yield* changesSince(since, history, backupHistory);
+    yield* changesSince(since, history, backupHistory, { selection });
     if (history.heir !== undefined) yield { kind: 'return', heir: history.heir } as const;
   }
 }

@@ -136,6 +136,36 @@ test('diff compares two points in chronological order', async () => {
   expect(err).toContain('takes POINT POINT, but got 1');
 });
 
+test('log and diff show only the selected keys', async () => {
+  const keys = [
+    '/registry/namespaces/shop',
+    '/registry/services/specs/shop/web',
+    '/registry/example.com/widgets/shop/one',
+    '/registry/example.com/gadgets/shop',
+    '/registry/secrets/other/shop',
+    '/registry/secrets/shop-2/one',
+    'a,b',
+  ];
+  const events = [...keys.map((key) => putOf(key, '')), del('a,b')];
+  const store = await storeOf([first, { ...events }]);
+  onTestFinished(() => rm(store, { recursive: true }));
+  const call = (...args: readonly string[]) =>
+    callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${store}`);
+  const diff = async (...flags: readonly string[]) =>
+    (await call('diff', '10', '17', ...flags)).out.match(/(?<=^\+ ).*/gm);
+  expect(await diff('--namespace', 'shop')).toEqual(keys.slice(0, 3).sort());
+  expect(await diff('--namespace', 'shop', '--kubernetes-prefix', '/other')).toBeNull();
+  const mixed = ['--prefix', '/registry/secrets/o', '--prefix', '/registry/secrets/s'];
+  expect(await diff(...mixed, '--key', 'a,b')).toEqual(keys.slice(4));
+  const list = join(store, 'list');
+  await writeFile(list, '\n');
+  expect((await call('log', '--keys-from', list)).err).toContain('found no keys');
+  await writeFile(list, 'a,b\r\n\n/registry\n');
+  expect(await diff('--keys-from', list)).toEqual(['a,b']);
+  expect((await call('log', '--namespace', 'shop')).out.match(/ put /g)).toHaveLength(3);
+  expect((await call('log', '--deletions')).out).toMatch(/^\S+ {2}18 {2}delete {2}a,b\n$/);
+});
+
 test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {
   const ash = taken(60, 'ash', 7);
   const shared = await storeOf(...undone, [ash, { 61: putOf('a', 'of ash') }]);

@@ -1,0 +1,28 @@
+/**
+ * The keys that a reader of the backup wants: those that match any of the fields. It is data rather
+ * than a predicate, so that a reader can tell which parts of the backup it may skip.
+ */
+export interface KeySelection {
+  readonly names: readonly string[];
+  readonly prefixes: readonly string[];
+  /** A whole path component after a slash, such as a Kubernetes namespace. */
+  readonly component: string | null;
+}
+
+export const allKeys: KeySelection = { names: [], prefixes: [''], component: null };
+
+/** Returns a key as a string with one character for each byte, because keys need not be UTF-8. */
+export function latin1Of(key: Uint8Array | string): string {
+  return Buffer.from(key).toString('latin1');
+}
+
+/** Returns a function that tells whether a key, in latin1, is selected. */
+export function matcherOf(selection: KeySelection): (key: string) => boolean {
+  const names = new Set(selection.names.map(latin1Of));
+  const prefixes = selection.prefixes.map(latin1Of);
+  const component = selection.component === null ? null : `/${latin1Of(selection.component)}/`;
+  return (key) =>
+    names.has(key) ||
+    prefixes.some((prefix) => key.startsWith(prefix)) ||
+    (component !== null && `${key}/`.includes(component));
+}

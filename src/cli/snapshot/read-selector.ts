@@ -1,0 +1,41 @@
+import { readFile } from 'node:fs/promises';
+import { text as readAll } from 'node:stream/consumers';
+import { type Selector, selectorOf } from '../../backup/restore-keys/selector.ts';
+import { textOf } from '../../errors/e2d-error.ts';
+import type { Invocation } from '../command.ts';
+import { ownFlag, refuseBadFlags, usageError } from '../own-flags.ts';
+
+/** Reads the flags that select keys. Returns null if they and `names` select nothing. */
+export async function readSelector(
+  invocation: Invocation,
+  given: readonly string[] = [],
+): Promise<Selector | null> {
+  // An invalid selector must not be taken for an absent one.
+  refuseBadFlags(invocation);
+  const listOf = (flag: string) => (ownFlag(flag, invocation) as string[] | undefined) ?? [];
+  const names = [...given, ...listOf('key'), ...(await readKeyList(invocation))];
+  const prefixes = listOf('prefix');
+  const namespace = (ownFlag('namespace', invocation) as string | undefined) ?? null;
+  if (names.length === 0 && prefixes.length === 0 && namespace === null) return null;
+  const kubernetesPrefix = ownFlag('kubernetes-prefix', invocation) as string;
+  return selectorOf({ names, prefixes, namespace, kubernetesPrefix });
+}
+
+/** Like `readSelector`, but selects all keys by default. */
+export async function readFilter(invocation: Invocation): Promise<Selector> {
+  return (await readSelector(invocation)) ?? selectorOf({ prefixes: [''] });
+}
+
+async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
+  const path = ownFlag('keys-from', invocation) as string | undefined;
+  if (path === undefined) return [];
+  const source = path === '-' ? 'standard input' : path;
+  const content = await (path === '-' ? readAll(process.stdin) : readFile(path, 'utf8')).catch(
+    (cause: unknown) => {
+      throw usageError(`Cannot read the keys from ${source}: ${textOf(cause)}.`, invocation);
+    },
+  );
+  const names = content.split(/\r?\n/).filter((line) => line !== '');
+  if (names.length === 0) throw usageError(`--keys-from found no keys in ${source}.`, invocation);
+  return names;
+}
