@@ -12,17 +12,46 @@ import { rolldown } from 'rolldown';
 const root = import.meta.dirname;
 const folder = join(root, 'dist/src/cli');
 
-/** Each chunk holds the matching modules and their imports, except those in an earlier chunk. */
-const files = [
-  { name: 'command-line', test: /\/src\/cli\/run-cli\.ts$/ },
-  {
-    name: 'short-commands',
-    test: /\/src\/cli\/(help|status\/(status|metrics)|commands\/version)\.ts$/,
-  },
-  { name: 'node', test: /\/src\/(cli\/commands\/run|log\/create-log|node\/run)\.ts$/ },
-  { name: 'peers', test: /\/src\/(peers\/real-peers|discovery\/finder)\.ts$/ },
-  { name: 'etcd-client', test: /\/src\/etcd\/client\/vendor\.ts$/ },
-];
+const shortCommands = ['help', 'status/status', 'status/metrics', 'commands/version'].map(
+  (name) => `cli/${name}`,
+);
+const node = ['cli/commands/run', 'log/create-log', 'node/run'];
+const peers = ['peers/real-peers', 'discovery/finder'];
+
+/**
+ * Each chunk holds the modules that every one of its lists imports, except those in an earlier
+ * chunk. `shared` keeps a node from loading the short commands.
+ */
+const chunks = {
+  'command-line': [['cli/run-cli']],
+  shared: [shortCommands, [...node, ...peers]],
+  'short-commands': [shortCommands],
+  node: [node],
+  peers: [peers],
+  'etcd-client': [['etcd/client/vendor']],
+};
+
+/** @returns {import('rolldown').CodeSplittingGroup[]} */
+function chunkGroups() {
+  return Object.entries(chunks).map(([name, lists], index) => {
+    /** @type {Set<string>[] | undefined} */
+    let imported;
+    return {
+      debugName: name,
+      priority: 100 - index,
+      name(id, graph) {
+        imported ??= lists.map((list) => {
+          const ids = new Set(list.map((path) => join(root, 'src', `${path}.ts`)));
+          for (const one of ids) {
+            for (const next of graph.getModuleInfo(one)?.importedIds ?? []) ids.add(next);
+          }
+          return ids;
+        });
+        return imported.every((ids) => ids.has(id)) ? name : null;
+      },
+    };
+  });
+}
 
 /** Inlines etcd3's parsed .proto files, which it would otherwise find and parse at every start. */
 const parsedProtocol = {
@@ -128,9 +157,7 @@ async function bundle() {
       codegen: { removeWhitespace: false },
     },
     entryFileNames: '[name].cjs',
-    codeSplitting: {
-      groups: files.map((file, index) => ({ ...file, priority: files.length - index })),
-    },
+    codeSplitting: { groups: chunkGroups() },
     chunkFileNames: '[name]-[hash].cjs',
   });
   return new Map(

@@ -31,6 +31,7 @@ test('a node loads few files, and loads the etcd client only once etcd runs', as
   const waiting = await filesLoaded(3, (node) => node.isInState(/deciding/));
   expect(waiting.names).toContain('/node-');
   expect(waiting.names).not.toContain('/etcd-client-');
+  expect(waiting.names).not.toContain('/short-commands-');
   expect(waiting.count).toBeLessThanOrEqual(12);
   expect(waiting.bytes).toBeLessThan(1_900_000);
 
