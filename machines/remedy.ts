@@ -1,3 +1,5 @@
+import { shellWords } from './shell-quote.ts';
+
 /** The manual actions that can end a wait. Programs read these names in `e2d status --json`. */
 type Action =
   /** Start machines that are down, or restore the network path to them. */
@@ -87,7 +89,7 @@ export function takeAction(action: Action, text: string, on?: readonly string[])
 }
 
 export function restartWith(flags: readonly string[], nodes = 'this node'): Remedy {
-  const text = `Restart ${nodes} with ${flags.join(' ')}.`;
+  const text = `Restart ${nodes} with ${shellWords(flags)}.`;
   return { kind: 'action', action: 'change-flags', flags, text };
 }
 
@@ -118,7 +120,7 @@ function textOf(remedies: readonly Remedy[]): string {
 }
 
 function commandLine(args: readonly string[]): string {
-  return ['e2d', ...args].join(' ');
+  return shellWords(['e2d', ...args]);
 }
 
 /** Capitalizes an instruction and ends it with a period, unless it starts with a shell command. */

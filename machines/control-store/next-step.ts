@@ -1,4 +1,5 @@
 import type { ErrorInfo, OperatorRestoreRequest } from '../facts.ts';
+import { shellQuote } from '../shell-quote.ts';
 import type {
   AgreedSpec,
   ClusterSpec,
@@ -118,8 +119,8 @@ function stepForCommand(
   if (command.lineage === null) {
     const why =
       `the cluster is running, and the restore would discard the writes of lineage ${lineage} ` +
-      `since that backup (S2). To confirm, run "e2d restore ${backup}" on a node, or ` +
-      `"e2d ctl --lineage ${lineage} restore-backup ${backup}"`;
+      `since that backup (S2). To confirm, run "e2d restore ${shellQuote(backup)}" on a node, or ` +
+      `"e2d ctl --lineage ${shellQuote(lineage)} restore-backup ${shellQuote(backup)}"`;
     return { kind: 'refuse', command, why };
   }
   const order = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;

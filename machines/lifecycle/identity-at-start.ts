@@ -1,6 +1,7 @@
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity } from '../facts.ts';
 import { isLoopbackPeerUrl, isSameAddress } from '../quorum.ts';
+import { shellQuote, shellWords } from '../shell-quote.ts';
 import { generatedNodeName } from './admission.ts';
 import { withTlsAfterRestore } from './restored-alone.ts';
 
@@ -186,7 +187,7 @@ function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): Ref
   const snapshot = plan?.plan.snapshot;
   if (plan?.stage !== 'launched' || snapshot?.isByHand !== true) return null;
   const flagsOf = ({ name, peerUrl, requiredSize }: Omit<Identity, 'plan'>) =>
-    `--name ${name} --peer-addr ${peerUrl} -n ${requiredSize}`;
+    shellWords(['--name', name, '--peer-addr', peerUrl, '-n', String(requiredSize)]);
   return {
     kind: 'refused',
     sentence:
@@ -194,8 +195,8 @@ function refuseOtherRestore({ plan, ...known }: Identity, wanted: Identity): Ref
       `${flagsOf(wanted)}.`,
     code: 'E2D_IDENTITY_CHANGED',
     remedy:
-      `Run "e2d snapshot restore ${snapshot.id} ${flagsOf(wanted)}" with the same other flags ` +
-      'as before.',
+      `Run "e2d snapshot restore ${shellQuote(snapshot.id)} ${flagsOf(wanted)}" with the same ` +
+      'other flags as before.',
   };
 }
 

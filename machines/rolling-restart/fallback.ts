@@ -1,4 +1,5 @@
 import type { ClusterDesiredState } from '../desired-state.ts';
+import { shellWords } from '../shell-quote.ts';
 
 /** Requested settings that failed on this node, so that it returned to the previous ones (S27). */
 export interface FailedSettings {
@@ -34,7 +35,7 @@ export function withdrawalAdvice({
   const names = Object.keys({ ...settings.flags, ...wantedSettings.flags });
   const flags = names
     .filter((name) => settings.flags[name] !== wantedSettings.flags[name])
-    .map((name) => `--etcd ${name}=${settings.flags[name] ?? ''}`);
+    .map((name) => shellWords(['--etcd', `${name}=${settings.flags[name] ?? ''}`]));
   const { version = wantedSettings.version } = settings;
   const commands = [
     ...(version === wantedSettings.version ? [] : [`--etcd-version ${version}`]),

@@ -1,4 +1,4 @@
-import { shellQuote } from '../errors/sanitize.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
 import { expiryOf, formatUtcSeconds } from '../pki/expiry.ts';
 import type { Certificate } from '../pki/read-certificates.ts';
 

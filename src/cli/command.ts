@@ -14,6 +14,8 @@ export interface Command {
   readonly examples: readonly Example[];
   /** Set if flags may also be written `-name`, as in the tools that the command replaces. */
   readonly singleDash?: true;
+  /** Set if standard output holds users' keys, values or reasons, which must not be rewritten. */
+  readonly printsData?: true;
   /** Loads the implementation on demand, to keep start-up fast. */
   readonly load: () => Promise<{ readonly run: RunCommand }>;
 }

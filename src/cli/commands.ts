@@ -137,6 +137,7 @@ export const commands: readonly Command[] = [
   },
   {
     words: ['metrics'],
+    printsData: true,
     summary: "print a node's metrics in Prometheus format",
     flags: {
       ...nodeSelectionFlags,

@@ -9,9 +9,9 @@ import {
   withLastMember,
 } from '../../machines/lifecycle/older-copy.ts';
 import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
-import { shellQuote } from '../errors/sanitize.ts';
 import { readDataEnd } from '../etcd/data-dir/data-end.ts';
 import { dataFingerprintOf } from '../etcd/data-dir/data-fingerprint.ts';
 import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
@@ -124,7 +124,8 @@ async function checkPreviousDataDir(
       `${location.dataDir} is empty, but the data of the etcd at ${previous.peerUrl} is still in ` +
       `${previous.dataDir}`,
     remedy:
-      `start e2d with --data-dir ${previous.dataDir}${otherNodeHint}. To discard that data and its ` +
+      `start e2d with --data-dir ${shellQuote(previous.dataDir)}${otherNodeHint}. ` +
+      'To discard that data and its ' +
       `cluster, run "e2d reset --data-dir ${shellQuote(previous.dataDir)}". To stay in the ` +
       `cluster without that data, delete ${previous.rememberedIn}`,
   });

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
+import { shellQuote } from '../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { Log } from '../log/create-log.ts';
 import {
@@ -56,13 +57,15 @@ export async function findMissingDiskByMarkers(
   if (listed !== null) {
     return {
       problem: `${path} belongs on ${listed}, which is listed in /etc/fstab but not mounted`,
-      remedy: `mount ${listed}. If that disk is permanently lost, mount an empty one there`,
+      remedy:
+        `mount ${shellQuote(listed)}. ` +
+        'If that disk is permanently lost, mount an empty one there',
     };
   }
   for (const { mark, path: markerPath } of markers) {
     const remedy =
       'mount the disk again. If it is permanently lost, mount an empty one, or run ' +
-      `"rm ${markerPath}" to continue without it`;
+      `"rm ${shellQuote(markerPath)}" to continue without it`;
     const recordedMount = mark.mountPoint;
     if (
       recordedMount !== null &&

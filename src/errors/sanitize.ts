@@ -1,9 +1,9 @@
 const controlCharacters = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const controlCharactersExceptNewline = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
-/**
- * Matches the escape character by its class, because a regex must not contain control characters.
- */
-const controlCharactersExceptOwn = /(\p{Cc}\[[\d;]*[mK]|[\n\r\t])|[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+/** Colours, and the codes that redraw a progress line or table. */
+const ownCodes = '\u001b\\[(?:[\\d;]*m|\\d*A|[JK]|\\?7[lh])|[\n\r\t]';
+const controlCharactersExceptOwn = new RegExp(`(${ownCodes})|${controlCharacters.source}`, 'gu');
 
 /** The pattern for untrusted names: at most 256 characters, and no control characters. */
 export const namePattern = /^\P{Cc}{0,256}$/u;
@@ -24,20 +24,20 @@ export function sanitizeLines(text: string): string {
   return text.replace(controlCharactersExceptNewline, '?');
 }
 
-/**
- * Makes all output safe for a terminal: keeps what e2d itself uses (colours, erasing a line, line
- * breaks, tabs), and replaces other control and format characters by `?`.
- */
+/** Makes any output safe for a terminal. Like `sanitizeLines`, but also keeps tabs and CRLF. */
 export function sanitizeOutput(text: string): string {
+  return text.replace(controlCharactersExceptLayout, '?');
+}
+
+/**
+ * Like `sanitizeOutput`, but keeps the escape codes that e2d itself uses. Untrusted text could
+ * contain those too, so the caller must have sanitised it before adding them.
+ */
+export function sanitizeStyled(text: string): string {
   return text.replace(controlCharactersExceptOwn, (_, own?: string) => own ?? '?');
 }
 
 /** Truncates untrusted text after `maxCharacters`, and marks the cut with `…`. */
 export function truncateText(text: string, maxCharacters: number): string {
   return text.length <= maxCharacters ? text : `${text.slice(0, maxCharacters)}…`;
-}
-
-/** Quotes a text so that a shell takes it as one word. */
-export function shellQuote(text: string): string {
-  return /^[\w@%+=:,./~-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

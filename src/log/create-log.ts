@@ -1,7 +1,6 @@
 import type { DestinationStream, Logger } from 'pino';
 import { pino } from 'pino';
 import type { LogFormat, LogLevel } from '../config/node-config.ts';
-import { sanitizeOutput } from '../errors/sanitize.ts';
 import { formatLogLine } from './format-log-line.ts';
 
 /**
@@ -53,8 +52,5 @@ function openDestination(
     format === 'journal'
       ? ({ target: 'journal', hasColours: false } as const)
       : ({ target: 'terminal', hasColours: isColourful } as const);
-  return {
-    // Log lines can contain untrusted text. JSON escapes it, but this format must sanitise it.
-    write: (json) => destination.write(sanitizeOutput(formatLogLine(json, style))),
-  };
+  return { write: (json) => destination.write(formatLogLine(json, style)) };
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { sanitize } from '../errors/sanitize.ts';
+import { sanitize, sanitizeLines } from '../errors/sanitize.ts';
 
 /** Log levels with their syslog priorities, which journald uses to sort and colour lines. */
 const priorities = { fatal: 2, error: 3, warn: 4, info: 6, debug: 7, trace: 7 } as const;
@@ -35,8 +35,11 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
   const { level, time, msg, rule, whatHelps, remedy, err, ...fields } = recordSchema.parse(
     JSON.parse(json),
   );
+  // Further lines are indented, so that untrusted text cannot pass for a log entry.
+  const plain = (text: string) =>
+    target === 'journal' ? sanitize(text) : sanitizeLines(text).replaceAll('\n', '\n  ');
   const colourize = (code: number, text: string) =>
-    hasColours ? `\x1b[${code}m${text}\x1b[0m` : text;
+    hasColours ? `\x1b[${code}m${plain(text)}\x1b[0m` : plain(text);
   const isForDebugging = priorities[level] === priorities.debug;
   const shown = Object.entries(fields).filter(
     ([name, value]) =>
@@ -45,16 +48,16 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
   const reason = err?.message;
   const help = whatHelps ?? remedy;
   const parts = [
-    msg,
+    plain(msg),
     ...(rule === undefined ? [] : [colourize(dim, `(${rule})`)]),
-    ...(reason === undefined || msg.includes(reason) ? [] : [reason]),
-    ...(help ? [`Remedy: ${help}`] : []),
+    ...(reason === undefined || msg.includes(reason) ? [] : [plain(reason)]),
+    ...(help ? [`Remedy: ${plain(help)}`] : []),
     ...shown.map(([name, value]) => colourize(dim, `${name}=${textOf(value)}`)),
   ];
   const line = parts.join(' ');
-  if (target === 'journal') return `<${priorities[level]}>${sanitize(line)}\n`;
+  if (target === 'journal') return `<${priorities[level]}>${line}\n`;
   const clock = new Date(time).toTimeString().slice(0, 8);
-  const trace = isForDebugging && err?.stack !== undefined ? `${err.stack}\n` : '';
+  const trace = isForDebugging && err?.stack !== undefined ? `${plain(err.stack)}\n` : '';
   return `${colourize(dim, clock)} ${colourize(colours[level], level.padEnd(5))} ${line}\n${trace}`;
 }
 

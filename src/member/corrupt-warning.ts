@@ -2,6 +2,7 @@ import type { NodeContext } from '../../machines/context.ts';
 import { writesAreBlockedForRestore } from '../../machines/defrag/quota.ts';
 import { joinWithAnd } from '../../machines/join-with-and.ts';
 import { type DataVerdict, isUndecided } from '../../machines/membership/compare-data-hashes.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
 import { describePossibleCopies } from './compare-members.ts';
 
 const manualRemedy =
@@ -45,7 +46,8 @@ function describeVerdict(verdict: DataVerdict): {
       if (copies !== undefined)
         return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
       const remedy =
-        `Run "e2d node replace ${names[0]}" to clear the alarm and have that member rejoin ` +
+        `Run "e2d node replace ${shellQuote(names[0] ?? '')}" to clear the alarm ` +
+        'and have that member rejoin ' +
         "with the majority's data";
       return { whose, remedy };
     }

@@ -1,5 +1,6 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
+import { shellQuote } from '../../machines/shell-quote.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { type Certificate, readCertificates } from './read-certificates.ts';
 
@@ -285,7 +286,7 @@ function hostProblems(
         `${hostsText}.`,
       remedy:
         'Reissue it to include these hosts: run ' +
-        `"e2d pki gencerts --hosts ${missing.join(',')}".`,
+        `"e2d pki gencerts --hosts ${shellQuote(missing.join(','))}".`,
     }),
   ];
 }

@@ -1,3 +1,4 @@
+import { sanitizeLines } from '../errors/sanitize.ts';
 import { wrapped } from './labels.ts';
 import { escapeXml } from './xml.ts';
 
@@ -44,7 +45,9 @@ function withCaption(svg: string, caption: string): string {
   const [, before = '', widthText = '', heightText = ''] = SIZE.exec(svg) ?? [];
   const [width, height] = [Number(widthText), Number(heightText)];
   const columns = Math.floor((width - 2 * MARGIN) / (FONT_SIZE * LETTER_WIDTH));
-  const lines = caption.split('\n').flatMap((line) => wrapped(line, columns));
+  const lines = sanitizeLines(caption)
+    .split('\n')
+    .flatMap((line) => wrapped(line, columns));
   const total = height + lines.length * LINE_HEIGHT + MARGIN;
   const texts = lines.map((line, row) => {
     const y = height + (row + 1) * LINE_HEIGHT;

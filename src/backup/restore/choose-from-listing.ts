@@ -11,6 +11,7 @@ import {
   revisionsOf,
 } from '../../../machines/backup/stored-lineage.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { findEntry } from '../catalogue/find.ts';
@@ -98,7 +99,7 @@ export async function chooseFromListing(
   }
 }
 
-const commandFor = (point: RestorePoint) => `"e2d restore ${nameOfPoint(point)}"`;
+const commandFor = (point: RestorePoint) => `"e2d restore ${shellQuote(nameOfPoint(point))}"`;
 
 /** Adds the checks that a restore needs when no operator has asked for it. */
 async function verifyAutomaticRestore(

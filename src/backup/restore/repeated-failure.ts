@@ -1,4 +1,5 @@
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from '../chain/change-log-errors.ts';
 import { nameOfPlan } from '../snapshots/follow-plan.ts';
@@ -32,7 +33,9 @@ export class RepeatedFailure {
         `${textOf(error)} The newest working restore point is ${this.#workingPoint}.`,
       {
         code: error.code,
-        remedy: `To accept the loss of all later writes, run "e2d restore ${this.#workingPoint}".`,
+        remedy:
+          'To accept the loss of all later writes, run ' +
+          `"e2d restore ${shellQuote(this.#workingPoint)}".`,
         cause: error,
       },
     );

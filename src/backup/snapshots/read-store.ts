@@ -6,6 +6,7 @@ import { isOwnData } from '../../../machines/backup/snapshot-id.ts';
 import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
 import { digestOf } from '../../../machines/digest.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
 import type { RestoreRequester } from './backup-reader.ts';
@@ -129,7 +130,9 @@ export function refuseUnconfirmed({
         `backup store may still be in progress: ${onceIntact.sentence}`;
   throw new E2dError(`Not restoring snapshot ${id} yet, because ${reasons}`, {
     code: 'E2D_SNAPSHOT_UNCONFIRMED',
-    remedy: `e2d keeps trying. To restore from the older snapshot now, run "e2d restore ${name}".`,
+    remedy:
+      'e2d keeps trying. To restore from the older snapshot now, run ' +
+      `"e2d restore ${shellQuote(name)}".`,
   });
 }
 

@@ -9,6 +9,7 @@ import {
 } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
@@ -299,6 +300,6 @@ function rollBackWarning(rollBack: RollBack | null): string | null {
   return (
     `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
     `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and older ` +
-    `ones; to undo the rollback and discard all writes since, run "e2d restore ${id}"`
+    `ones; to undo the rollback and discard all writes since, run "e2d restore ${shellQuote(id)}"`
   );
 }

@@ -1,4 +1,5 @@
 import { dirname, resolve } from 'node:path';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { codeOf, fileStoreError, syncDirectory } from './file-store-error.ts';
 import { mkdir, stat } from './limited-files.ts';
 import { storeError } from './store-error.ts';
@@ -86,6 +87,7 @@ function missingDirectoryError(path: string) {
     detail: 'e2d does not create it automatically',
     remedy:
       'Check that the path is correct and the same on every node, and that its disk or share ' +
-      `is mounted. Only if no node has used this backup store before, run "mkdir -p ${path}".`,
+      'is mounted. Only if no node has used this backup store before, run ' +
+      `"mkdir -p ${shellQuote(path)}".`,
   });
 }

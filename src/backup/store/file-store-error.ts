@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { readOnlyRemedy } from '../../errors/disk-errors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { NoAnswer } from './call-limits.ts';
@@ -53,7 +54,7 @@ export function isForbidden(error: unknown): boolean {
 
 function ownershipRemedy(place: string): string {
   const owner = `${process.geteuid?.()}:${process.getegid?.()}`;
-  const command = `chown -R ${owner} ${place.replace(/^file:\/\//, '')}`;
+  const command = `chown -R ${owner} ${shellQuote(place.replace(/^file:\/\//, ''))}`;
   return (
     `This process runs as user ${owner}. If the service runs as that user too, run ` +
     `"${command}". Otherwise run this command as the service's user.`

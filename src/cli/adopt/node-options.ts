@@ -5,7 +5,6 @@ import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
 import { hostPort, isUnspecified } from '../../config/address.ts';
 import type { OptionName } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { shellQuote } from '../../errors/sanitize.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import type { StartedFlags } from '../../etcd/process/started-flags.ts';
 import { hostOf } from '../../runtime/host-of.ts';
@@ -104,8 +103,13 @@ function extraFlags(flags: StartedFlags): readonly string[] {
       .filter(([flag, value]) => flag !== 'enable-v2' || value === 'true')
       .map(([flag, value]) => `--${flag}=${value}`)
       .filter((argument) => extraArgumentProblems([argument]).length === 0)
-      .map((argument) => (/\s/.test(argument) ? shellQuote(argument) : argument))
+      .map(quoteExtraArgument)
   );
+}
+
+/** Quotes for the parser of `etcd-extra-args`, which knows quotes but no backslash escapes. */
+export function quoteExtraArgument(argument: string): string {
+  return /[\s"']/.test(argument) ? `'${argument.replaceAll("'", `'"'"'`)}'` : argument;
 }
 
 function refuseUnsupportedFlags(flags: StartedFlags): void {

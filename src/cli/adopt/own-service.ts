@@ -1,5 +1,6 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { chooseConfigFile, defaultConfigFile } from '../../config/choose-config-file.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
@@ -9,6 +10,7 @@ import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import type { Credentials } from '../../etcd/process/proc.ts';
 import type { Invocation } from '../command.ts';
 import { hasSystemd, propertyOf, systemctl } from '../systemd/systemctl.ts';
+import { unitPathWord } from '../systemd/unit-text.ts';
 import { refused } from './node-options.ts';
 
 /** `ProtectHome` and `PrivateTmp` hide these directories from the service. */
@@ -27,6 +29,12 @@ export async function refuseHiddenPaths({
   const caFiles = [tls?.caCertFile, tls?.peerCaCertFile, caKeyFile].flatMap((one) => one ?? []);
   const files = pairs.flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
   for (const path of [dataDir, ...caFiles, ...files]) {
+    if (/\p{Cc}/u.test(path)) {
+      throw refused(
+        `it uses ${JSON.stringify(path)}, and systemd cannot use a path with a control character`,
+        "Rename it and update etcd's flags first.",
+      );
+    }
     const realPath = await realpath(path).catch(() => path);
     const directory = hiddenDirectories.find((one) => realPath.startsWith(`${one}/`));
     if (directory === undefined) continue;
@@ -83,7 +91,7 @@ ${groups.length === 0 ? '' : `SupplementaryGroups=${groups.join(' ')}\n`}${uid =
 StateDirectory=
 StateDirectory=e2d.machine.${uid}
 StateDirectoryMode=0700
-ReadWritePaths=${[...written].map((path) => `"-${path}"`).join(' ')}
+ReadWritePaths=${[...written].map((path) => unitPathWord(`-${path}`)).join(' ')}
 `;
 }
 
@@ -120,13 +128,13 @@ export async function writeOptions(
 /** Returns the command that starts e2d with this config file. */
 export function startCommand(file: string, unit: string | null): string {
   return unit === null
-    ? `e2d run --config ${file}`
-    : `systemctl start ${basename(unit, '.service')}`;
+    ? `e2d run --config ${shellQuote(file)}`
+    : `systemctl start ${shellQuote(basename(unit, '.service'))}`;
 }
 
 /** Returns the instruction for the operator to apply a change to the config file. */
 export function restartCommand(file: string, unit: string | null): string {
   return unit === null
     ? `stop e2d, then run "${startCommand(file, unit)}"`
-    : `systemctl restart ${basename(unit, '.service')}`;
+    : `systemctl restart ${shellQuote(basename(unit, '.service'))}`;
 }

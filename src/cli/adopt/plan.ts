@@ -1,6 +1,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { nodeSelectorOptions } from '../../config/choose-config-file.ts';
 import { fromFile } from '../../config/config-file.ts';
@@ -235,7 +236,8 @@ async function supervisorOf(
   throw refused(
     supervisor.who,
     'Disable it permanently so that it cannot restart etcd, then run ' +
-      `"e2d adopt --data-dir ${dataDir}". For a static pod, pass its manifest with --manifest.`,
+      `"e2d adopt --data-dir ${shellQuote(dataDir)}". For a static pod, pass its manifest ` +
+      'with --manifest.',
   );
 }
 

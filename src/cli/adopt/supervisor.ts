@@ -1,6 +1,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { shellWords } from '../../../machines/shell-quote.ts';
 import { readCommandLine } from '../../etcd/process/proc.ts';
 import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
@@ -107,7 +108,7 @@ export async function refuseDependents(unit: string, signal: AbortSignal): Promi
   throw refused(
     `${joinWithAnd(others)} would stop together with ${unit}, or restart it`,
     'First remove it from their dependencies (Requires=, Wants= and similar): systemctl edit ' +
-      `--full ${others[0]}`,
+      `--full ${shellWords(others.slice(0, 1))}`,
   );
 }
 

@@ -3,6 +3,7 @@ import { basename, dirname, join } from 'node:path';
 import { refusePaused } from '../../../machines/membership/refuse-paused.ts';
 import { refuseSecondUnavailable } from '../../../machines/membership/refuse-restart.ts';
 import { quorumMargin, votersOf } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
@@ -271,7 +272,7 @@ export async function startService(
     if (hasFailed || systemClock.nowMs() > untilMs) {
       throw unfinishedError(
         `e2d ${hasFailed ? 'failed to start' : 'started, but its etcd is not serving yet'}.`,
-        `Run "journalctl -u ${unit}" for the cause. To start e2d again, run ` +
+        `Run "journalctl -u ${shellQuote(unit)}" for the cause. To start e2d again, run ` +
           `"${startCommand(file, unit)}".`,
       );
     }

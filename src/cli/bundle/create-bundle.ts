@@ -1,9 +1,9 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { badConfig } from '../../config/bad-config.ts';
 import { realHostEnvironment } from '../../config/host-environment.ts';
 import type { addresses } from '../../config/kinds.ts';
 import { loadValues } from '../../config/load-config.ts';
-import { shellQuote } from '../../errors/sanitize.ts';
 import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';

@@ -93,6 +93,7 @@ export const clusterCommands: readonly Command[] = [
   },
   {
     words: ['cluster', 'history'],
+    printsData: true,
     summary: 'list past change requests, with their authors and results',
     flags: { json, ...clusterFlags },
     examples: [{ does: 'List the requests, newest first', line: 'e2d cluster history' }],

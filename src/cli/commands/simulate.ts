@@ -66,10 +66,10 @@ function passedMessage({
 async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Promise<void> {
   const { scenario, result, runs } = await shrink(drawScenario(failed.seed), failed, {
     onRun: (left) => {
-      if (terminal.errIsTerminal) terminal.err(`\r${left} faults left `);
+      if (terminal.errIsTerminal) terminal.err(`\r${left} faults left `, 'styled');
     },
   });
-  if (terminal.errIsTerminal) terminal.err('\r\u001b[K');
+  if (terminal.errIsTerminal) terminal.err('\r\u001b[K', 'styled');
   const lines = [
     `Reduced to ${scenario.faults.length} faults that violate the same rule, in ${runs} runs:`,
     ...faultLines(scenario.faults),
@@ -190,7 +190,7 @@ class CampaignSummary {
     const done = this.#all.length;
     const line = `${done} of ${this.#seedCount} seeds, ${this.failed.length} failed`;
     if (this.#terminal.errIsTerminal) {
-      this.#terminal.err(done === this.#seedCount ? '\r\u001b[K' : `\r${line} `);
+      this.#terminal.err(done === this.#seedCount ? '\r\u001b[K' : `\r${line} `, 'styled');
     } else if (done % 500 === 0) this.#terminal.err(`${line}\n`);
   }
 }

@@ -34,6 +34,7 @@ export const dbCommands: readonly Command[] = [
   },
   {
     words: ['db', 'rows'],
+    printsData: true,
     summary: 'show the rows of a table, without decrypting encrypted values',
     flags: {
       ...queryFlags,
@@ -56,6 +57,7 @@ export const dbCommands: readonly Command[] = [
   },
   {
     words: ['db', 'explain'],
+    printsData: true,
     summary: 'show the query plan: which index a query uses, if any',
     flags: { ...queryFlags, ...clusterFlags },
     argument: oneTable,
@@ -69,6 +71,7 @@ export const dbCommands: readonly Command[] = [
   },
   {
     words: ['db', 'export'],
+    printsData: true,
     summary: 'export the rows of a table as JSON Lines',
     flags: { ...queryFlags, ...clusterFlags },
     argument: oneTable,

@@ -1,3 +1,4 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 
 export const endpointFormats = ['etcdctl', 'env', 'json'] as const;
@@ -27,7 +28,8 @@ export function renderEndpoints(
     case 'etcdctl':
       return `${urls}\n`;
     case 'env':
-      return `ETCDCTL_ENDPOINTS=${urls}\n`;
+      // Ordinary URLs stay unquoted, also with IPv6 brackets, because env files keep any quotes.
+      return `ETCDCTL_ENDPOINTS=${/^[\w%:,./[\]-]*$/.test(urls) ? urls : shellQuote(urls)}\n`;
     case 'json':
       return `${JSON.stringify(members.map(({ name, clientUrl: url, leader }) => ({ name, url, leader })))}\n`;
   }

@@ -1,3 +1,4 @@
+import { sanitize } from '../../errors/sanitize.ts';
 import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
 import { hasJsonGateway } from '../../etcd/client/json-gateway.ts';
 import { verifiedE2dUsers } from '../../etcd/users/e2d-users.ts';
@@ -46,7 +47,7 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: AuthRequest) 
     asAnonymous: (url) => createEtcdEndpoint(url, { tls: anonymousTls }),
     hasJsonGateway: (url) => hasJsonGateway(url, tls, bounds),
     serverKeyAt: (url) => serverKeyOf(url, tls, bounds),
-    onStep: (sentence) => invocation.terminal.err(`${sentence}\n`),
+    onStep: (sentence) => invocation.terminal.err(`${sanitize(sentence)}\n`),
   });
   const names = enabled.e2dUsers.map((user) => JSON.stringify(user)).join(', ');
   const already = enabled.wasEnabled ? 'was already' : 'is now';

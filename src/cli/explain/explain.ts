@@ -21,7 +21,7 @@ export async function run(invocation: Invocation): Promise<number> {
     argument === undefined
       ? renderTopicList(all, screen)
       : shown.flatMap((one, index) => [...(index === 0 ? [] : ['']), ...renderTopic(one, screen)]);
-  terminal.out(`${lines.join('\n')}\n`);
+  terminal.out(`${lines.join('\n')}\n`, 'styled');
   return 0;
 }
 

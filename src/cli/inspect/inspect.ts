@@ -28,7 +28,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const report = await ask();
   if (isOn('web', invocation)) return serve(invocation, ask);
   if (isWatch) return watch(report, ask, only);
-  terminal.out(await renderReport(String(format), report, only));
+  terminal.out(await renderReport(String(format), report, only), 'styled');
   return 0;
 }
 
@@ -96,7 +96,7 @@ async function renderReport(
     });
   }
   const screen = screenOf({ stream: process.stdout, env: process.env });
-  return `${renderInspect(report, screen, only).join('\n')}\n`;
+  return `${renderInspect(report, { ...screen, scrolls: true }, only).join('\n')}\n`;
 }
 
 function refuseWatching({ command, flags }: Invocation, format: string): void {

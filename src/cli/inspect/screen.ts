@@ -6,6 +6,8 @@ import { styled, styledLine } from '../../terminal/styled-line.ts';
 export interface Screen {
   readonly columns: number;
   readonly colour: boolean;
+  /** Set if the output is printed once, so that the terminal can wrap a long line itself. */
+  readonly scrolls?: true;
 }
 
 export type Style = 'bold' | 'dim' | 'red' | 'green' | 'yellow' | 'blue' | 'violet';
@@ -47,12 +49,18 @@ export function line(screen: Screen, spans: readonly Span[]): string {
   return styledLine(parts, screen).trimEnd();
 }
 
+/** Matches text that suggests a command. A line break in the command would be copied with it. */
+const suggestsCommand = /^What to do: |"e2d [a-z]|[Rr]un:? "/;
+
 /** Wraps text to the screen. Every line after the first is indented by `hang` columns. */
 export function paragraph(
   screen: Screen,
   text: string,
   { hang = 0, style }: { readonly hang?: number; readonly style?: Style | undefined } = {},
 ): readonly string[] {
+  if (screen.scrolls && suggestsCommand.test(text)) {
+    return [styled(sanitize(text), sgrOf(style), screen.colour)];
+  }
   const lines: string[] = [];
   let current: string[] = [];
   const availableColumns = () => Math.max(1, screen.columns - (lines.length === 0 ? 0 : hang));

@@ -6,6 +6,7 @@ import {
   isSuspect,
 } from '../../../machines/membership/compare-data-hashes.ts';
 import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
@@ -80,7 +81,7 @@ function refuseCorruptLeader(
   throw refused(
     `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
       'also differs from the majority.',
-    `Replace the leader first: run "e2d node replace ${name}".`,
+    `Replace the leader first: run "e2d node replace ${shellQuote(name)}".`,
   );
 }
 
@@ -106,7 +107,8 @@ function dataAgreesError(name: string, members: readonly HashedMember[]): E2dErr
         {
           code: 'E2D_DATA_AGREES',
           remedy:
-            `Run "e2d node replace ${verdict.names[0]}" instead. If you are sure that the ` +
+            `Run "e2d node replace ${shellQuote(verdict.names[0] ?? '')}" instead. ` +
+            'If you are sure that the ' +
             'majority is wrong, add --despite-majority.',
         },
       )

@@ -3,6 +3,7 @@ import type { Member } from '../../../machines/facts.ts';
 import { isToLeave } from '../../../machines/membership/size.ts';
 import { checkDeparture } from '../../../machines/preflight/membership.ts';
 import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -89,7 +90,7 @@ export async function requestDeparture(
     const done = isAwaited ? 'has left the cluster' : 'was asked to leave';
     const nextStep = after.mayReturn
       ? 'its node or a standby node will join as a new member'
-      : `to undo this, run "e2d node return ${name}"`;
+      : `to undo this, run "e2d node return ${shellQuote(name)}"`;
     const sentence = `${name} ${done}; ${nextStep}.`;
     terminal.out(`${sanitize(sentence)}\n`);
     return 0;
@@ -163,7 +164,7 @@ async function waitForRemoval(
           )
         : new E2dError(`Stopped waiting. The removal of ${name} continues in the background.`, {
             code: 'E2D_INTERRUPTED',
-            remedy: `To cancel it, run "e2d node return ${name}".`,
+            remedy: `To cancel it, run "e2d node return ${shellQuote(name)}".`,
           });
     });
   }

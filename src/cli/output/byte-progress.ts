@@ -1,3 +1,4 @@
+import { sanitize } from '../../errors/sanitize.ts';
 import { formatSize } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 
@@ -37,10 +38,15 @@ export function byteProgress(terminal: Pick<Terminal, 'err' | 'errIsTerminal'>):
       if (key === shown) return;
       shown = key;
       const text = `${what}: ${amount(percent, doneBytes, totalBytes)}`;
-      terminal.err(terminal.errIsTerminal ? `${clearLine}${bar(percent)}${text}` : `${text}\n`);
+      terminal.err(
+        terminal.errIsTerminal
+          ? `${clearLine}${bar(percent)}${sanitize(text)}`
+          : `${sanitize(text)}\n`,
+        'styled',
+      );
     },
     end() {
-      if (terminal.errIsTerminal && shown !== '') terminal.err(clearLine);
+      if (terminal.errIsTerminal && shown !== '') terminal.err(clearLine, 'styled');
       shown = '';
     },
   };

@@ -1,4 +1,4 @@
-import { shellQuote } from '../../errors/sanitize.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { Invocation } from '../command.ts';
 
 /**

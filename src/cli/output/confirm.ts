@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline/promises';
 import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { sanitize, sanitizeLines } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { commandLineWith } from './command-line.ts';
@@ -38,7 +39,8 @@ export async function confirm(question: Question): Promise<void> {
   lines.once('SIGINT', () => ctrlC.abort());
   const ended = anySignal([signal, ctrlC.signal]);
   try {
-    const answer = lines.question(`${sentence} Enter "${word}" to confirm: `, { signal: ended });
+    const prompt = `${sanitizeLines(sentence)} Enter "${sanitize(word)}" to confirm: `;
+    const answer = lines.question(prompt, { signal: ended });
     // Ctrl-D counts as "no".
     const typed = await answer.catch(() => '');
     if (ended.aborted) {
@@ -47,7 +49,7 @@ export async function confirm(question: Question): Promise<void> {
         remedy: 'Run the command again when you are ready.',
       });
     }
-    if (typed.trim() === word) return;
+    if ([word, sanitize(word)].includes(typed.trim())) return;
   } finally {
     lines.close();
   }

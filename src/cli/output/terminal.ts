@@ -1,9 +1,15 @@
-import { sanitizeOutput } from '../../errors/sanitize.ts';
+import { sanitizeOutput, sanitizeStyled } from '../../errors/sanitize.ts';
+
+/**
+ * Writes text. Escape codes reach the terminal only with `'styled'`, for colours and progress bars.
+ * The caller must then sanitise any untrusted text itself.
+ */
+export type Write = (text: string, kind?: 'styled') => void;
 
 /** A command's output streams: results go to `out`, everything else to `err`. */
 export interface Terminal {
-  readonly out: (text: string) => void;
-  readonly err: (text: string) => void;
+  readonly out: Write;
+  readonly err: Write;
   readonly errIsTerminal: boolean;
   /** Set if the process runs only this command and exits with it. */
   readonly ownsProcess?: true;
@@ -12,8 +18,8 @@ export interface Terminal {
 /**
  * Returns this process's streams. On Linux, Node.js writes to files, pipes and terminals
  * synchronously, so no output is pending at a normal exit. A closed pipe (`e2d ... | head`) or
- * terminal is not an error. Text for a terminal is sanitised so that it cannot control the
- * terminal. Files and pipes get it unchanged.
+ * terminal is not an error. Text is sanitised so that it cannot control a terminal. Only standard
+ * output to a file or pipe is unchanged, because programs read it.
  */
 export function processTerminal({ stdout, stderr }: Streams = process): Terminal {
   for (const stream of [stdout, stderr]) {
@@ -22,8 +28,8 @@ export function processTerminal({ stdout, stderr }: Streams = process): Terminal
     });
   }
   return {
-    out: writerTo(stdout),
-    err: writerTo(stderr),
+    out: stdout.isTTY === true ? sanitizingWriter(stdout) : (text) => void stdout.write(text),
+    err: sanitizingWriter(stderr),
     errIsTerminal: stderr.isTTY === true,
     ownsProcess: true,
   };
@@ -36,8 +42,9 @@ interface Streams {
   readonly stderr: Stream;
 }
 
-function writerTo(stream: Stream): (text: string) => void {
-  return (text) => void stream.write(stream.isTTY === true ? sanitizeOutput(text) : text);
+function sanitizingWriter(stream: Stream): Write {
+  return (text, kind) =>
+    void stream.write((kind === 'styled' ? sanitizeStyled : sanitizeOutput)(text));
 }
 
 /** A closed pipe reports EPIPE, and a closed terminal reports EIO. */

@@ -1,5 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { openAuthority } from '../../pki/authority.ts';
 import { checkCaBundle, checkCertificate, type PemFile, type Purpose } from '../../pki/examine.ts';
@@ -97,6 +98,7 @@ async function accessProblems(keyFile: string): Promise<readonly string[]> {
   const { mode } = await stat(keyFile);
   if ((mode & 0o007) === 0) return [];
   return [
-    `The key ${keyFile} is accessible to all users on this machine. Run "chmod 600 ${keyFile}".`,
+    `The key ${keyFile} is accessible to all users on this machine. ` +
+      `Run "chmod 600 ${shellQuote(keyFile)}".`,
   ];
 }

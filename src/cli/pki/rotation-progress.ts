@@ -57,11 +57,11 @@ export class RotationProgress {
 
   /** Draws over the previous table, unless a line was written since. */
   #draw(lines: readonly string[]): void {
-    const text = `${lines.join('\n')}\n`;
+    const text = `${lines.map(sanitize).join('\n')}\n`;
     if (text === this.#drawn) return;
     const height = this.#drawn.split('\n').length - 1;
     const erasePrevious = height === 0 ? '' : `${csi}${height}A${csi}J`;
-    this.#terminal.err(`${noWrap}${erasePrevious}${text}${wrap}`);
+    this.#terminal.err(`${noWrap}${erasePrevious}${text}${wrap}`, 'styled');
     this.#drawn = text;
   }
 }

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { shellWords } from '../../../machines/shell-quote.ts';
 import { flagValueRedactor } from '../../config/redact.ts';
-import { shellQuote } from '../../errors/sanitize.ts';
+import { unitCommand, unitText, unitWord } from '../systemd/unit-text.ts';
 
 /** How an etcd is running, so that a systemd unit can start it the same way. */
 export interface EtcdLaunch {
@@ -22,10 +23,10 @@ export interface EtcdLaunch {
  */
 export function etcdUnit(etcd: EtcdLaunch): string {
   const { name, dataDir, program, args, variables, uid, gid } = etcd;
-  const database = quoted(join(dataDir, 'member', 'snap', 'db'));
+  const database = join(dataDir, 'member', 'snap', 'db');
   return `# Written by "e2d release": runs the etcd that e2d ran on this machine, with the same flags.
 [Unit]
-Description=etcd (member ${name.replaceAll('%', '%%')})
+Description=etcd (member ${unitText(name)})
 Wants=network-online.target
 After=network-online.target
 # With default dependencies, multi-user.target would wait until etcd serves, so a node that waits
@@ -41,10 +42,10 @@ StartLimitIntervalSec=0
 Type=notify
 User=${uid}
 Group=${gid}
-${variables.map((one) => `Environment=${quoted(one)}\n`).join('')}# A running etcd holds this lock. Wait for it to exit, then take over.
-ExecStartPre=flock ${database} true
+${variables.map((one) => `Environment=${unitWord(one)}\n`).join('')}# A running etcd holds this lock. Wait for it to exit, then take over.
+ExecStartPre=${unitCommand('flock', [database, 'true'])}
 TimeoutStartSec=infinity
-ExecStart=${[program, ...args].map(quoted).join(' ')}
+ExecStart=${unitCommand(program, args)}
 Restart=always
 RestartSec=2
 LimitNOFILE=65536
@@ -73,12 +74,6 @@ export function commandOf(
       ? []
       : [', replacing *** with the values from etcd-extra-args']),
   ];
-  const line = [program, ...redactedArgs].map(shellQuote).join(' ');
+  const line = shellWords([program, ...redactedArgs]);
   return `this command, as user ${uid}${notes.join('')}:\n     ${line}`;
-}
-
-/** Quotes a word so that systemd reads it literally. */
-function quoted(word: string): string {
-  const plain = word.replaceAll('%', '%%').replaceAll('$', '$$$$');
-  return /^[\w@%+=:,./~$-]+$/.test(plain) ? plain : `"${plain.replaceAll(/["\\]/g, '\\$&')}"`;
 }

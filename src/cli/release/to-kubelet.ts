@@ -1,4 +1,5 @@
 import { readFile, rename } from 'node:fs/promises';
+import { shellWords } from '../../../machines/shell-quote.ts';
 import { versionConflictOfMember } from '../../../machines/versions/version-conflicts.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
@@ -37,7 +38,7 @@ export async function refuseReturn(
   if (service === null) {
     throw refused(
       'e2d does not run as a service on this node, so it would keep running alongside the kubelet.',
-      `Stop e2d yourself, then restore the manifest: mv ${disabledPath} ${manifest}`,
+      `Stop e2d yourself, then restore the manifest: mv ${shellWords([disabledPath, manifest])}`,
     );
   }
   const text = await readFile(disabledPath, 'utf8').catch((error: NodeJS.ErrnoException) => {

@@ -21,10 +21,10 @@ export function replayProgress(terminal: Terminal, isWanted: boolean): ReplayPro
       if (entries % everyEntries !== 0 || performance.now() < nextMs) return;
       nextMs = performance.now() + everyMs;
       isShown = true;
-      terminal.err(`\rReplayed ${entries} entries`);
+      terminal.err(`\rReplayed ${entries} entries`, 'styled');
     },
     end: () => {
-      if (isShown) terminal.err('\r\u001b[K');
+      if (isShown) terminal.err('\r\u001b[K', 'styled');
     },
   };
 }

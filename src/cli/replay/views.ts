@@ -1,3 +1,4 @@
+import { sanitizeLines } from '../../errors/sanitize.ts';
 import { Disagreements } from '../../journal/replay/disagreements.ts';
 import {
   Explainer,
@@ -87,7 +88,9 @@ async function states(context: ViewContext): Promise<readonly RunVerdict[]> {
   const lines = chunked(out);
   const visit = (instant: TimelineEntry, _: unknown, before: string | null) => {
     if (!isTransition(instant, before) && !instant.isKilledAfter) return;
-    lines.add(asJson ? JSON.stringify(stateRecord(instant, before)) : line(instant, before));
+    lines.add(
+      asJson ? JSON.stringify(stateRecord(instant, before)) : sanitizeLines(line(instant, before)),
+    );
     if (instant.isKilledAfter && !asJson) lines.add(killedLine(instant, columns));
   };
   const verdicts = await runReplay(context, { visit });
@@ -199,5 +202,5 @@ function json(value: unknown): string {
 }
 
 function text(lines: readonly string[]): string {
-  return `${lines.join('\n')}\n`;
+  return `${lines.map(sanitizeLines).join('\n')}\n`;
 }

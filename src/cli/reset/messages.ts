@@ -1,7 +1,8 @@
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize, shellQuote } from '../../errors/sanitize.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import type { NodeDirs, NodeFiles } from './node-files.ts';
 

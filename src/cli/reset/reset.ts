@@ -1,4 +1,5 @@
 import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { type LocalAccessConfig, loadLocalAccessConfig } from '../../config/load-config.ts';
 import { sanitize } from '../../errors/sanitize.ts';
@@ -105,7 +106,7 @@ async function confirmReset(plan: ResetPlan, invocation: Invocation, { signal }:
   await confirm({
     sentence: 'This node will forget its cluster.',
     word: lineage,
-    command: commandLineWith(`--yes --lineage ${lineage}`, invocation),
+    command: commandLineWith(`--yes --lineage ${shellQuote(lineage)}`, invocation),
     terminal: invocation.terminal,
     signal,
   });

@@ -4,6 +4,7 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
@@ -133,7 +134,9 @@ export async function plannedSources(
   return { ...sources, reached, find: () => find(chosen.id), sourceOf };
 }
 
-const asSource = { optionFor: (point: RestorePoint) => `--source ${nameOfPoint(point)}` };
+const asSource = {
+  optionFor: (point: RestorePoint) => `--source ${shellQuote(nameOfPoint(point))}`,
+};
 
 export function withoutStore(problem: string, { cluster }: SourceSearch): StoredSources {
   const find = (text: string) => {

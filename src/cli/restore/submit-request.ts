@@ -1,5 +1,7 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import {
   askInspection,
   askReceipt,
@@ -76,7 +78,7 @@ export async function confirmLineage(
   await confirm({
     sentence,
     word: lineage,
-    command: commandLineWith(`--yes --lineage ${lineage}`, invocation),
+    command: commandLineWith(`--yes --lineage ${shellQuote(lineage)}`, invocation),
     ...(isOn('yes', invocation) && { problem: '--yes requires --lineage' }),
     terminal: invocation.terminal,
     signal,
@@ -100,7 +102,7 @@ export async function executeRestore(
   const node = await nodeOf(invocation, session);
   const { timeoutMs, waitMs } = limitsIn(invocation);
   const before = await askInspection(node, { timeoutMs, signal });
-  const tell = (line: string) => terminal.err(`${line}\n`);
+  const tell = (line: string) => terminal.err(`${sanitize(line)}\n`);
   await askNode(
     controlAddressOf(node),
     { method: 'restore', order, leftBehind },

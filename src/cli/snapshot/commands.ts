@@ -149,6 +149,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'log'],
+    printsData: true,
     summary: 'list key changes over time, using only the backup store',
     flags: {
       ...selectorFlags,
@@ -173,6 +174,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'diff'],
+    printsData: true,
     summary: 'list the keys that differ between two points in time in the backup store',
     flags: {
       ...selectorFlags,
@@ -191,6 +193,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'get-key'],
+    printsData: true,
     summary: 'read one key from the backup store, without a cluster restore',
     flags: {
       at: option(pointInTime, {

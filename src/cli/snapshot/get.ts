@@ -3,6 +3,7 @@ import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import { ByteCounter } from '../../backup/formats/byte-counter.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-space.ts';
@@ -75,7 +76,7 @@ interface Written {
 function nextStep(path: string, { hasTrailer }: Pick<Written, 'hasTrailer'>): string {
   if (hasTrailer === null) return '';
   const skip = hasTrailer ? '' : ' --skip-hash-check';
-  return `  to restore it: etcdutl snapshot restore ${path}${skip} --data-dir DIR\n`;
+  return `  to restore it: etcdutl snapshot restore ${shellQuote(path)}${skip} --data-dir DIR\n`;
 }
 
 interface GetContext extends StoreSession {

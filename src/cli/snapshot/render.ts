@@ -5,6 +5,7 @@ import type {
 } from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
 import { reportedRestoreTest } from '../../backup/snapshots/restore-test-status.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 export interface SnapshotView {
@@ -51,7 +52,7 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
 /** Renders rows as lines with aligned values. */
 export function linesOf(rows: readonly Row[]): string {
   const width = largest(rows.map(([name]) => name.length));
-  return rows.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('');
+  return rows.map(([name, value]) => `${name.padEnd(width)}  ${sanitize(value)}\n`).join('');
 }
 
 const triggers: Readonly<Record<SnapshotRecord['trigger'], string>> = {

@@ -1,3 +1,4 @@
+import { sanitize } from '../../errors/sanitize.ts';
 import type { MemberComparison, MemberView } from '../../member/compare-members.ts';
 import { table } from '../output/table.ts';
 
@@ -16,7 +17,7 @@ export function renderComparison(comparison: MemberComparison): string {
 export function renderVerdict({ members, differences, revision }: MemberComparison): string {
   return differences.length === 0
     ? `All ${members.length} members agree at revision ${revision}.\n`
-    : differences.map((sentence) => `Difference: ${sentence}.\n`).join('');
+    : differences.map((sentence) => `Difference: ${sanitize(sentence)}.\n`).join('');
 }
 
 const columns = [

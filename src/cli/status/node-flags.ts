@@ -1,6 +1,6 @@
+import { quotedWords, shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { defaultConfigFile, nodeSelectorOptions } from '../../config/choose-config-file.ts';
-import { shellQuote } from '../../errors/sanitize.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import type { Terminal } from '../output/terminal.ts';
@@ -10,7 +10,7 @@ type Caller = Pick<Invocation, 'commands' | 'flags'>;
 
 /**
  * Wraps a terminal so that suggested commands get the flags that reach the queried node.
- * Machine-readable output and usage errors are not changed.
+ * Data, machine-readable output and usage errors are not changed.
  */
 export function terminalWithNodeFlags(
   terminal: Terminal,
@@ -19,11 +19,14 @@ export function terminalWithNodeFlags(
   if (invocation.flags.problems.length > 0) return terminal;
   const defaultFormat = invocation.command.flags['format']?.default;
   const isHumanReadable =
-    !isOn('json', invocation) && ownFlag('format', invocation) === defaultFormat;
+    invocation.command.printsData !== true &&
+    !isOn('json', invocation) &&
+    ownFlag('format', invocation) === defaultFormat;
   return {
     ...terminal,
-    out: (text) => terminal.out(isHumanReadable ? addNodeFlags(text, invocation) : text),
-    err: (text) => terminal.err(addNodeFlags(text, invocation)),
+    out: (text, kind) =>
+      terminal.out(isHumanReadable ? addNodeFlags(text, invocation) : text, kind),
+    err: (text, kind) => terminal.err(addNodeFlags(text, invocation), kind),
   };
 }
 
@@ -53,6 +56,12 @@ export function reportWithNodeFlags<Report extends ReportMessages>(
 const elsewhere = /^[^"]*" (there|on)\b/;
 
 /**
+ * A command starts a line, or follows a quote, a colon or `$(`. Elsewhere the same words are prose,
+ * such as the reason for a pause.
+ */
+const commandStart = '(?=e2d )(?<=^ *|"|: +|\\$\\()';
+
+/**
  * Adds flags to the commands in a text so that they reach the queried node, as in `e2d recover
  * --data-dir /srv/n2`. The node that wrote the text does not know the caller's flags. A command for
  * another machine gets only the cluster name, because directories may differ there. A named cluster
@@ -72,29 +81,35 @@ export function addNodeFlags(text: string, { commands, flags }: Caller): string 
   const isDefaultConfig = given.size === 1 && given.get('config') === defaultConfigFile;
   if (given.size === 0 || isDefaultConfig) return text;
   const byWords = new Map(commands.map((command) => [command.words.join(' '), command]));
-  const calls = new RegExp(`\\be2d (${[...byWords.keys()].join('|')})(?![\\w-]| --help)`, 'g');
+  const names = [...byWords.keys()].join('|');
+  const calls = new RegExp(
+    `\\bsystemctl \\w+ e2d(?![\\w@-])|${commandStart}e2d (${names})(?![\\w-]| --help)`,
+    'gm',
+  );
   const cluster = given.get('cluster-name');
   const instance = cluster === undefined ? '' : `@${shellQuote(cluster)}`;
-  return text
-    .replaceAll(/\bsystemctl \w+ e2d\b/g, (line) => line + instance)
-    .replace(calls, (line: string, words: string, at: number, whole: string) => {
-      const rest = whole.slice(at + line.length);
-      // `e2d replay FILE` reads only that file.
-      if (words === 'replay' && /^ [^-]/.test(rest)) return line;
-      // `$(e2d endpoints)` appears inside a command for another node.
-      const isElsewhere = whole[at - 1] === '(' || elsewhere.test(rest);
-      const [present = ''] = /^[^"]*/.exec(rest) ?? [];
-      const known = byWords.get(words)?.flags ?? {};
-      const applicable = [...given].filter(
-        ([option]) =>
-          option in known &&
-          // A command without `--endpoint` runs locally and uses the node's own certificates.
-          (nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
-          !present.includes(`--${option}`) &&
-          (!isElsewhere || option === 'cluster-name'),
-      );
-      return [line, ...applicable.map(([option, text]) => `--${option} ${shellQuote(text)}`)].join(
-        ' ',
-      );
-    });
+  // A quoted argument is the user's text, even if it looks like a command or a flag.
+  const masked = text.replace(quotedWords, (word) => '_'.repeat(word.length));
+  return text.replace(calls, (line: string, words: string | undefined, at: number) => {
+    if (!masked.startsWith(line, at)) return line;
+    if (words === undefined) return line + instance;
+    const rest = masked.slice(at + line.length);
+    // `e2d replay FILE` reads only that file.
+    if (words === 'replay' && /^ [^-]/.test(rest)) return line;
+    // `$(e2d endpoints)` appears inside a command for another node.
+    const isElsewhere = text[at - 1] === '(' || elsewhere.test(rest);
+    const [present = ''] = /^[^"]*/.exec(rest) ?? [];
+    const known = byWords.get(words)?.flags ?? {};
+    const applicable = [...given].filter(
+      ([option]) =>
+        option in known &&
+        // A command without `--endpoint` runs locally and uses the node's own certificates.
+        (nodeSelectorOptions.includes(option) || 'endpoint' in known) &&
+        !present.includes(`--${option}`) &&
+        (!isElsewhere || option === 'cluster-name'),
+    );
+    return [line, ...applicable.map(([option, text]) => `--${option} ${shellQuote(text)}`)].join(
+      ' ',
+    );
+  });
 }

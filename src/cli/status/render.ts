@@ -1,7 +1,7 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import type { PeerReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
-import { sanitizeLines } from '../../errors/sanitize.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { checkWarning, nothingToDo, verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
@@ -28,8 +28,8 @@ function renderPage(
   screen: Pick<Screen, 'colour'>,
 ): string {
   const blocks = [[headline(report)], memberLines(report), ...middle, attentionLines(report)];
-  const text = blocks.filter((lines) => lines.length > 0).map((lines) => lines.join('\n'));
-  return colourByHealth(`${text.join('\n\n')}\n`, report, screen);
+  const shown = blocks.filter((lines) => lines.length > 0).flatMap((lines) => ['', ...lines]);
+  return colourByHealth(shown.slice(1), report, screen);
 }
 
 /** True if the member table already says what gossip says: the member is fine, or is down. */
@@ -44,7 +44,7 @@ function isCoveredByMembers(peer: PeerReport, { members }: StatusReport): boolea
 /** Renders only the verdict, the next step and warnings, for probes and scripts. */
 export function renderHealth(report: StatusReport, screen = ownScreen()): string {
   const lines = [headline(report), ...attentionLines(report)];
-  return colourByHealth(`${lines.join('\n')}\n`, report, screen);
+  return colourByHealth(lines, report, screen);
 }
 
 /** Returns the verdict and the next step in a single line. */
@@ -61,7 +61,7 @@ export function renderProgress(report: StatusReport): string {
     wait === null
       ? `Next: ${next}`
       : `Cause: ${withRule({ rule: wait.rule, reason: wait.sentence })}`;
-  return `${headline(report)}\n  ${why}`;
+  return `${sanitize(headline(report))}\n  ${sanitize(why)}`;
 }
 
 function ownScreen(): Pick<Screen, 'colour'> {
@@ -70,14 +70,14 @@ function ownScreen(): Pick<Screen, 'colour'> {
 
 const healthColours = { well: '32', degraded: '33', down: '31' } as const;
 
-/** Sanitises text for a terminal, and colours its first line by the cluster's health. */
+/** Sanitises lines for a terminal, and colours the first one by the cluster's health. */
 function colourByHealth(
-  text: string,
+  lines: readonly string[],
   report: StatusReport,
   { colour }: Pick<Screen, 'colour'>,
 ): string {
-  const [first = '', ...others] = sanitizeLines(text).split('\n');
-  return [styled(first, healthColours[verdictOf(report)], colour), ...others].join('\n');
+  const [first = '', ...others] = lines.map(sanitize);
+  return [styled(first, healthColours[verdictOf(report)], colour), ...others, ''].join('\n');
 }
 
 /** What the node waits for or does next, and the warnings. Empty if all is well. */

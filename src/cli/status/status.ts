@@ -89,5 +89,5 @@ function show(
   render: (report: StatusReport) => string,
 ): void {
   const text = isOn('json', invocation) ? `${JSON.stringify(report, null, 2)}\n` : render(report);
-  invocation.terminal.out(text);
+  invocation.terminal.out(text, 'styled');
 }

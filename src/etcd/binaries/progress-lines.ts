@@ -2,8 +2,8 @@ import type { EtcdInstallProgress, OnProgress } from './progress.ts';
 
 export interface ProgressLinesOptions {
   readonly isTerminal: boolean;
-  /** Receives text that includes its line endings, e.g. `process.stderr.write`. */
-  readonly write: (text: string) => void;
+  /** Receives text that includes its line endings. `'styled'` marks text with escape codes. */
+  readonly write: (text: string, kind?: 'styled') => void;
 }
 
 const barCells = 30;
@@ -28,14 +28,14 @@ export function progressLines({ isTerminal, write }: ProgressLinesOptions): OnPr
 
 type Download = Extract<EtcdInstallProgress, { kind: 'download' }>;
 
-function bar(write: (text: string) => void): (download: Download) => void {
+function bar(write: ProgressLinesOptions['write']): (download: Download) => void {
   return (download) => {
     const { what, receivedBytes, totalBytes } = download;
     const done = receivedBytes === totalBytes;
     const filled = totalBytes === null ? 0 : Math.floor((receivedBytes / totalBytes) * barCells);
     const cells = '#'.repeat(filled) + '-'.repeat(barCells - filled);
     const line = `Downloading ${what} [${cells}] ${amountOf(download)}`;
-    write(`\r${line}${clearToLineEnd}${done ? '\n' : ''}`);
+    write(`\r${line}${clearToLineEnd}${done ? '\n' : ''}`, 'styled');
   };
 }
 

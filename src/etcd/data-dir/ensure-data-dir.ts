@@ -1,5 +1,6 @@
 import { chmod, lstat, mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { shellQuote, shellWords } from '../../../machines/shell-quote.ts';
 import { readOnlyRemedy } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 
@@ -42,8 +43,9 @@ async function remedyFor(directory: string, error: unknown): Promise<string> {
   }
   const command =
     existing === null
-      ? `install -d -m 700 -o ${user} -g ${group} ${(await missingDirectories(directory)).join(' ')}`
-      : `chown -R ${user}:${group} ${existing}`;
+      ? `install -d -m 700 -o ${user} -g ${group} ` +
+        shellWords(await missingDirectories(directory))
+      : `chown -R ${user}:${group} ${shellQuote(existing)}`;
   return `Make the e2d user its owner: ${command}`;
 }
 

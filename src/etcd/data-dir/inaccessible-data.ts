@@ -1,6 +1,7 @@
 import { lstat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { OwnData } from '../../../machines/disk-facts.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 
 /** These errors describe the path itself. Any other only means that it is not accessible now. */
@@ -29,7 +30,10 @@ async function permissionDenied(dataDir: string, path: string): Promise<OwnData>
   return {
     kind: 'unknown',
     problem: `e2d runs as user ${user} and cannot access ${shown}, which belongs to user ${uid}`,
-    remedy: uid === user ? `chmod -R u+rwX ${dataDir}` : `chown -R ${user}:${group} ${dataDir}`,
+    remedy:
+      uid === user
+        ? `chmod -R u+rwX ${shellQuote(dataDir)}`
+        : `chown -R ${user}:${group} ${shellQuote(dataDir)}`,
   };
 }
 

@@ -6,6 +6,7 @@ import { isNodeOfReportedMember } from '../../../machines/membership/members-wit
 import { desiredSizeOf, hasDataOfDepartedMember } from '../../../machines/membership/size.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { describeRestoreSteps } from '../../backup/reports/restore-steps.ts';
@@ -213,7 +214,7 @@ function missingMembersOutlook(
   return first === undefined
     ? `${sizeText}. Start e2d on another machine, and it joins automatically`
     : `${sizeText}, and ${namesOf(removed)} ${removed.length === 1 ? 'was' : 'were'} removed by ` +
-        `request. Start e2d on another machine, or run "e2d node return ${first.name}"`;
+        `request. Start e2d on another machine, or run "e2d node return ${shellQuote(first.name)}"`;
 }
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */

@@ -5,6 +5,7 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { ClientEndpoint } from '../../../machines/k8s-endpoints/facts.ts';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { keepService } from '../../../src/k8s-endpoints/kubernetes-service.ts';
+import { awkwardTexts } from '../../support/awkward-text.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { KubernetesServer } from '../../support/kubernetes-server.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -81,6 +82,16 @@ test('creates a headless Service and its EndpointSlices, and updates them when m
   maintainService({ ...n2, isReady: true });
   await waitUntil(() => server.changes.includes(`DELETE ${slices}/etcd-ipv6-2379`), waitOptions);
   expect(server.changes).toHaveLength(3);
+});
+
+test('leaves out member names with quotes, newlines, escape sequences or HTML', async () => {
+  const names = [...Object.values(awkwardTexts), 'n1\n'];
+  const clientUrl = (index: number) => `https://10.0.0.${index + 1}:2379`;
+  maintainService(...names.map((name, index) => ({ ...n1, name, clientUrl: clientUrl(index) })));
+  await waitUntil(() => server.objects.has(`${slices}/etcd-ipv4-2379`), waitOptions);
+  const slice = JSON.stringify(server.objects.get(`${slices}/etcd-ipv4-2379`));
+  expect(slice.match(/"addresses"/g)).toHaveLength(names.length);
+  expect(slice).not.toContain('hostname');
 });
 
 test('updates an Endpoints object if one already exists', async () => {

@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { awkwardTexts } from '../../support/awkward-text.ts';
+import { degraded } from '../../unit/cli/status-example.ts';
 import { pauseTimers, readText } from './open-page.ts';
 import { usePageFixture } from './page-of-nodes.ts';
 import { ScriptedNode } from './scripted-node.ts';
@@ -25,6 +27,19 @@ describe('the live node', () => {
     expect(await text('summary')).toContain('restart-existing');
     expect(await text('tree')).toContain('Starts etcd in its own session');
     expect(await text('actors')).toMatch(/launch etcd\s*S9: /);
+    expect(opened().complaints).toEqual([]);
+  });
+
+  test('shows names and reasons as text, whatever they contain', async () => {
+    const name = Object.values(awkwardTexts).join();
+    const members = degraded.members.map((member) => ({ ...member, name }));
+    const waitingFor = { rule: null, sentence: `a ${name}`, command: `e2d ${name}` };
+    nodeAt(0).statusChanges = { members, leader: name, waitingFor, warnings: [`b ${name}`] };
+    const page = await open();
+    await expect.poll(() => page.locator('#members').textContent()).toContain(name);
+    const shown = await page.locator('main').textContent();
+    for (const start of [' ', 'e2d ']) expect(shown).toContain(`${start}${name}`);
+    expect(await page.locator('img, main b').count()).toBe(0);
     expect(opened().complaints).toEqual([]);
   });
 

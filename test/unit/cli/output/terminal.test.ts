@@ -9,13 +9,13 @@ function streams(isTTY: boolean) {
 }
 
 const hostile = 'a\u001b]0;title\u0007b\u001b[2Jc\u009b31md\u202ee\u0000';
-const own = '\u001b[1;31mred\u001b[0m\tb\n\r\u001b[K';
+const own = '\u001b[1;31mred\u001b[0m\tb\n\r\u001b[K\u001b[?7l\u001b[3A\u001b[J\u001b[?7h';
 
-test('neutralizes terminal control sequences, except those that e2d itself uses', () => {
+test('styled text keeps only the terminal control sequences that e2d itself uses', () => {
   const { stdout, stderr } = streams(true);
   const terminal = processTerminal({ stdout, stderr });
-  terminal.out(`${hostile}${own}`);
-  terminal.err(`${hostile}${own}`);
+  terminal.out(`${hostile}${own}`, 'styled');
+  terminal.err(`${hostile}${own}`, 'styled');
   for (const stream of [stdout, stderr]) {
     expect(stream.read().toString()).toBe(`a?]0;title?b?[2Jc?31md?e?${own}`);
   }
