@@ -1,6 +1,7 @@
 # Backs up etcd every six hours to a dedicated volume. "etcdutl snapshot restore" reads the files
 # directly. Replace IMAGE with your image name. The certificates come from the Secret e2d-tls, as in
 # daemonset.yaml. For CKE's etcd, use the address cke-etcd.kube-system.svc.
+# The files are not encrypted, so restrict access to the volume.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata: { name: etcd-backup, namespace: kube-system }

@@ -1,7 +1,9 @@
 # Runs e2d and etcd on each of three labelled machines:
 #   kubectl label node NAME e2d.example.com/member=true
 # Replace IMAGE with your image name and BUCKET with your bucket name; e2d does not start until you
-# do. The certificates come from the Secret e2d-tls. To create it, see docs/kubernetes.md.
+# do. The certificates and keys come from the Secret e2d-tls. To create it, see docs/kubernetes.md.
+# Keep a copy of backup.key outside this cluster and the bucket: you cannot restore without it.
+# For the etcd of this Kubernetes cluster itself, use static-pod.yaml instead.
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: e2d, namespace: kube-system }
@@ -102,6 +104,7 @@ spec:
             - { name: E2D_GOSSIP_KEY_FILE, value: /tls/gossip.key }
             # Without a backup store, losing all disks means starting over with an empty cluster.
             - { name: E2D_SNAPSHOT_BACKUP_URL, value: "s3://BUCKET/e2d" }
+            - { name: E2D_SNAPSHOT_ENCRYPTION_KEY_FILE, value: /tls/backup.key }
             # The marker file that identifies the data disk must be on a different disk.
             - { name: STATE_DIRECTORY, value: /machine }
             - name: E2D_HOST

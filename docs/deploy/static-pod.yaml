@@ -1,7 +1,9 @@
-# Replaces kubeadm's etcd, which has no automatic recovery. Install this file on each control plane
-# machine as /etc/kubernetes/manifests/etcd.yaml. Replace IMAGE with your image name, the 10.0.0.x
-# addresses with those of these machines, and BUCKET with your bucket name; e2d does not start until
-# you do.
+# Replaces kubeadm's etcd, which has no automatic recovery. docs/kubernetes.md has the steps.
+# Replace IMAGE with your image name, the 10.0.0.x addresses with those of the control plane
+# machines, CLIENT_URL with this machine's --advertise-client-urls, and BUCKET with your bucket name.
+# Backups are encrypted with /etc/kubernetes/pki/etcd/backup.key. Keep a copy of that key outside
+# these machines and the bucket: you cannot restore without it.
+# "kubeadm upgrade" overwrites this file unless you pass --etcd-upgrade=false.
 # e2d uses kubeadm's certificates, and the API server keeps using 127.0.0.1:2379. The API is
 # unavailable without etcd, so this pod uses no Secret and no service account.
 apiVersion: v1
@@ -10,8 +12,12 @@ metadata:
   name: etcd
   namespace: kube-system
   labels: { component: etcd, tier: control-plane }
+  annotations:
+    # kubeadm finds the members through this annotation.
+    kubeadm.kubernetes.io/etcd.advertise-client-urls: "CLIENT_URL"
 spec:
   hostNetwork: true
+  priority: 2000001000
   priorityClassName: system-node-critical
   # Allows time to transfer leadership, stop etcd and leave gossip.
   terminationGracePeriodSeconds: 90
@@ -30,6 +36,7 @@ spec:
         - { name: E2D_BOOTSTRAP_ADDRS, value: "10.0.0.4,10.0.0.5,10.0.0.6" }
         - { name: E2D_HTTP_ADDR, value: ":7982" }
         - { name: E2D_SNAPSHOT_BACKUP_URL, value: "s3://BUCKET/kubernetes" }
+        - { name: E2D_SNAPSHOT_ENCRYPTION_KEY_FILE, value: /pki/backup.key }
         - { name: E2D_CA_CERT, value: /pki/ca.crt }
         # The gossip key is derived from the CA key.
         - { name: E2D_CA_KEY, value: /pki/ca.key }
@@ -39,6 +46,15 @@ spec:
         - { name: E2D_PEER_KEY, value: /pki/peer.key }
         # The marker file that identifies the data disk must be on a different disk.
         - { name: STATE_DIRECTORY, value: /machine }
+        # kubeadm names each member after its node.
+        - name: E2D_NAME
+          valueFrom: { fieldRef: { fieldPath: spec.nodeName } }
+        # kubeadm's flags for etcd 3.6. e2d turns on InitialCorruptCheck itself. Add your own flags.
+        - name: E2D_ETCD_EXTRA_ARGS
+          value: >-
+            --listen-metrics-urls=http://127.0.0.1:2381
+            --snapshot-count=10000
+            --watch-progress-notify-interval=5s
       # There is deliberately no livenessProbe or startupProbe: killing the container would also
       # kill etcd.
       readinessProbe:
@@ -50,7 +66,8 @@ spec:
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true
-        capabilities: { drop: [ALL] }
+        # The data directory may belong to the user etcd, as the CIS benchmark recommends.
+        capabilities: { drop: [ALL], add: [DAC_OVERRIDE, FOWNER] }
       volumeMounts:
         - { name: data, mountPath: /data, mountPropagation: HostToContainer }
         - { name: machine, mountPath: /machine }

@@ -43,6 +43,7 @@ import {
   waitForSuccessor,
 } from './rejoin-rebuilt.ts';
 import {
+  adviceOnFailingDiscovery,
   askAboutEtcdWithoutGossip,
   askAboutKnownCluster,
   askForForgottenSize,
@@ -329,6 +330,7 @@ function decideLostDisk(facts: LifecycleFacts): Decision | null {
       : {
           remedies: [
             takeAction('start-members', 'Start the other members, or new machines in their place.'),
+            ...adviceOnFailingDiscovery(facts),
           ],
         }),
     reason:
@@ -361,6 +363,7 @@ function waitForNodes(facts: LifecycleFacts): Decision | null {
         'start-members',
         'Start the missing nodes. If they are running, check --bootstrap-addrs, the gossip port and the gossip key.',
       ),
+      ...adviceOnFailingDiscovery(facts),
     ],
     facts: cite(facts, { present }),
   };

@@ -1,4 +1,4 @@
-import { advise, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
+import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts, lostMemberOf, presentNodes } from './lifecycle-facts.ts';
 
@@ -115,6 +115,7 @@ export function waitForDiscovery(facts: LifecycleFacts, situation: string): Deci
       `missed: ${undiscovered.join(' ')}`,
     remedies: [
       takeAction('fix-cause', 'Fix that discovery source.'),
+      ...restoreWithoutDiscovery(facts),
       takeAction(
         'change-flags',
         'If no such cluster exists, restart all nodes without that source.',
@@ -122,6 +123,23 @@ export function waitForDiscovery(facts: LifecycleFacts, situation: string): Deci
     ],
     facts: cite(facts, { undiscovered: undiscovered.length }),
   };
+}
+
+/** S28: a source that depends on this etcd cannot answer before the restore. */
+function restoreWithoutDiscovery({ store }: LifecycleFacts): readonly Remedy[] {
+  const when = 'If the source needs this etcd, as Kubernetes may, and no cluster is running';
+  if (store === 'snapshot') return [runCommand(['restore', 'latest'], { when })];
+  if (store !== 'inDoubt' && store !== 'ambiguous') return [];
+  const choose = 'pass a snapshot from "e2d snapshot list" to "e2d restore"';
+  return [takeAction('choose-backup', `${when}, ${choose}`)];
+}
+
+/** S28: nodes that know no other address cannot find each other while discovery fails. */
+export function adviceOnFailingDiscovery({ undiscovered }: LifecycleFacts): readonly Remedy[] {
+  const text =
+    'Peer discovery has not succeeded. If its source needs this etcd, as Kubernetes may, restart ' +
+    "all nodes with each other's addresses in --bootstrap-addrs.";
+  return undiscovered.length === 0 ? [] : [takeAction('change-flags', text)];
 }
 
 /**

@@ -29,6 +29,7 @@ const readOnlyMethods: ReadonlySet<string> = new Set([
   'inspect',
   'bundle',
   'standing',
+  'holdsKubernetes',
   'members',
   'obstacle',
   'restoreDisk',

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { z } from 'zod';
+import { z } from 'zod';
+import { sanitize, truncateText } from '../errors/sanitize.ts';
 import { type ApiServer, readKubeconfig } from './kubeconfig.ts';
 import { requestJson, requestJsonOrNull, type ServiceRequest } from './request-json.ts';
 
@@ -10,6 +11,8 @@ export interface KubernetesEnvironment {
   readonly accountDir?: string;
 }
 
+type Sent = ServiceRequest<unknown>['sent'];
+
 /** A client for the Kubernetes API server. */
 export interface KubernetesApi {
   /** The default namespace. */
@@ -17,7 +20,7 @@ export interface KubernetesApi {
   /** Gets the resource at this path. Rejects with `E2D_DISCOVERY`. */
   ask<T>(path: string, schema: z.ZodType<T>): Promise<T>;
   /** Like `ask`, but can also write. Resolves to null if the resource does not exist. */
-  find<T>(path: string, schema: z.ZodType<T>, sent?: ServiceRequest<T>['sent']): Promise<T | null>;
+  find<T>(path: string, schema: z.ZodType<T>, sent?: Sent): Promise<T | null>;
 }
 
 /**
@@ -40,12 +43,32 @@ export async function kubernetesApi(
     tls,
     signal,
   };
+  const requestOf = <T>(path: string, schema: z.ZodType<T>, sent?: Sent): ServiceRequest<T> => ({
+    ...access,
+    schema,
+    ...(sent && { sent }),
+    describeFailure: (body) => describeFailure(path, sent, body),
+  });
   return {
     namespace,
-    ask: (path, schema) => requestJson(`${url}${path}`, { ...access, schema }),
-    find: (path, schema, sent) =>
-      requestJsonOrNull(`${url}${path}`, { ...access, schema, ...(sent && { sent }) }),
+    ask: (path, schema) => requestJson(`${url}${path}`, requestOf(path, schema)),
+    find: (path, schema, sent) => requestJsonOrNull(`${url}${path}`, requestOf(path, schema, sent)),
   };
+}
+
+const statusSchema = z.object({ message: z.string().min(1) });
+const namedSchema = z.object({ metadata: z.object({ name: z.string() }) });
+const maxMessageCharacters = 600;
+
+/** Names the request and its object, and quotes the message of the server's `Status` response. */
+function describeFailure(path: string, sent: Sent, response: unknown): string {
+  // The path of a POST is that of the collection.
+  const created = sent?.method === 'POST' ? namedSchema.safeParse(sent.body).data : undefined;
+  const name = created === undefined ? '' : ` (${created.metadata.name})`;
+  const request = ` for ${sent?.method ?? 'GET'} ${path.replace(/\?.*/, '')}${name}`;
+  const message = statusSchema.safeParse(response).data?.message.replace(/\.$/, '');
+  if (message === undefined) return request;
+  return `${request}: ${sanitize(truncateText(message, maxMessageCharacters))}`;
 }
 
 const defaultAccountDir = '/var/run/secrets/kubernetes.io/serviceaccount';

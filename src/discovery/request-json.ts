@@ -25,6 +25,8 @@ export interface ServiceRequest<T> {
   readonly deniedStatus?: number | undefined;
   /** Recognizes the JSON of a rate limit error that does not have status 429. */
   readonly isRateLimitError?: (body: unknown) => boolean;
+  /** Describes a failed request, given the JSON of the response. The text follows the status. */
+  readonly describeFailure?: (body: unknown) => string;
   /** The average time between requests that keeps a cluster within the service's quota. */
   readonly intervalMs?: number;
   /** PEM. By default, the system CAs are trusted and no client certificate is sent. */
@@ -37,9 +39,7 @@ export interface ServiceRequest<T> {
  * or sends an invalid response, because an unknown list must not count as empty (S1).
  */
 export async function requestJson<T>(url: string, options: ServiceRequest<T>): Promise<T> {
-  const response = await requestJsonOrNull(url, options);
-  if (response !== null) return response;
-  throw discoveryError(`${options.service} returned HTTP 404.`);
+  return parseResponse(await sendWithinRateLimit(url, options), options);
 }
 
 /** Like `requestJson`, but resolves to null for a 404. */
@@ -47,8 +47,13 @@ export async function requestJsonOrNull<T>(
   url: string,
   options: ServiceRequest<T>,
 ): Promise<T | null> {
+  const response = await sendWithinRateLimit(url, options);
+  const isMissing = response.status === 404 && options.deniedStatus !== 404;
+  return isMissing ? null : parseResponse(response, options);
+}
+
+function parseResponse<T>({ status, text }: HttpResponse, options: ServiceRequest<T>): T {
   const { service, schema, whenDenied, deniedStatus } = options;
-  const { status, text } = await sendWithinRateLimit(url, options);
   if (status >= 200 && status < 300) {
     const response = schema.safeParse(jsonOrNull(text));
     if (response.success) return response.data;
@@ -61,11 +66,15 @@ export async function requestJsonOrNull<T>(
       remedy: 'e2d retries automatically. If this continues, check what else uses this API.',
     });
   }
+  const details = options.describeFailure?.(jsonOrNull(text)) ?? '';
+  const problem = `${service} returned HTTP ${status}${details}.`;
   if (status === 401 || status === 403 || status === deniedStatus) {
-    throw discoveryError(`${service} returned HTTP ${status}.`, { remedy: whenDenied });
+    throw discoveryError(problem, { remedy: whenDenied });
   }
-  if (status === 404) return null;
-  throw discoveryError(`${service} returned HTTP ${status}.`);
+  if (status === 400 || status === 422) {
+    throw discoveryError(problem, { remedy: 'Fix that cause. e2d retries automatically.' });
+  }
+  throw discoveryError(problem);
 }
 
 /** By server. They are shared because several loops of one node poll the same server. */

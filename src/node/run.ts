@@ -281,6 +281,8 @@ function warningsOf(part: WarningSource): readonly string[] {
 function clusterMethods({ endpoints, own }: NodeResources, driver: Driver): ControlMethods {
   return {
     standing: () => readLogPosition(own),
+    holdsKubernetes: async () =>
+      (await import('../kubernetes/holds-kubernetes.ts')).holdsKubernetes(own),
     members: ({ isBrief = false }) =>
       compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief }),
   };

@@ -3,12 +3,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { parseAllDocuments } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { parseStoreUrl } from '../../src/backup/store/store-url.ts';
 import { etcdUnit } from '../../src/cli/release/etcd-unit.ts';
 import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { longestGapMs } from '../../src/config/cron.ts';
 import { options } from '../../src/config/options.ts';
+import { etcdArguments } from '../../src/etcd/flags/etcd-arguments.ts';
 import { backupManifestSchema, manifestSchema } from '../support/kubernetes-shapes.ts';
 import { load } from '../unit/config/machine.ts';
 import { projectFiles, readFiles, readProjectFile } from './project-files.ts';
@@ -145,7 +146,7 @@ test('every example has a backup store placeholder, which e2d rejects until it i
 
 const tlsFiles = (directory: string) =>
   Object.fromEntries(
-    ['ca', 'server', 'peer', 'client', 'gossip']
+    ['ca', 'server', 'peer', 'client', 'gossip', 'backup']
       .flatMap((name) => [`${directory}/${name}.crt`, `${directory}/${name}.key`])
       .map((path) => [path, 'PEM']),
   );
@@ -202,7 +203,35 @@ describe.each(manifests)('%s', (name) => {
     const config = await load({ env: Object.fromEntries(given), files: tlsFiles(directory) });
     expect(config).toMatchObject({ requiredSize: 3, http: { port: 7982 } });
     expect(config.tls).not.toBeNull();
+    expect(config.snapshots?.encryptionKeyFile?.path).toBe(`${directory}/backup.key`);
   });
+
+  test('names the member after its node', () => {
+    const variable = pod.containers[0].env.find((one) => one.name === 'E2D_NAME');
+    expect(variable?.valueFrom?.fieldRef.fieldPath).toBe('spec.nodeName');
+  });
+});
+
+test("the static pod keeps the flags and the annotation of kubeadm's etcd", () => {
+  const pod = manifestSchema.parse(parse(readProjectFile('docs/deploy/static-pod.yaml')));
+  if (pod.kind !== 'Pod') throw new Error(`static-pod.yaml holds a ${pod.kind}`);
+  expect(Object.keys(pod.metadata.annotations ?? {})).toEqual([
+    'kubeadm.kubernetes.io/etcd.advertise-client-urls',
+  ]);
+  const extra = pod.spec.containers[0].env.find(({ name }) => name === 'E2D_ETCD_EXTRA_ARGS');
+  const args = etcdArguments({
+    ...{ name: 'cp1', dataDir: '/data', launch: null, etcdVersion: '3.6.5' },
+    ...{ listenPeerUrls: [], advertisePeerUrls: [], listenClientUrls: [], advertiseClientUrls: [] },
+    extraArgs: extra?.value?.split(' ') ?? [],
+  });
+  expect(args).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^--feature-gates=.*InitialCorruptCheck=true/),
+      '--listen-metrics-urls=http://127.0.0.1:2381',
+      '--snapshot-count=10000',
+      '--watch-progress-notify-interval=5s',
+    ]),
+  );
 });
 
 test('the Kubernetes backup job runs a valid command and uses only mounted paths', () => {

@@ -22,6 +22,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/install.md: Docker': 'needs Docker and a network',
   'docs/install.md: Single binary': 'test/integration/packaging/binary.test.ts runs the binary',
   'docs/install.md: Single binary, 2': 'needs binaries for another architecture',
+  'docs/kubernetes.md: Follow the runbooks in a pod': 'needs a container runtime',
   'docs/kubernetes.md: Publish etcd as a Service': 'needs Kubernetes',
   'docs/kubernetes.md: Publish etcd as a Service, 2': 'needs Kubernetes',
   "docs/kubernetes.md: Replace kubeadm's etcd pod": 'needs Kubernetes',
@@ -47,6 +48,12 @@ const exempt: Readonly<Record<string, string>> = {
     'downloads etcd; test/integration/lifecycle/version-walks.test.ts changes versions',
   'docs/restore/README.md: Restore and point-in-time recovery':
     'test/integration/restore/moment.test.ts does the same',
+  'docs/restore/kubernetes-rollback.md: Roll back Kubernetes':
+    'test/integration/restore/moment.test.ts does the same',
+  'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 2': 'needs a kubelet',
+  'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 3':
+    'test/integration/restore/moment.test.ts does the same',
+  'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 4': 'needs a kubelet',
   'docs/restore/offline.md: Restore all nodes at once':
     'test/integration/cli/snapshot-restore.test.ts does the same with its own snapshot',
   'docs/restore/offline.md: Restore offline':

@@ -25,6 +25,8 @@ export class KubernetesServer {
   readonly changes: string[] = [];
   /** The namespaces that exist. */
   readonly namespaces = new Set(['kube-system']);
+  /** If set, every write is rejected as invalid, with this message. */
+  rejection: string | null = null;
   #version = 0;
   port = 0;
 
@@ -55,6 +57,8 @@ export class KubernetesServer {
     }
     const namespace = path.split('/namespaces/')[1]?.split('/')[0] ?? '';
     if (!this.namespaces.has(namespace)) return { status: 404, body: failure };
+    const { rejection: message } = this;
+    if (message !== null) return { status: 422, body: { ...failure, message } };
     this.changes.push(`${method} ${path}`);
     if (method === 'DELETE') return { status: this.objects.delete(path) ? 200 : 404, body: {} };
     const sent = JSON.parse(await text(request)) as StoredObject & Record<string, unknown>;

@@ -9,6 +9,7 @@ const metadata = z.strictObject({
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,62}$/),
   namespace: z.string(),
   labels: stringMap.optional(),
+  annotations: stringMap.optional(),
 });
 const podMetadata = z.strictObject({ labels: stringMap });
 const selector = z.strictObject({ matchLabels: stringMap });
@@ -79,6 +80,7 @@ const podSpec = z.strictObject({
   hostNetwork: z.literal(true),
   dnsPolicy: z.enum(['Default', 'ClusterFirst', 'ClusterFirstWithHostNet']).optional(),
   nodeSelector: stringMap.optional(),
+  priority: z.int().optional(),
   priorityClassName: z.string(),
   tolerations: z.array(z.strictObject({ operator: z.literal('Exists') })).optional(),
   terminationGracePeriodSeconds: z.int(),

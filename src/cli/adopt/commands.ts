@@ -25,10 +25,15 @@ export const adoptCommands: readonly Command[] = [
       ...pick('TLS', 'gossip-key-file'),
       ...pick('etcd', 'etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
       ...store,
+      ...pick('Backup keys', 'snapshot-encryption', 'snapshot-encryption-key-file'),
     },
     examples: [
       { does: 'Show the detected etcd and the plan', line: 'e2d adopt --dry-run' },
       { does: 'Adopt etcd; run this on one machine at a time', line: 'e2d adopt' },
+      {
+        does: 'Also turn on encrypted backups',
+        line: 'e2d adopt --snapshot-backup-url s3://b/etcd --snapshot-encryption-key-file /etc/b.key',
+      },
     ],
     load: () => import('./adopt.ts'),
   },

@@ -1,6 +1,7 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { chooseConfigFile, defaultConfigFile } from '../../config/choose-config-file.ts';
 import type { HostEnvironment } from '../../config/host-environment.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
@@ -16,6 +17,14 @@ import { refused } from './node-options.ts';
 /** `ProtectHome` and `PrivateTmp` hide these directories from the service. */
 const hiddenDirectories = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
 
+type ServicePaths = Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile' | 'snapshots'>;
+
+/** Returns the directory of a `file:///` backup store, if there is one. */
+function backupDirectories(snapshots: NodeConfig['snapshots']): readonly string[] {
+  const location = snapshots && parseStoreUrl(snapshots.url);
+  return location?.kind === 'file' && isAbsolute(location.path) ? [location.path] : [];
+}
+
 /**
  * Throws `E2D_ADOPT_REFUSED` if one of the node's paths is hidden from its service. The service
  * would otherwise conclude that the data is lost.
@@ -24,11 +33,14 @@ export async function refuseHiddenPaths({
   dataDir,
   tls,
   caKeyFile,
-}: Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile'>): Promise<void> {
+  snapshots,
+}: ServicePaths): Promise<void> {
   const pairs = tls === null ? [] : [tls.server, tls.peer, tls.client];
   const caFiles = [tls?.caCertFile, tls?.peerCaCertFile, caKeyFile].flatMap((one) => one ?? []);
   const files = pairs.flatMap(({ certFile, keyFile }) => [certFile, keyFile]);
-  for (const path of [dataDir, ...caFiles, ...files]) {
+  const etcdPaths = [dataDir, ...caFiles, ...files];
+  const backupKeys = snapshots?.readKeyFiles.map(({ path }) => path) ?? [];
+  for (const path of [...etcdPaths, ...backupKeys, ...backupDirectories(snapshots)]) {
     if (/\p{Cc}/u.test(path)) {
       throw refused(
         `it uses ${JSON.stringify(path)}, and systemd cannot use a path with a control character`,
@@ -40,7 +52,9 @@ export async function refuseHiddenPaths({
     if (directory === undefined) continue;
     throw refused(
       `it uses ${path}, and the e2d service has no access to ${directory}`,
-      "Move it under /var/lib or /etc and update etcd's flags first.",
+      etcdPaths.includes(path)
+        ? "Move it under /var/lib or /etc and update etcd's flags first."
+        : 'Move it under /var/lib or /etc, and pass the new path.',
     );
   }
 }
@@ -77,12 +91,16 @@ CapabilityBoundingSet=CAP_DAC_OVERRIDE CAP_FOWNER
 
 /** Returns a systemd drop-in that runs e2d as the owner of the data, with write access to it. */
 export function serviceDropIn(
-  { dataDir, tls, caKeyFile }: Pick<NodeConfig, 'dataDir' | 'tls' | 'caKeyFile'>,
+  { dataDir, tls, caKeyFile, snapshots }: ServicePaths,
   { uid, gid, groups }: Credentials,
 ): string {
   // A node that has the CA key renews its certificates in place.
   const renewed = tls === null || caKeyFile === null ? [] : [tls.server, tls.peer, tls.client];
-  const written = new Set([dataDir, ...renewed.map(({ certFile }) => dirname(certFile))]);
+  const written = new Set([
+    dataDir,
+    ...renewed.map(({ certFile }) => dirname(certFile)),
+    ...backupDirectories(snapshots),
+  ]);
   return `# Written by "e2d adopt": etcd's data keeps its location and owner.
 [Service]
 User=${uid}

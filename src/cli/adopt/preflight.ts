@@ -12,6 +12,7 @@ import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { StatusResponse } from '../../etcd/client/endpoint.ts';
 import { checkLaunch } from '../../rolling-restart/preflight/check-launch.ts';
 import type { Terminal } from '../output/terminal.ts';
+import { checkBackup } from './backup.ts';
 import type { AdoptionPlan } from './plan.ts';
 
 interface PreflightContext {
@@ -30,6 +31,7 @@ export async function checkAdoption(
   const flaws = tls === null ? [] : await tlsProblems(tls, urls, systemClock.wallTime());
   const findings = [
     ...flaws.filter(isPermanentProblem).map(({ sentence, remedy }) => blocker(sentence, remedy)),
+    ...(await checkBackup(plan, context.signal)),
     ...(await checkRestart(plan, context)),
   ];
   return findings.map((finding) =>

@@ -3,6 +3,7 @@ import { memberName } from '../../../machines/quorum.ts';
 import { options as known, type OptionName, optionOf } from '../../config/options.ts';
 import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
 import { countOf } from '../output/amounts.ts';
+import { describeBackup } from './backup.ts';
 import { startCommand } from './own-service.ts';
 import type { AdoptionPlan } from './plan.ts';
 import { disabledManifestPath } from './take-over.ts';
@@ -23,6 +24,8 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null):
     `  1. Write these options to ${file}:`,
     ...set,
     ...[first, ...others].map((step, at) => `  ${at + 2}. ${step}`),
+    '',
+    describeBackup(plan),
     '',
   ].join('\n');
 }
@@ -89,13 +92,17 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
   }
 }
 
-/** Describes the result and the next step. */
+/** Describes the result and the next step. It repeats the backup state, which is easy to miss. */
 export function renderDone(plan: AdoptionPlan, seen: ClusterObservation | null): string {
+  return `${describeResult(plan, seen)}\n${describeBackup(plan)}\n`;
+}
+
+function describeResult(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, unit, file } = plan;
   if (unit === null) {
     const flags = `If this etcd needs other flags, first add them to etcd-extra-args in ${file}. `;
     const first = plan.found.pid === null ? flags : '';
-    return `Ready. ${first}Start e2d now: ${startCommand(file, unit)}\n`;
+    return `Ready. ${first}Start e2d now: ${startCommand(file, unit)}`;
   }
   const others = (seen?.members ?? []).map(memberName).filter((name) => name !== config.name);
   const next =
@@ -103,5 +110,5 @@ export function renderDone(plan: AdoptionPlan, seen: ClusterObservation | null):
       ? ''
       : ' Adopt the other members one at a time, until "e2d status" shows e2d on all of them: ' +
         `${others.join(', ')}.`;
-  return `e2d now manages ${config.name}.${next}\n`;
+  return `e2d now manages ${config.name}.${next}`;
 }

@@ -65,6 +65,11 @@ export async function askLogPosition(
   return matchesShape<LogPosition>(position, logPositionShape) ? position : null;
 }
 
+/** Asks whether etcd holds the data of Kubernetes. An older e2d does not answer, which means no. */
+export async function askHoldsKubernetes(node: NodeAddress, options: AskOptions): Promise<boolean> {
+  return (await askOrNull(node, { method: 'holdsKubernetes' }, options)) === true;
+}
+
 const memberViewShape = {
   fields: {
     name: 'text',

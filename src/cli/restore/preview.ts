@@ -27,6 +27,8 @@ export interface PreviewParts {
   readonly undoesRestore?: boolean;
   /** When the last change to replay was seen. Absent if no changes are replayed. */
   readonly changedAtMs?: number;
+  /** True if a Kubernetes API server keeps its data in the running cluster. */
+  readonly holdsKubernetes?: boolean;
   /** Wall time. */
   readonly nowMs: number;
 }
@@ -45,6 +47,16 @@ export function discardedRangeOf(parts: PreviewParts): RevisionRange | null {
   return last > revision ? { from: revision + 1, to: last } : null;
 }
 
+const kubernetesLines = [
+  '',
+  'Kubernetes uses this etcd. See docs/restore/kubernetes-rollback.md.',
+  '  Before: stop kube-apiserver, kube-controller-manager and kube-scheduler on all nodes.',
+  '  If they keep running: writes are acknowledged and then discarded until etcd stops, watches',
+  '    end without an error, and removed RBAC bindings still authorize for a few seconds.',
+  '  Afterwards: start them again, and restart the kubelets and other controllers.',
+  '  "kubectl exec" stops working during the rollback. Run this command on the machine itself.',
+];
+
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
 export function renderRollback(parts: PreviewParts): string {
   const { report } = parts;
@@ -61,6 +73,7 @@ export function renderRollback(parts: PreviewParts): string {
     'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',
     `Will be moved aside: the current data on all ${report.cluster.requiredSize} nodes.`,
     ...expiryLines,
+    ...(parts.holdsKubernetes ? kubernetesLines : []),
     '',
   ].join('\n');
 }

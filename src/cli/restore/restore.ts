@@ -6,7 +6,7 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RestoreSource } from '../../../machines/preflight/restore.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
-import { askLogPosition, askStatus } from '../client/ask-reports.ts';
+import { askHoldsKubernetes, askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -115,7 +115,9 @@ async function find(invocation: Invocation, session: Session): Promise<RestoreTa
   const askPosition = () => askLogPosition(node, { timeoutMs, signal });
   const findIn = async (opened: StoreSession) =>
     findInBackup(await readBackup(opened, invocation), { report, mode, askPosition }, invocation);
-  return withStore(session, invocation, findIn, report);
+  const target = await withStore(session, invocation, findIn, report);
+  if (mode !== 'goBack') return target;
+  return { ...target, holdsKubernetes: await askHoldsKubernetes(node, { timeoutMs, signal }) };
 }
 
 interface NodeState extends Pick<RestoreTarget, 'report' | 'mode'> {

@@ -110,7 +110,15 @@ describe.skipIf(bootBlocker() !== null)('the migration guides', () => {
     await machine.run('cat > /etc/kubernetes/manifests/etcd.yaml', pod);
     const etcdctl = `etcdctl --endpoints https://127.0.0.6:2379 --cacert ${pki}/ca.crt --cert ${pki}/server.crt --key ${pki}/server.key`;
     await machine.run(`until ${etcdctl} put a 3; do sleep 0.2; done`);
-    await machine.run(printed('docs/migration/kubeadm.md: Migrate from kubeadm'));
+    expect(await machine.run('e2d adopt --dry-run')).toContain('no backup store is configured');
+    await machine.run(printed('docs/migration/kubeadm.md: Create a backup key'));
+    await machine.run('mkdir -p /srv/backups/kubernetes');
+    const adopt = printed('docs/migration/kubeadm.md: Adopt the members');
+    const output = await machine.run(adopt.replace('s3://BUCKET', 'file:///srv/backups'));
+    expect(output).toMatch(/e2d now manages cp1\.\nBackup: .* Keep a copy of the key outside/);
+    await machine.run(
+      'until e2d snapshot show latest | grep "encrypted with key"; do sleep 1; done',
+    );
     expect(await machine.run(`${etcdctl} get --print-value-only a`)).toBe('3');
     await machine.run(printed('docs/migration/kubeadm.md: Before the next Kubernetes upgrade'));
     await machine.run(`cd /etc/kubernetes/pki; systemctl start apiserver-etcd-client

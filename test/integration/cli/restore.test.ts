@@ -45,6 +45,7 @@ class ScriptedNode {
   /** The blocker that the node reports in the preflight check. */
   obstacle: string | null = null;
   freeBytes = 2 ** 40;
+  holdsKubernetes = false;
   /** The inspect results after the request, in sequence. The last one repeats. */
   after: readonly Partial<InspectReport>[] = [];
   readonly orders: ControlParameters['order'][] = [];
@@ -58,6 +59,7 @@ class ScriptedNode {
     node.#server = await serveControl(join(stateDir, 'e2d.sock'), {
       status: () => node.status,
       standing: () => node.position ?? Promise.reject(new Error('etcd does not answer')),
+      holdsKubernetes: () => node.holdsKubernetes,
       inspect: () => node.#inspect(),
       obstacle: () => ({ sentence: node.obstacle }),
       restoreDisk: () => ({
@@ -214,8 +216,11 @@ describe('e2d restore', () => {
     expect(result.out).toContain('Safety snapshot: e2d first takes a new snapshot');
     expect(result.out).toContain('revisions 4651 to 4752 (102 in total)');
     expect(node.orders).toEqual([]);
+    expect(result.out).not.toContain('Kubernetes');
     node.position = null;
+    node.holdsKubernetes = true;
     const unknownPosition = await e2d('restore', 'latest', '--dry-run', await createStore());
+    expect(unknownPosition.out).toContain('Before: stop kube-apiserver');
     expect(unknownPosition.out).toContain(
       'ALL writes after this snapshot. Their number is unknown',
     );

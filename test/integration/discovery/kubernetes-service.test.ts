@@ -121,6 +121,15 @@ test('leaves a Service with a pod selector unchanged, and names a missing permis
   expect(server.changes).toEqual([]);
 });
 
+test("shows the object that the server rejects, and the server's message", async () => {
+  server.put(`${core}/services/etcd`, { metadata: { name: 'etcd' }, spec: {} });
+  server.rejection = 'endpoints[0].addresses[0]: Invalid value:\nmay not be in the loopback range';
+  await expect(maintainService(n1).kept).rejects.toThrow(
+    `The Kubernetes API returned HTTP 422 for POST ${slices} (etcd-ipv4-2379): ` +
+      'endpoints[0].addresses[0]: Invalid value:?may not be in the loopback range.',
+  );
+});
+
 test('reports a namespace that does not exist', async () => {
   server.namespaces.clear();
   await expect(maintainService(n1).kept).rejects.toMatchObject({

@@ -950,3 +950,16 @@ test.each([
     command: expect.stringContaining(command),
   });
 });
+
+test.each<[string, Partial<LifecycleFacts>, object]>([
+  ['a snapshot', { peers: newPeers, store: 'snapshot' }, { args: ['restore', 'latest'] }],
+  ['several lineages', { peers: newPeers, store: 'ambiguous' }, { action: 'choose-backup' }],
+  ['no peers', { store: 'snapshot' }, { action: 'change-flags' }],
+  ['no peers and a lost disk', { store: 'snapshot', identity: known }, { action: 'change-flags' }],
+])('S28: names a way out if discovery needs this etcd, with %s', (_, facts, remedy) => {
+  const text = expect.stringContaining('needs this etcd');
+  expect(decide(lifecycleFacts({ ...facts, undiscovered }))).toMatchObject({
+    kind: 'wait',
+    remedies: expect.arrayContaining([expect.objectContaining({ ...remedy, text })]),
+  });
+});
