@@ -93,6 +93,13 @@ test('the desired state can be changed with cluster edit', async () => {
   expect(withoutEditor.stderr).toContain(
     'Cannot open an editor without a terminal. Nothing was changed.',
   );
+  // The editor saves a BOM and CR line endings.
+  const misspelt = String.raw`\357\273\277size: "3"\retcd:\r  max-txn-opps: 300\r`;
+  vi.stubEnv('EDITOR', `printf '${misspelt}' >`);
+  const dryRun = await runOnFirstNode('cluster', 'edit', '--dry-run');
+  expect(dryRun.stdout).toContain('  etcd:\n+   max-txn-opps: 300\n-   max-txn-ops: 200\n');
+  expect(dryRun.stderr).toContain('has no flag --max-txn-opps');
+  expect(dryRun.code).not.toBe(0);
   vi.stubEnv('EDITOR', 'sed -i s/max-txn-ops:.*/max-txn-ops:\\ 300/');
   const edit = await runOnFirstNode('cluster', 'edit', '--yes', '--wait');
   vi.unstubAllEnvs();
