@@ -1,6 +1,5 @@
 import type { EtcdUrls, KeyPairFiles, NodeConfig, TlsFiles } from '../config/node-config.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { readTlsFile } from '../errors/tls-file.ts';
 import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import type { Log } from '../log/create-log.ts';
@@ -12,6 +11,7 @@ import {
   type PemFile,
   type Purpose,
 } from '../pki/examine.ts';
+import { readTlsFile } from '../pki/read-tls-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 import { renewExpired } from './renewal.ts';
 
@@ -35,7 +35,8 @@ interface TlsInputs {
 /**
  * Refuses to start etcd with unusable certificates. If etcd is already running it is still adopted,
  * and expired certificates are only logged. Problems with e2d's own client certificate are also
- * only logged on a member with data, which can serve without it.
+ * only logged on a member with data, which can serve without it. So are certificates that etcd
+ * skips.
  * @throws E2dError `E2D_TLS_REFUSED`, `E2D_TLS_OUT_OF_DATE` or `E2D_TLS_FILE`. A supervisor
  * retries, so replacing the file or correcting the clock fixes it.
  */
@@ -43,18 +44,32 @@ export async function checkTls(config: NodeConfig, { log, now }: TlsInputs): Pro
   const { tls, urls } = config;
   if (tls === null) return;
   const hasData = (await inspectDataDir(config.dataDir)).data.kind !== 'none';
-  const blockingProblems = (found: TlsProblems) => (hasData ? found.ofEtcd : allProblems(found));
+  const blockingProblems = (found: TlsProblems) =>
+    hasData ? found.ofEtcd.filter((one) => !canServeWith(one, config)) : allProblems(found);
   let problems = await findProblems(tls, urls, now);
-  if (blockingProblems(problems).some(isPermanentProblem))
-    throw tlsRefusedError(allProblems(problems));
+  if (blockingProblems(problems).some(blocksAdoption)) throw tlsRefusedError(allProblems(problems));
   if (allProblems(problems).length > 0 && (await renewExpiredCertificates(config, { log, now }))) {
     problems = await findProblems(tls, urls, now);
   }
-  const isBlocked = blockingProblems(problems).length > 0;
-  if (isBlocked && !(await isEtcdOn(config.dataDir)))
-    throw tlsOutOfDateError(allProblems(problems));
+  const blocking = blockingProblems(problems);
+  if (blocking.length > 0 && !(await isEtcdOn(config.dataDir))) {
+    const error = blocking.some(isPermanentProblem) ? tlsRefusedError : tlsOutOfDateError;
+    throw error(allProblems(problems));
+  }
   for (const { sentence, remedy, code } of allProblems(problems))
     log.error({ code, remedy }, sentence);
+}
+
+/** e2d can still talk to a running etcd when only etcd is unable to read a file. */
+function blocksAdoption(problem: CertificateProblem): boolean {
+  return isPermanentProblem(problem) && problem.code !== 'unreadable-by-etcd';
+}
+
+/** A member with data may have run like this for years, so an upgrade of e2d must not stop it. */
+function canServeWith({ code, path }: CertificateProblem, { tls, requiredSize }: NodeConfig) {
+  if (code !== 'unreadable-by-etcd' || tls === null) return code === 'skipped-by-etcd';
+  const verifiesClients = tls.clientCertAuth && path === tls.caCertFile;
+  return requiredSize === 1 && path === tls.peerCaCertFile && !verifiesClients;
 }
 
 /**
@@ -131,9 +146,24 @@ async function findProblems(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<T
     ...checkCaBundle(authorities),
     ...(tls.peerCaCertFile === tls.caCertFile ? [] : checkCaBundle(peerCas)),
     ...found.flat(),
+    ...(await checkFilesOfEtcd(tls)),
   ];
   const clientCheck = { ...asClient, pair: tls.client, authorities };
   return { ofEtcd, ofClient: tls.clientCertAuth ? await checkKeyPair(clientCheck, now) : [] };
+}
+
+/** Checks the files that etcd opens itself. e2d decodes the others. */
+async function checkFilesOfEtcd(tls: TlsFiles): Promise<readonly CertificateProblem[]> {
+  const { checkEtcdCanRead } = await import('../pki/etcd-compatibility.ts');
+  const found = await Promise.all([
+    tls.clientCertAuth ? checkEtcdCanRead(tls.caCertFile, 'ca') : [],
+    checkEtcdCanRead(tls.peerCaCertFile, 'ca'),
+    ...[tls.server, tls.peer].flatMap(({ certFile, keyFile }) => [
+      checkEtcdCanRead(certFile, 'certificate'),
+      checkEtcdCanRead(keyFile, 'key'),
+    ]),
+  ]);
+  return found.flat();
 }
 
 interface KeyPairCheck {

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import type { KeyPairFiles, TlsFiles } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import { readPemText } from '../files/pem-file.ts';
 import type { Authority } from '../pki/authority.ts';
 import { replaceLeaf, writeFiles } from '../pki/certificate-files.ts';
 import { pkiError } from '../pki/failure.ts';
@@ -90,7 +90,7 @@ async function certificatesDue(parts: RenewalInputs): Promise<readonly (Leaf & V
   if (parts.caKeyFile === null) return [];
   const due: (Leaf & ValidityPeriod)[] = [];
   for (const leaf of nodeCertificates(parts.tls)) {
-    const pem = await readFile(leaf.path, 'utf8');
+    const pem = await readPemText(leaf.path);
     const [certificate] = readCertificates(pem);
     if (certificate === undefined) continue;
     const { notBefore, notAfter } = certificate;
@@ -121,10 +121,10 @@ export async function renewCertificates(
         remedy: 'Pass it with --ca-key, or run "e2d pki renew" to renew the certificates.',
       });
     }
-    const old = await readFile(leaf.path, 'utf8');
+    const old = await readPemText(leaf.path);
     // During a CA rotation, the file may already hold a certificate from the new CA.
     if (!ca.hasSigned(old)) continue;
-    const trusted = await readFile(leaf.caFile, 'utf8');
+    const trusted = await readPemText(leaf.caFile);
     const { certificate } = ca.reissue(old, { trusted, now: parts.now });
     await refuseKeyMismatch(certificate, leaf);
     const content = replaceLeaf(old, certificate);
@@ -134,7 +134,7 @@ export async function renewCertificates(
 
 /** An operator may have replaced the key, and be about to replace the certificate. */
 async function refuseKeyMismatch(certificate: string, { path, keyFile }: Leaf): Promise<void> {
-  const key = createPrivateKey(await readFile(keyFile));
+  const key = createPrivateKey(await readPemText(keyFile));
   if (new X509Certificate(certificate).checkPrivateKey(key)) return;
   throw pkiError('E2D_PKI_FILE', `Cannot renew ${path}: it does not match the key ${keyFile}.`);
 }
@@ -157,10 +157,7 @@ async function openCaFor(
   { caKeyFile }: RenewalInputs,
 ): Promise<Authority | null> {
   if (caKeyFile === null) return null;
-  const [certificate, key] = await Promise.all([
-    readFile(caFile, 'utf8'),
-    readFile(caKeyFile, 'utf8'),
-  ]);
+  const [certificate, key] = await Promise.all([readPemText(caFile), readPemText(caKeyFile)]);
   const { openAuthority } = await import('../pki/authority.ts');
   try {
     return openAuthority({ certificate, key });

@@ -1,7 +1,7 @@
 import type { TlsFiles } from '../config/node-config.ts';
-import { readTlsFile } from '../errors/tls-file.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { EtcdArgumentsInput } from '../etcd/flags/etcd-arguments.ts';
+import { readTlsFile } from '../pki/read-tls-file.ts';
 
 /**
  * Returns etcd's TLS flags. Peers must present certificates, and so must clients unless that is

@@ -1,5 +1,4 @@
 import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import { type DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { Member } from '../../machines/facts.ts';
@@ -7,10 +6,11 @@ import type { TrustReport } from '../../machines/membership/refuse-restart.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { KeyPairFiles, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
-import { readTlsFile } from '../errors/tls-file.ts';
+import { readBytes } from '../files/text.ts';
 import { checkCertificate } from '../pki/examine.ts';
-import { toPem } from '../pki/pem.ts';
+import { pemBlocksForEtcd, toPem } from '../pki/pem.ts';
 import { readCertificates } from '../pki/read-certificates.ts';
+import { readTlsFile } from '../pki/read-tls-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
 /**
@@ -40,8 +40,12 @@ export function digestOf({ clients, peers }: TrustedCas): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
+/** Omits the CAs that etcd skips, so that repairing the file counts as a change and restarts it. */
 async function readFingerprints(path: string): Promise<readonly string[]> {
-  return readCertificates(await readFile(path)).map(({ fingerprint }) => fingerprint);
+  const visible = pemBlocksForEtcd(await readBytes(path)).map(({ label, der }) =>
+    toPem(label, der),
+  );
+  return readCertificates(visible.join('')).map(({ fingerprint }) => fingerprint);
 }
 
 /**

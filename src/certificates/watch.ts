@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises';
 import { type Observable, ReplaySubject } from 'rxjs';
 import type { CertificateReport } from '../../machines/status-report.ts';
 import type { Clock } from '../clock/clock.ts';
@@ -6,6 +5,7 @@ import { startPolling } from '../clock/polling.ts';
 import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
+import { readPemText } from '../files/pem-file.ts';
 import type { Log } from '../log/create-log.ts';
 import { expiryOf, expiryWarning } from '../pki/expiry.ts';
 import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
@@ -231,7 +231,7 @@ function checkDelayMs(fileState: readonly FileState[]): number {
 async function read(file: WatchedFile): Promise<FileState> {
   const { path } = file;
   try {
-    return { ...file, certificates: readCertificates(await readFile(path)), problem: null };
+    return { ...file, certificates: readCertificates(await readPemText(path)), problem: null };
   } catch (cause) {
     const problem = `cannot read the certificate ${path} (${textOf(cause)})`;
     return { ...file, certificates: [], problem };

@@ -2,7 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContextOptions, type Server } from 'node:tls';
 import { textOf } from '../errors/e2d-error.ts';
-import { readTlsFile, unusableTlsFile } from '../errors/tls-file.ts';
+import { unusableTlsFile } from '../errors/tls-file.ts';
+import { binaryFormatOf, readPem } from '../files/pem-file.ts';
 
 /** Absolute paths of PEM files. */
 export interface RemoteControlFiles {
@@ -15,9 +16,9 @@ export interface RemoteControlFiles {
 /** Reads the files and checks that they match. Throws `E2D_TLS_FILE`. */
 export async function readRemoteFiles(files: RemoteControlFiles): Promise<SecureContextOptions> {
   const [ca, cert, key] = await Promise.all([
-    readTlsFile(files.caCertFile),
-    readTlsFile(files.certFile),
-    readTlsFile(files.keyFile),
+    read(files.caCertFile),
+    read(files.certFile),
+    read(files.keyFile),
   ]);
   // With a CA file that has no certificate, Node would trust all public CAs instead.
   expectCertificate(files.caCertFile, ca);
@@ -77,10 +78,18 @@ export async function reloadRenewedCertificates(
   return () => clearInterval(timer);
 }
 
+function read(path: string): Promise<Buffer> {
+  return readPem(path).catch((cause) => {
+    throw unusableTlsFile(path, textOf(cause), cause);
+  });
+}
+
 function expectCertificate(path: string, pem: Buffer): void {
   try {
-    new X509Certificate(pem);
+    new X509Certificate(pem.toString());
   } catch (cause) {
-    throw unusableTlsFile(path, 'it contains no certificate', cause);
+    const format = binaryFormatOf(pem);
+    const why = format === null ? 'it contains no certificate' : `it is ${format.name}, not PEM`;
+    throw unusableTlsFile(path, why, cause);
   }
 }

@@ -3,7 +3,8 @@ import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { deadline } from '../clock/deadline.ts';
 import { hostPort, parseAddress } from '../config/address.ts';
-import { E2dError } from '../errors/e2d-error.ts';
+import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { decodeText } from '../files/text.ts';
 import type { FindPeers } from './find-peers.ts';
 
 const timeoutMs = 30_000;
@@ -23,7 +24,7 @@ const script = `set -- "$${variable}"; unset ${variable}; eval "$1"`;
  */
 export function byCommand(command: string): FindPeers {
   return async (signal) => {
-    const lines = (await outputOf(command, signal)).split('\n');
+    const lines = linesOf(await outputOf(command, signal));
     const found: string[] = [];
     for (const [index, line] of lines.entries()) {
       const words = line.split(/[\s,]+/).filter((word) => word !== '');
@@ -33,6 +34,17 @@ export function byCommand(command: string): FindPeers {
     if (found.length > 0 || lines.every((line) => line.trim() === '')) return found;
     throw commandError('printed only host names that do not exist');
   };
+}
+
+/** Returns the lines without their comments, which start with `#`. */
+function linesOf(output: Buffer): readonly string[] {
+  try {
+    return decodeText(output)
+      .split('\n')
+      .map((line) => line.replace(/#.*/s, ''));
+  } catch (cause) {
+    throw commandError(`printed unreadable output: ${textOf(cause)}`);
+  }
 }
 
 /** A name that no longer exists is skipped. A failed lookup throws, as it may hide a peer (S1). */
@@ -50,14 +62,14 @@ async function addressesOf(word: string, line: number): Promise<readonly string[
 }
 
 /** If the command is aborted, all of its child processes are killed too. */
-function outputOf(command: string, stopSignal: AbortSignal): Promise<string> {
+function outputOf(command: string, stopSignal: AbortSignal): Promise<Buffer> {
   const signal = deadline(timeoutMs, stopSignal);
   const child = spawn('sh', ['-c', script], {
     env: { ...process.env, [variable]: command },
     stdio: ['ignore', 'pipe', 'ignore'],
     detached: true,
   });
-  return new Promise<string>((resolve, reject) => {
+  return new Promise<Buffer>((resolve, reject) => {
     const abort = (reason: string) => {
       killProcessGroup(child);
       reject(commandError(reason));
@@ -75,7 +87,7 @@ function outputOf(command: string, stopSignal: AbortSignal): Promise<string> {
     child.on('error', () => reject(commandError('cannot run because no shell could be started')));
     child.on('close', (code, exitSignal) => {
       signal.removeEventListener('abort', onTimeout);
-      if (code === 0) resolve(Buffer.concat(chunks).toString());
+      if (code === 0) resolve(Buffer.concat(chunks));
       else reject(commandError(`exited with ${exitSignal ?? code}`));
     });
   });

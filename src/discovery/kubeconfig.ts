@@ -1,8 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { decodePem, readPemText } from '../files/pem-file.ts';
+import { readText } from '../files/text.ts';
 
 /** A Kubernetes API server and the credentials for it. */
 export interface ApiServer {
@@ -15,6 +16,9 @@ export interface ApiServer {
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
+
+/** A kubeconfig with hundreds of clusters holds several certificates for each. */
+const maxKubeconfigBytes = 16 * 1024 * 1024;
 
 const optional = z.string().optional();
 
@@ -60,7 +64,7 @@ export async function readKubeconfig(
 ): Promise<ApiServer> {
   const [configuredPath] = (env['KUBECONFIG'] ?? '').split(':').filter((one) => one !== '');
   const path = configuredPath ?? join(env['HOME'] ?? '/root', '.kube/config');
-  const file = await readFile(path, 'utf8')
+  const file = await readText(path, maxKubeconfigBytes)
     .then(parseKubeconfig)
     .catch((cause) => {
       throw kubeconfigError(`the kubeconfig ${path} cannot be read (${textOf(cause)})`);
@@ -69,15 +73,17 @@ export async function readKubeconfig(
   const { cluster } = findEntry(file.clusters, context.cluster, path);
   const { user } = findEntry(file.users, context.user, path);
   const contentOf = async (data: string | undefined, name: string | undefined) => {
-    if (data !== undefined) return Buffer.from(data, 'base64').toString();
-    return name === undefined ? undefined : readFile(resolve(dirname(path), name), 'utf8');
+    if (data !== undefined) return decodePem(Buffer.from(data, 'base64')).toString();
+    return name === undefined ? undefined : readPemText(resolve(dirname(path), name));
   };
+  const readToken = async (name: string | undefined) =>
+    name === undefined ? undefined : readText(resolve(dirname(path), name));
   const [ca, cert, key, token] = await Promise.all([
     contentOf(cluster['certificate-authority-data'], cluster['certificate-authority']),
     contentOf(user['client-certificate-data'], user['client-certificate']),
     contentOf(user['client-key-data'], user['client-key']),
     // As in kubectl, the file wins over `token` whenever it can be read.
-    contentOf(undefined, user.tokenFile).catch((error: unknown) => {
+    readToken(user.tokenFile).catch((error: unknown) => {
       if (user.token === undefined) throw error;
       return undefined;
     }),

@@ -13,11 +13,11 @@ import { logAuthRejections } from '../certificates/user-registration.ts';
 import { CertificateWatch } from '../certificates/watch.ts';
 import { systemClock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool, type EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { Log } from '../log/create-log.ts';
 import { localDialOverrides } from '../member/local-dial-overrides.ts';
 import { ownVoter } from '../member/own-voter.ts';
+import { readTlsFile } from '../pki/read-tls-file.ts';
 
 export interface ConnectionParts {
   readonly log: Log;

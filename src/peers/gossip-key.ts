@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
-import { open, readFile } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { keyFromCaKey } from '../backup/formats/snapshot-key.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { decodeText, readBytes } from '../files/text.ts';
 
 const idLabel = 'e2d gossip key\0';
 const keySizes: ReadonlySet<number> = new Set([16, 24, 32]);
@@ -33,7 +34,7 @@ export class GossipKey {
  */
 export async function gossipKeyOfCa(caKeyFile: string): Promise<GossipKey> {
   try {
-    return new GossipKey(keyFromCaKey(await readFile(caKeyFile)).bytes);
+    return new GossipKey(keyFromCaKey(await readBytes(caKeyFile)).bytes);
   } catch (cause) {
     const why =
       cause instanceof E2dError
@@ -59,11 +60,44 @@ export interface GossipKeyFile {
  * other users can access it.
  */
 export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
-  const { text, mode } = await readPrivate(path);
-  const keys = parseGossipKeys(text, path);
-  const warnings =
+  const { bytes, mode } = await readPrivate(path);
+  const { keys, warnings } = keysIn(bytes, path);
+  const ofMode =
     (mode & readableByGroup) === 0 ? [] : [`The gossip key file ${path} is group-readable.`];
-  return { keys, warnings };
+  return { keys, warnings: [...warnings, ...ofMode] };
+}
+
+/**
+ * Older versions of e2d do not decode the file, and end lines only at LF. If the file is valid when
+ * read like that, those keys win, because peers with such a version use them.
+ */
+function keysIn(bytes: Buffer, path: string): GossipKeyFile {
+  const plain = keysOrNull(() => parseGossipKeys(bytes.toString('latin1'), path));
+  const decode = () => parseGossipKeys(decodeKeyFile(bytes, path), path);
+  if (plain === null) return { keys: decode(), warnings: [] };
+  const idsOf = (keys: readonly GossipKey[]) => keys.map(({ id }) => id).join();
+  if (idsOf(keysOrNull(decode) ?? plain) === idsOf(plain)) return { keys: plain, warnings: [] };
+  const warning =
+    `A key in the gossip key file ${path} is ignored, because the comment before it ends with ` +
+    'CR instead of LF. Save the file with LF line endings.';
+  return { keys: plain, warnings: [warning] };
+}
+
+function keysOrNull(parse: () => readonly GossipKey[]): readonly GossipKey[] | null {
+  try {
+    return parse();
+  } catch (error) {
+    if (error instanceof E2dError) return null;
+    throw error;
+  }
+}
+
+function decodeKeyFile(bytes: Buffer, path: string): string {
+  try {
+    return decodeText(bytes);
+  } catch (cause) {
+    throw gossipKeyError(`Cannot read the gossip key file ${path}: ${textOf(cause)}.`, cause);
+  }
 }
 
 /**
@@ -107,14 +141,13 @@ function decodeKey(text: string): Buffer | null {
   return isCanonical && keySizes.has(bytes.length) ? bytes : null;
 }
 
-async function readPrivate(path: string): Promise<{ text: string; mode: number }> {
-  let found: { readonly text: string; readonly mode: number };
+async function readPrivate(path: string): Promise<{ bytes: Buffer; mode: number }> {
+  let found: { readonly bytes: Buffer; readonly mode: number };
   try {
     const file = await open(path, 'r');
     try {
       const { mode } = await file.stat();
-      const { buffer, bytesRead } = await file.read(Buffer.alloc(maxFileBytes + 1));
-      found = { text: buffer.toString('latin1', 0, bytesRead), mode };
+      found = { bytes: await readBytes(file, maxFileBytes), mode };
     } finally {
       await file.close();
     }
@@ -132,9 +165,6 @@ async function readPrivate(path: string): Promise<{ text: string; mode: number }
           'Set its mode to 0600 or 0400. In Kubernetes, set defaultMode: 0400 (0440 also works).',
       },
     );
-  }
-  if (found.text.length > maxFileBytes) {
-    throw gossipKeyError(`The gossip key file ${path} is longer than ${maxFileBytes} bytes.`);
   }
   return found;
 }

@@ -1,18 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import {
-  chown,
-  lstat,
-  mkdir,
-  open,
-  readdir,
-  readFile,
-  realpath,
-  rename,
-  rm,
-  stat,
-} from 'node:fs/promises';
+import { chown, lstat, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { readPemText } from '../files/pem-file.ts';
 import { syncDirectory } from '../files/sync-directory.ts';
 import type { KeyPair } from './authority.ts';
 import { pkiError } from './failure.ts';
@@ -119,7 +109,7 @@ async function prepare({ path, content, kind }: NewFile): Promise<Prepared> {
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => null);
   if (previous !== null && kind === 'certificate' && !containsKey(content)) {
-    if (containsKey(await readFile(target, 'utf8')))
+    if (containsKey(await readPemText(target)))
       throw new Error(`${path} also contains a private key, which would be overwritten`);
   }
   const directory = dirname(target);

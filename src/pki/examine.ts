@@ -2,6 +2,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { isIP } from 'node:net';
 import { shellQuote } from '../../machines/shell-quote.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { binaryFormatOf } from '../files/pem-file.ts';
 import { type Certificate, readCertificates } from './read-certificates.ts';
 
 /** A file's path as the user gave it, and its content. */
@@ -29,6 +30,9 @@ export type CertificateProblemCode =
   | 'no-certificate'
   | 'unreadable-certificate'
   | 'unreadable-key'
+  | 'unreadable-by-etcd'
+  | 'skipped-by-etcd'
+  | 'wrong-order'
   | 'key-mismatch'
   | 'weak-key'
   | 'unknown-authority'
@@ -65,6 +69,8 @@ export function checkCertificate(request: CertificateCheck): readonly Certificat
   if (!Array.isArray(chain)) return [chain];
   const [leaf] = chain;
   if (leaf === undefined) return [noCertificate(certificate)];
+  const position = leafPosition(chain, request.key);
+  if (position > 0) return [wrongOrder(certificate, position)];
   return [
     ...keyProblems(leaf, request),
     ...validityProblems(leaf, request),
@@ -118,7 +124,34 @@ function read(file: PemFile): Certificate[] | CertificateProblem {
   }
 }
 
+/** The key identifies the leaf. Without one, it is the first certificate that is not a CA. */
+function leafPosition(chain: readonly Certificate[], keyFile: PemFile | undefined): number {
+  if (chain.length === 1) return 0;
+  const key = keyFile && readKey(keyFile);
+  return chain.findIndex(({ x509, usages }) =>
+    key === undefined || 'code' in key ? !usages.ca : x509.checkPrivateKey(key),
+  );
+}
+
+function wrongOrder(file: PemFile, position: number): CertificateProblem {
+  return certificateProblem('wrong-order', file, {
+    sentence:
+      `The certificates in ${file.path} are in the wrong order: the leaf is certificate ` +
+      `${position + 1}, but it must come first.`,
+    remedy: 'Move it to the top of the file, before the CAs that signed it.',
+  });
+}
+
+function notPem(code: CertificateProblemCode, file: PemFile): CertificateProblem | null {
+  const format = binaryFormatOf(file.pem);
+  if (format === null) return null;
+  const sentence = `The file ${file.path} is ${format.name}, not PEM.`;
+  return certificateProblem(code, file, { sentence, remedy: format.remedy });
+}
+
 function noCertificate(file: PemFile): CertificateProblem {
+  const binary = notPem('no-certificate', file);
+  if (binary !== null) return binary;
   return certificateProblem('no-certificate', file, {
     sentence: `The file ${file.path} contains no certificate.`,
     remedy: 'Use a file with PEM-encoded X.509 certificates.',
@@ -164,7 +197,10 @@ function readKey(file: PemFile): KeyObject | CertificateProblem {
     ? `The private key ${file.path} is password-protected, which etcd does not support.`
     : `The file ${file.path} contains no readable private key.`;
   const remedy = 'Use a PEM-encoded private key without a password.';
-  return certificateProblem('unreadable-key', file, { sentence, remedy });
+  return (
+    notPem('unreadable-key', file) ??
+    certificateProblem('unreadable-key', file, { sentence, remedy })
+  );
 }
 
 function validityProblems(

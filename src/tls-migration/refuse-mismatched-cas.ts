@@ -2,12 +2,12 @@ import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { endpointTls } from '../certificates/tls.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { readTlsFile } from '../errors/tls-file.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { RotationReport } from '../etcd/pki/rotation.ts';
 import { readRotationRegister } from '../etcd/pki/rotation-register.ts';
 import { chainsTo } from '../pki/examine.ts';
 import { readCertificates } from '../pki/read-certificates.ts';
+import { readTlsFile } from '../pki/read-tls-file.ts';
 
 const timeoutMs = 2_000;
 

@@ -1,6 +1,8 @@
 import { createHash, createPrivateKey, type KeyObject } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { decodePem } from '../../files/pem-file.ts';
+import { decodeText, UnreadableText } from '../../files/text.ts';
 
 const keyBytes = 32;
 /** The maximum size of a key file: enough for any encoding of 32 bytes, plus whitespace. */
@@ -46,6 +48,8 @@ function canonicalDer(bytes: Buffer): Buffer {
     { key: bytes, format: 'der', type: 'pkcs1' },
     { key: bytes, format: 'der', type: 'sec1' },
     { key: bytes, format: 'der', type: 'pkcs8' },
+    // Decoding comes last, so that it never changes the key of a file that works without it.
+    { key: decodePem(bytes), format: 'pem' },
   ] as const;
   for (const input of formats) {
     try {
@@ -74,16 +78,30 @@ function sec1WithPublicKey(key: KeyObject): Buffer {
  */
 export async function keyFromFile(path: string): Promise<SnapshotKey> {
   const content = await readStart(path);
-  const bytes = content.length === keyBytes ? content : decodeText(content.toString('latin1'));
+  const bytes = content.length === keyBytes ? content : keyInText(content);
   if (bytes !== null) return new SnapshotKey(bytes);
   const size = content.length > maxKeyFileBytes ? `more than ${maxKeyFileBytes}` : content.length;
+  const hasLineBreak = /^\r?\n$/.test(content.toString('latin1', keyBytes));
+  const hint = hasLineBreak ? ' A raw key must not be followed by a line break.' : '';
   throw invalidKeyError(
     `The key file ${path} is invalid (${size} bytes). It must contain a 32-byte key: raw, ` +
-      'hexadecimal or base64.',
+      `hexadecimal or base64.${hint}`,
   );
 }
 
-function decodeText(content: string): Buffer | null {
+/** Latin-1 comes first, so that a file that any version of e2d accepted gives the same key. */
+function keyInText(content: Buffer): Buffer | null {
+  const plain = parseKey(content.toString('latin1'));
+  if (plain !== null || content.length > maxKeyFileBytes) return plain;
+  try {
+    return parseKey(decodeText(content));
+  } catch (error) {
+    if (error instanceof UnreadableText) return null;
+    throw error;
+  }
+}
+
+function parseKey(content: string): Buffer | null {
   const text = content.trim();
   if (/^[0-9a-fA-F]{64}$/.test(text)) return Buffer.from(text, 'hex');
   if (/^[A-Za-z0-9+/]{43}=?$/.test(text)) return Buffer.from(text, 'base64');

@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../config/node-config.ts';
+import { readBytes } from '../../files/text.ts';
 import { Catalogue, type VerifyStoreIdentity } from '../catalogue/read-catalogue.ts';
 import { keyFromCaKey, keyFromFile, type SnapshotKey } from '../formats/snapshot-key.ts';
 import type { OpenStore } from '../store/object-store.ts';
@@ -50,11 +50,11 @@ export async function readKeys(files: readonly SnapshotKeyFile[]): Promise<reado
 }
 
 async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
-  if (kind === 'ca-key') return keyFromCaKey(await readFile(path));
+  if (kind === 'ca-key') return keyFromCaKey(await readBytes(path));
   if (kind === 'key-file') return keyFromFile(path);
   return keyFromFile(path).catch(async (error) => {
     try {
-      return keyFromCaKey(await readFile(path));
+      return keyFromCaKey(await readBytes(path));
     } catch {
       // The first error names the file, and its remedy covers both forms.
       throw error;

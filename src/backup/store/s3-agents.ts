@@ -3,6 +3,7 @@ import type { AgentOptions } from 'node:https';
 import { rootCertificates } from 'node:tls';
 import { textOf } from '../../errors/e2d-error.ts';
 import { unusableTlsFile } from '../../errors/tls-file.ts';
+import { decodePem } from '../../files/pem-file.ts';
 import { readFile } from './limited-files.ts';
 import type { S3Settings } from './store-settings.ts';
 
@@ -24,7 +25,7 @@ export async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agen
 
 async function readCaCertificates(path: string): Promise<string[]> {
   try {
-    return [...rootCertificates, await readFile(path, 'utf8')];
+    return [...rootCertificates, decodePem(await readFile(path)).toString()];
   } catch (cause) {
     throw unusableTlsFile(path, textOf(cause), cause);
   }

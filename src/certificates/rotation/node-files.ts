@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import type { KeyPairFiles, NodeConfig } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
+import { readPemText } from '../../files/pem-file.ts';
 import { type NewFile, writeFiles } from '../../pki/certificate-files.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { NodeFacts } from './read-progress.ts';
@@ -34,7 +34,7 @@ export interface FileAccess {
 }
 
 export const disk: FileAccess = {
-  read: (path) => readFile(path, 'utf8'),
+  read: readPemText,
   replace: writeFiles,
 };
 

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { shellWords } from '../../../machines/shell-quote.ts';
 import { readCommandLine } from '../../etcd/process/proc.ts';
+import { readText } from '../../files/text.ts';
 import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
 import { refused } from './node-options.ts';
 
@@ -54,7 +55,7 @@ async function findManifest(dataDir: string): Promise<string | null> {
   const names = await readdir(manifestDirectory).catch(() => []);
   for (const name of names.filter((one) => !one.startsWith('.'))) {
     const path = join(manifestDirectory, name);
-    const text = await readFile(path, 'utf8').catch(() => '');
+    const text = await readText(path).catch(() => '');
     const isEtcd = /\betcd\b/.test(text) && !/\bkube-apiserver\b/.test(text);
     if (isEtcd && text.split(/[\s"'=,]+/).includes(dataDir)) return path;
   }
@@ -90,7 +91,7 @@ async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly s
   const filePattern =
     /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
   const paths = [...own.matchAll(filePattern)].map(([, variables, file = '']) => variables ?? file);
-  const files = paths.map((path) => readFile(path, 'utf8').catch(() => ''));
+  const files = paths.map((path) => readText(path).catch(() => ''));
   const texts = [own, ...(await Promise.all(files))];
   return texts.flatMap((text) => text.split(/[\s"'=,;]+/)).map((word) => word.replace(/\/$/, ''));
 }

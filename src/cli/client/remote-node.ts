@@ -7,7 +7,7 @@ import { address, file } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
-import { readTlsFile } from '../../errors/tls-file.ts';
+import { readTlsFile } from '../../pki/read-tls-file.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
 

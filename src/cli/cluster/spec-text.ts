@@ -74,7 +74,7 @@ function parseFlags(section: YamlEntry, before: ClusterSpec['etcd'], report: Rep
   return Object.fromEntries(flags);
 }
 
-/** `8e9` and `010` are decimal numbers in YAML. etcd would reject one and read the other as octal. */
+/** `8e9` and `010` are decimal in YAML. etcd would reject one and read the other as octal. */
 function asDecimal(value: string): string {
   return /^(\d+(\.\d+)?e\+?\d+|0\d+)$/i.test(value) ? String(Number(value)) : value;
 }

@@ -11,7 +11,7 @@ import { defaultCommonNames } from '../../pki/profiles.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
-import { readText } from '../pki/session.ts';
+import { readPemFile } from '../pki/session.ts';
 
 export interface UserCertificate extends IssuedPair {
   /** The CA certificates with which the user can verify the servers. */
@@ -33,8 +33,8 @@ export async function issueFor(
     const problems = [`Issuing certificates requires a CA. Pass ${missing.join(' and ')}.`];
     throw badConfig({ problems, warnings: [] }, help);
   }
-  const caCertificate = await readText(resolve(environment.cwd, caCert));
-  const key = await readText(resolve(environment.cwd, caKey));
+  const caCertificate = await readPemFile(resolve(environment.cwd, caCert));
+  const key = await readPemFile(resolve(environment.cwd, caKey));
   const signingCa = openAuthority({ certificate: caCertificate, key });
   const now = systemClock.wallTime();
   const wanted = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;

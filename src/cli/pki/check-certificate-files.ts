@@ -1,13 +1,15 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { textOf } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
 import { openAuthority } from '../../pki/authority.ts';
+import { checkEtcdCanRead } from '../../pki/etcd-compatibility.ts';
 import { checkCaBundle, checkCertificate, type PemFile, type Purpose } from '../../pki/examine.ts';
 import { toPem } from '../../pki/pem.ts';
 import { type Profile, profiles } from '../../pki/profiles.ts';
 import { type Certificate, readCertificates } from '../../pki/read-certificates.ts';
-import { findKeyFileFor, readText } from './session.ts';
+import { findKeyFileFor, readPemFile } from './session.ts';
 
 /** A file, its certificates, and its problems as full sentences. */
 export interface CheckedCertificateFile {
@@ -36,8 +38,10 @@ const purposesOf: Readonly<Record<Profile, readonly Purpose[]>> = {
 export async function certificateFilesIn(dir: string): Promise<readonly string[]> {
   const names = (await readdir(dir)).filter((name) => /\.(crt|cert|pem)$/.test(name)).sort();
   const paths = names.map((name) => join(dir, name));
-  const texts = await Promise.all(paths.map((path) => readText(path).catch(() => '')));
-  return paths.filter((_, at) => texts[at]?.includes('-----BEGIN CERTIFICATE-----'));
+  const contents = await Promise.all(paths.map((path) => readPem(path).catch(() => '')));
+  const isListed = (content: Buffer | string = '') =>
+    content.includes('-----BEGIN CERTIFICATE-----') || binaryFormatOf(content) !== null;
+  return paths.filter((_, at) => isListed(contents[at]));
 }
 
 /** Reads and checks one certificate file, together with its key if that is next to it. */
@@ -47,16 +51,21 @@ export async function checkCertificateFile(
 ): Promise<CheckedCertificateFile> {
   const file = resolve(given);
   try {
-    const pem = await readText(file);
+    const pem = await readPemFile(file);
     const certificates = readCertificates(pem);
     const keyFile = options.keyFile ?? (await findKeyFileFor(file));
-    const key = keyFile === undefined ? undefined : { path: keyFile, pem: await readText(keyFile) };
+    const key =
+      keyFile === undefined ? undefined : { path: keyFile, pem: await readPemFile(keyFile) };
     const isCa = certificates.length > 0 && certificates.every(({ usages }) => usages.ca);
     const findProblems = isCa ? caProblems : leafProblems;
     const problems = findProblems({ path: file, pem }, { certificates, key, ...options });
     const permissionProblems = keyFile === undefined ? [] : await accessProblems(keyFile);
-    return { file, certificates, problems: [...problems, ...permissionProblems] };
+    const ofEtcd = options.profile === 'client' ? [] : await etcdProblems(file, keyFile, isCa);
+    return { file, certificates, problems: [...problems, ...ofEtcd, ...permissionProblems] };
   } catch (error) {
+    if (error instanceof E2dError && error.code === 'E2D_PKI_FILE') {
+      return { file, certificates: [], problems: [`${error.message} ${error.remedy}`] };
+    }
     return { file, certificates: [], problems: [`${file}: ${textOf(error)}`] };
   }
 }
@@ -92,6 +101,15 @@ function caProblems(file: PemFile, { certificates, key, now }: CheckContext): st
   } catch (error) {
     return [...messages, `${key.path}: ${textOf(error)}`];
   }
+}
+
+/** etcd never reads the key of a CA. */
+async function etcdProblems(file: string, keyFile: string | undefined, isCa: boolean) {
+  const found = [
+    ...(await checkEtcdCanRead(file, isCa ? 'ca' : 'certificate')),
+    ...(isCa || keyFile === undefined ? [] : await checkEtcdCanRead(keyFile, 'key')),
+  ];
+  return found.map(({ sentence, remedy }) => `${sentence} ${remedy}`);
 }
 
 async function accessProblems(keyFile: string): Promise<readonly string[]> {

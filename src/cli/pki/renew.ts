@@ -10,7 +10,13 @@ import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
-import { findKeyFileFor, loadCa, pairIn, readText, reportWrittenCertificates } from './session.ts';
+import {
+  findKeyFileFor,
+  loadCa,
+  pairIn,
+  readPemFile,
+  reportWrittenCertificates,
+} from './session.ts';
 
 /** A certificate and key to renew, and the certificate of the CA that signs it. */
 interface SignedFiles extends PairFiles {
@@ -35,8 +41,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const renewed: (PairFiles & IssuedPair)[] = [];
   for (const { authority, ...pair } of signable) {
     const { certFile: path, keyFile } = pair;
-    const old = await readText(path);
-    const key = shared.has(keyFile) ? await readText(keyFile) : undefined;
+    const old = await readPemFile(path);
+    const key = shared.has(keyFile) ? await readPemFile(keyFile) : undefined;
     renewed.push({ ...pair, ...(await renew(authority, old, { ...options, path, key })) });
   }
   await writeFiles(renewed.flatMap((one) => filesOf(one, one)));

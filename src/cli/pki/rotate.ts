@@ -25,7 +25,7 @@ import { inSession, type Session } from '../session.ts';
 import { rotationJson, rotationLines } from './render-rotation.ts';
 import { RotationProgress } from './rotation-progress.ts';
 import { RotationEtcd, type RotationRead } from './rotation-session.ts';
-import { readText, textFlag } from './session.ts';
+import { readPemFile, textFlag } from './session.ts';
 
 const pollIntervalMs = 1_000;
 
@@ -191,8 +191,8 @@ async function loadNewCa(
   const certFile = textFlag('new-ca-cert', invocation);
   const keyFile = textFlag('new-ca-key', invocation);
   if (certFile === undefined || keyFile === undefined || isOn('abort', invocation)) return null;
-  const certificate = await readText(resolve(environment.cwd, certFile));
-  const key = await readText(resolve(environment.cwd, keyFile));
+  const certificate = await readPemFile(resolve(environment.cwd, certFile));
+  const key = await readPemFile(resolve(environment.cwd, keyFile));
   return openAuthority({ certificate, key });
 }
 
@@ -210,12 +210,14 @@ async function loadOldCa(
   if (keyFile === null) throw missingOldKeyError();
   const named = textFlag('old-ca-cert', invocation);
   const path = named === undefined ? tls?.caCertFile : resolve(environment.cwd, named);
-  const pem = path === undefined ? '' : await readText(path);
-  const own = await readText(resolve(environment.cwd, textFlag('new-ca-cert', invocation) ?? ''));
+  const pem = path === undefined ? '' : await readPemFile(path);
+  const own = await readPemFile(
+    resolve(environment.cwd, textFlag('new-ca-cert', invocation) ?? ''),
+  );
   const isNew = new Set(readCertificates(own).map(({ fingerprint }) => fingerprint));
   const others = readCertificates(pem).filter(({ fingerprint }) => !isNew.has(fingerprint));
   const certificate = others.map(({ x509 }) => x509.toString()).join('');
-  return { certificate, key: await readText(keyFile) };
+  return { certificate, key: await readPemFile(keyFile) };
 }
 
 function missingOldKeyError(): E2dError {

@@ -1,7 +1,7 @@
-import { open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { textOf } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
+import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
 import { type Authority, type IssueOptions, openAuthority } from '../../pki/authority.ts';
 import {
   checkOutputPaths,
@@ -15,8 +15,6 @@ import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { isOn, ownFlag } from '../own-flags.ts';
 
-/** The file size limit in bytes, far above that of any certificate chain. */
-const maxFileBytes = 1024 * 1024;
 const expiryWarningMs = 365 * 86_400_000;
 
 export interface CaFiles {
@@ -37,24 +35,21 @@ export function caFiles(invocation: Invocation): CaFiles {
 
 /** Rejects with `E2D_PKI_FILE` or `E2D_PKI_AUTHORITY`. */
 export async function loadCa({ caCertFile, caKeyFile }: CaFiles): Promise<Authority> {
-  const [certificate, key] = [await readText(caCertFile), await readText(caKeyFile)];
+  const [certificate, key] = [await readPemFile(caCertFile), await readPemFile(caKeyFile)];
   return openAuthority({ certificate, key });
 }
 
 /** Rejects with `E2D_PKI_FILE`. */
-export async function readText(path: string): Promise<string> {
-  try {
-    const file = await open(path, 'r');
-    try {
-      const { bytesRead, buffer } = await file.read(Buffer.alloc(maxFileBytes + 1));
-      if (bytesRead <= maxFileBytes) return buffer.toString('utf8', 0, bytesRead);
-    } finally {
-      await file.close();
-    }
-  } catch (cause) {
+export async function readPemFile(path: string): Promise<string> {
+  const pem = await readPem(path).catch((cause) => {
     throw pkiError('E2D_PKI_FILE', `Cannot read ${path}: ${textOf(cause)}.`, cause);
-  }
-  throw pkiError('E2D_PKI_FILE', `${path} is too large to be a certificate or key file.`);
+  });
+  const format = binaryFormatOf(pem);
+  if (format === null) return pem.toString();
+  throw new E2dError(`The file ${path} is ${format.name}, not PEM.`, {
+    code: 'E2D_PKI_FILE',
+    remedy: format.remedy,
+  });
 }
 
 export function textFlag(name: string, invocation: Invocation): string | undefined {

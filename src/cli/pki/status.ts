@@ -12,7 +12,7 @@ import {
 } from './check-certificate-files.ts';
 import { certificatesAsJson, renderCertificates } from './render-status.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
-import { readText } from './session.ts';
+import { readPemFile } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal, args } = invocation;
@@ -73,7 +73,7 @@ async function checkFiles(
 }
 
 async function readCaFile(path: string): Promise<PemFile> {
-  return { path, pem: await readText(path) };
+  return { path, pem: await readPemFile(path) };
 }
 
 async function requireCertificateFiles(dir: string): Promise<readonly string[]> {

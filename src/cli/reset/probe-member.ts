@@ -7,7 +7,7 @@ import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readTlsFile } from '../../errors/tls-file.ts';
+import { readTlsFile } from '../../pki/read-tls-file.ts';
 
 const timeoutMs = 5_000;
 const maxReplyCharacters = 1_000_000;

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { z } from 'zod';
+import { readText } from '../../files/text.ts';
 import { parseExtraArguments } from '../flags/extra-arguments.ts';
 import { readCommandLine, readProcessLink } from './proc.ts';
 
@@ -27,7 +28,7 @@ async function readFlagsFile(pid: number, file: string): Promise<StartedFlags> {
   const { parse } = await import('yaml');
   // Resolve the path in the process's own root, because it may run in a container.
   const path = resolve((await readProcessLink(pid, 'cwd')) ?? '/', file);
-  return flagsInFile(parse(await readFile(`/proc/${pid}/root${path}`, 'utf8')));
+  return flagsInFile(parse(await readText(`/proc/${pid}/root${path}`)));
 }
 
 /** Returns the flags from a command line, with `ETCD_*` variables as the fallback. */

@@ -122,14 +122,15 @@ users: [{ name: u, user: { token: a-token } }]
 
 test.for([
   { file: 'a-token\n', token: 'expired' },
+  { file: '\uFEFFa-token\r\n', token: 'expired' },
   { file: '', token: 'a-token' },
   { file: null, token: 'a-token' },
 ])('a readable tokenFile wins over token in a kubeconfig: %j', async ({ file, token }) => {
   const port = await serve({
     '/api/v1/namespaces/default/pods?labelSelector=app=etcd': [{ status: { podIP: '10.3.0.2' } }],
   });
-  if (file !== null) writeFileSync(join(directory, 'token'), file);
-  writeFileSync(join(directory, 'ca.crt'), ca.certificate);
+  if (file !== null) writeFileSync(join(directory, 'token'), file, 'utf16le');
+  writeFileSync(join(directory, 'ca.crt'), ca.certificate, 'utf16le');
   const KUBECONFIG = join(directory, 'config');
   writeFileSync(
     KUBECONFIG,

@@ -1,11 +1,17 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkTls } from '../../../src/certificates/check-tls.ts';
+import { endpointTls } from '../../../src/certificates/tls.ts';
+import { readTrustedCas } from '../../../src/certificates/trusted-cas.ts';
 import type { KeyPairFiles, NodeConfig } from '../../../src/config/node-config.ts';
+import { textOf } from '../../../src/errors/e2d-error.ts';
 import type { Log } from '../../../src/log/create-log.ts';
 import { CertificateAuthority, type LeafOptions } from '../../support/certificates.ts';
+import { pemForms } from '../../support/pem-forms.ts';
+import { savedForms } from '../../support/saved-text.ts';
 import { load } from '../config/machine.ts';
 
 const host = '10.0.0.5';
@@ -36,7 +42,7 @@ async function nodeWith(client?: LeafOptions) {
   };
   const caKeyFile = await file('ca.key', ca.key);
   const plain = await load({ flags: { 'data-dir': join(directory, 'data'), host } });
-  return { config: { ...plain, tls }, caKeyFile };
+  return { config: { ...plain, tls }, caKeyFile, ca };
 }
 
 async function writeEtcdData({ dataDir }: NodeConfig): Promise<void> {
@@ -64,4 +70,79 @@ test('a wrong clock at startup is reported as an out-of-date certificate, even w
   const { config, caKeyFile } = await nodeWith();
   const refused = errorsOf({ ...config, caKeyFile }, new Date('2001-01-01'));
   await expect(refused).rejects.toMatchObject({ code: 'E2D_TLS_OUT_OF_DATE' });
+});
+
+async function resave(path: string, save: (pem: string) => Buffer | string): Promise<void> {
+  await writeFile(path, save(await readFile(path, 'utf8')));
+}
+
+const withBom = (pem: string) => `\uFEFF${pem}`;
+
+test.each(Object.entries(pemForms))(
+  'a file of etcd with %s works, or is refused with the cause',
+  async (_, { save, cause }) => {
+    const { config } = await nodeWith();
+    await writeEtcdData(config);
+    const { caCertFile, server, peer } = config.tls;
+    for (const path of [caCertFile, server.certFile, peer.keyFile]) await resave(path, save);
+    const outcome = await errorsOf(config).catch((error: unknown) => error);
+    if (cause === null) return expect(outcome).toEqual([]);
+    expect(outcome).toMatchObject({ code: 'E2D_TLS_REFUSED' });
+    for (const path of [caCertFile, server.certFile, peer.keyFile]) {
+      expect(textOf(outcome)).toMatch(new RegExp(`etcd cannot read ${path}, because .*${cause}`));
+    }
+  },
+);
+
+test.each(Object.entries(savedForms))("e2d's own certificate may be in %s", async (_, save) => {
+  const { config } = await nodeWith();
+  const clean = await endpointTls(config.tls);
+  for (const path of Object.values(config.tls.client)) await resave(path, save);
+  expect(await errorsOf(config)).toEqual([]);
+  expect(await endpointTls(config.tls)).toEqual(clean);
+});
+
+test('a CA that etcd skips stops a new node, but not a member with data', async () => {
+  const { config } = await nodeWith();
+  const { caCertFile } = config.tls;
+  const before = await readTrustedCas(config.tls);
+  await resave(caCertFile, (pem) => pem + withBom(new CertificateAuthority('other').certificate));
+  const problem = `etcd cannot read certificate 2 in ${caCertFile}, because the file has a byte`;
+  await expect(errorsOf(config)).rejects.toThrow(problem);
+  await writeEtcdData(config);
+  expect(await errorsOf(config)).toEqual([expect.stringContaining(problem)]);
+  expect(await readTrustedCas(config.tls)).toEqual(before);
+});
+
+test('a member with data starts with a CA file that its etcd never needs', async () => {
+  const { config } = await nodeWith();
+  await writeEtcdData(config);
+  await resave(config.tls.caCertFile, withBom);
+  const open = { ...config, tls: { ...config.tls, clientCertAuth: false } };
+  expect(await errorsOf(open)).toEqual([expect.stringContaining('byte order mark')]);
+  await expect(errorsOf({ ...open, requiredSize: 3 })).rejects.toThrow('byte order mark');
+});
+
+test('a chain in the wrong order is the only problem reported', async () => {
+  const { config, ca } = await nodeWith();
+  const { certFile } = config.tls.server;
+  await resave(certFile, (pem) => ca.certificate + pem);
+  await expect(errorsOf(config)).rejects.toMatchObject({
+    message:
+      `The certificates in ${certFile} are in the wrong order: ` +
+      'the leaf is certificate 2, but it must come first.',
+  });
+});
+
+test('DER files are named as such, with the command that converts them', async () => {
+  const { config } = await nodeWith();
+  const { server, peer } = config.tls;
+  await resave(server.certFile, (pem) => new X509Certificate(pem).raw);
+  await resave(peer.keyFile, (pem) =>
+    createPrivateKey(pem).export({ type: 'sec1', format: 'der' }),
+  );
+  await expect(errorsOf(config)).rejects.toMatchObject({
+    message: expect.stringMatching(/crt is a certificate in DER.*\n.*peer is a private key in DER/),
+    remedy: expect.stringMatching(/openssl x509 -inform der.*openssl pkey -inform der/),
+  });
 });

@@ -390,6 +390,42 @@ describe('e2d pki status', () => {
     expect(out).toContain('The CA key does not match the CA certificate.');
   });
 
+  test('names a file that etcd cannot read, which pki renew repairs', async () => {
+    await init();
+    await gencerts();
+    const resave = async (name: string, encoding: BufferEncoding) =>
+      writeFile(at(name), `\uFEFF${await readFile(at(name), 'utf8')}`, encoding);
+    await resave('ca.key', 'utf16le');
+    await resave('server.crt', 'utf8');
+    await resave('peer.key', 'utf16le');
+    const { exit, out } = await pki('status', '--dir', dir);
+    expect(exit).toBe(1);
+    expect(out).toContain(
+      `cannot read ${at('server.crt')}, because the file has a byte order mark`,
+    );
+    expect(out).toContain(`cannot read ${at('peer.key')}, because the file is encoded as UTF-16`);
+    await runOk('renew', ...caFlags(), '--dir', dir);
+    await runOk('status', '--dir', dir);
+  });
+
+  test('names a DER certificate and a chain in the wrong order', async () => {
+    await init();
+    await gencerts();
+    const [ca, server] = [await read('ca.crt'), await read('server.crt')];
+    await writeFile(at('peer.crt'), (await read('peer.crt')).x509.raw);
+    await writeFile(at('server.crt'), `${ca.x509}${server.x509}`);
+    const { out } = await pki(
+      'status',
+      '--ca-cert',
+      at('ca.crt'),
+      at('peer.crt'),
+      at('server.crt'),
+    );
+    expect(out).toMatch(/peer\.crt is a certificate in DER format, not PEM\. Convert it with/);
+    expect(out).toContain('server.crt are in the wrong order');
+    expect((await pki('status', '--dir', dir)).out).toContain('DER format');
+  });
+
   test('warns about what it cannot check, and about what expires soon', async () => {
     await init('--lifetime', '10d');
     const soon = await pki('status', '--dir', dir);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { byCommand } from '../../../src/discovery/command.ts';
 import { isRunning } from '../../../src/playground/processes.ts';
+import { savedForms } from '../../support/saved-text.ts';
 
 const bounds = () => AbortSignal.timeout(120_000);
 
@@ -16,6 +17,14 @@ test('S20: the command is not in the process arguments, which every user can rea
 
 test('resolves names, and an unknown name does not hide the others', async () => {
   expect(await byCommand('echo localhost:7981 gone.invalid')(bounds())).toContain('127.0.0.1:7981');
+});
+
+test.each(Object.entries(savedForms))('reads a peer list with comments in %s', async (_, save) => {
+  const list = save(
+    '# rack 1, Zürich\n10.0.0.1 # was 10.0.0.9\n\n#10.0.0.8\n10.0.0.2:7981,10.0.0.3',
+  );
+  const found = await byCommand(`echo ${list.toString('base64')} | base64 -d`)(bounds());
+  expect(found).toEqual(['10.0.0.1', '10.0.0.2:7981', '10.0.0.3']);
 });
 
 test('aborting a command also kills its child processes', async () => {

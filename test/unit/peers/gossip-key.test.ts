@@ -11,6 +11,7 @@ import {
   parseGossipKeys,
   readGossipKeyFile,
 } from '../../../src/peers/gossip-key.ts';
+import { savedForms } from '../../support/saved-text.ts';
 
 let directory = '';
 
@@ -91,6 +92,27 @@ describe('a key file', () => {
       code: 'E2D_GOSSIP_KEY',
       message: expect.stringContaining(`has mode 0${mode.toString(8)}`),
     });
+  });
+
+  const other = Buffer.alloc(16, 7);
+  const [hex, base64] = [bytes.toString('hex'), other.toString('base64')];
+
+  test.each(Object.entries(savedForms))('may be saved as %s', async (_, save) => {
+    const { keys, warnings } = await readGossipKeyFile(
+      await file(save(`# keys\n${hex}\n${base64} # old\n`)),
+    );
+    expect([keys.map((key) => key.bytes), warnings]).toEqual([[bytes, other], []]);
+  });
+
+  test.each([
+    ['no-break spaces', `\xa0${hex}\xa0\n`, []],
+    ['binary data in a comment', `#\0\xff\n${hex}\n`, []],
+    ['a comment that continues after CR', `${hex} # a\rb\n`, []],
+    ['a key that CR does not separate from a comment', `# a\r${base64}\n${hex}\n`, [/is ignored/]],
+  ])('with %s gives the same keys as in released versions', async (_, content, expected) => {
+    const { keys, warnings } = await readGossipKeyFile(await file(Buffer.from(content, 'latin1')));
+    expect(keys.map((key) => key.bytes)).toEqual([bytes]);
+    expect(warnings).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
   });
 
   test('that is missing, a directory or too large is refused', async () => {

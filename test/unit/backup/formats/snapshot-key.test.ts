@@ -9,6 +9,8 @@ import {
   keyFromFile,
   SnapshotKey,
 } from '../../../../src/backup/formats/snapshot-key.ts';
+import { CertificateAuthority } from '../../../support/certificates.ts';
+import { savedForms } from '../../../support/saved-text.ts';
 import { goFile, temporaryDirectory } from './samples.ts';
 
 const bytes = createHash('sha256').update('a key').digest();
@@ -71,6 +73,19 @@ describe('the key derived from a CA key', () => {
   });
 });
 
+describe('a CA key file', () => {
+  const [first = '', second = ''] = [1, 2].map(() => new CertificateAuthority().key);
+
+  test.each(Object.entries(savedForms))('gives the same key in %s', (_, save) => {
+    expect(keyFromCaKey(save(first)).id).toBe(keyFromCaKey(Buffer.from(first)).id);
+  });
+
+  test('gives the same key as in released versions, even if decoding reveals another', () => {
+    const joined = Buffer.from(`# keys\n\uFEFF${first}${second}`);
+    expect(keyFromCaKey(joined).id).toBe(keyFromCaKey(Buffer.from(second)).id);
+  });
+});
+
 describe('the key in a file', () => {
   test.each([
     ['raw', bytes],
@@ -97,6 +112,34 @@ describe('the key in a file', () => {
     expect(failure).toMatchObject({ message: expect.stringContaining(path) });
     const printed = inspect(failure);
     if (content.length > 0) expect(printed).not.toContain(Buffer.from(content).toString('latin1'));
+  });
+
+  test.each(Object.entries(savedForms))('may be text in %s', async (_, save) => {
+    for (const text of [bytes.toString('hex'), bytes.toString('base64')]) {
+      expect((await keyFromFile(await fileOf(save(`${text}\n`)))).bytes).toEqual(bytes);
+    }
+  });
+
+  test.each([
+    ['a UTF-8 BOM', Buffer.from(`\uFEFF${'a'.repeat(27)}\r\n`)],
+    ['UTF-16', Buffer.from(`\uFEFF${'a'.repeat(14)}\n`, 'utf16le')],
+    ['line breaks', Buffer.from('\r\n'.repeat(16))],
+    ['hexadecimal', Buffer.from('0123456789abcdef'.repeat(2))],
+    ['zero bytes', Buffer.alloc(32)],
+  ])('is used unchanged if it has 32 bytes that look like %s', async (_, content) => {
+    expect((await keyFromFile(await fileOf(content))).bytes).toEqual(content);
+  });
+
+  test.each([
+    ['no-break spaces', `\xa0${bytes.toString('hex')}\xa0`],
+    ['other content after 1025 bytes', `${bytes.toString('base64').padEnd(1025)}\0other`],
+  ])('with %s is the same as in released versions', async (_, content) => {
+    expect((await keyFromFile(await fileOf(Buffer.from(content, 'latin1')))).bytes).toEqual(bytes);
+  });
+
+  test('is refused with the cause if an editor added a line break to a raw key', async () => {
+    const path = await fileOf(Buffer.concat([bytes, Buffer.from('\r\n')]));
+    await expect(keyFromFile(path)).rejects.toThrow('must not be followed by a line break');
   });
 
   test('is reported if the file is missing', async () => {
