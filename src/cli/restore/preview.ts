@@ -6,6 +6,7 @@ import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { salvageOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
@@ -75,18 +76,22 @@ export function renderRollback(parts: PreviewParts): string {
     ...expiryLines,
     ...(parts.holdsKubernetes ? kubernetesLines : []),
     '',
-  ].join('\n');
+  ]
+    .map(sanitize)
+    .join('\n');
 }
 
 /** Shows the snapshot that will restore a cluster that has no data. */
 export function renderApproval(parts: PreviewParts): string {
   const range = discardedRangeOf(parts);
   return [
-    snapshotLines(parts),
+    ...snapshotLines(parts).split('\n'),
     ...dataAtRiskLines(parts),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     '',
-  ].join('\n');
+  ]
+    .map(sanitize)
+    .join('\n');
 }
 
 /** Shows the snapshot that will replace damaged data. */
@@ -106,7 +111,7 @@ export function renderRebuild(parts: PreviewParts): string {
           ],
   );
   return [
-    snapshotLines(parts),
+    ...snapshotLines(parts).split('\n'),
     `The cluster will be rebuilt from this snapshot, with ${node.name} as its first member.`,
     keptLine(parts),
     ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
@@ -119,7 +124,9 @@ export function renderRebuild(parts: PreviewParts): string {
     'Will be moved aside: the damaged data.',
     ...expiryLines,
     '',
-  ].join('\n');
+  ]
+    .map(sanitize)
+    .join('\n');
 }
 
 function snapshotLines(parts: PreviewParts): string {

@@ -6,6 +6,7 @@ import type {
   Source,
 } from '../../../machines/recovery/rank-sources.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
+import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
@@ -56,7 +57,9 @@ export function renderRecoverySources(view: RecoveryView): string {
     '',
     ...(unreachable.length === 0 ? [] : [...partitionWarning(unreachable), '']),
     '',
-  ].join('\n');
+  ]
+    .map(sanitize)
+    .join('\n');
 }
 
 function describeRecommendation({ best, unfathomed }: RankedSources): string {
@@ -188,7 +191,9 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
       : [`Will join the new cluster, as a learner first: ${others.join(', ')}.`]),
     ...expiryLines,
     '',
-  ].join('\n');
+  ]
+    .map(sanitize)
+    .join('\n');
 }
 
 function describeDiscarded(

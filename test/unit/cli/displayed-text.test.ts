@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { renderInspect } from '../../../src/cli/inspect/render.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { processTerminal } from '../../../src/cli/output/terminal.ts';
+import { renderRebuild } from '../../../src/cli/restore/preview.ts';
 import { linesOf } from '../../../src/cli/snapshot/render.ts';
 import { renderHealth, renderProgress, renderStatus } from '../../../src/cli/status/render.ts';
 import { sanitize } from '../../../src/errors/sanitize.ts';
@@ -11,6 +12,7 @@ import { metricsText } from '../../../src/node/reports/metrics-text.ts';
 import { highlightSvg } from '../../../src/visualize/highlight.ts';
 import { awkwardCases, controlCharacter } from '../../support/awkward-text.ts';
 import { needsOperatorRun } from '../../support/inspect-example.ts';
+import { entry } from './restore-example.ts';
 import { degraded } from './status-example.ts';
 
 const reportWith = (text: string) => ({
@@ -32,6 +34,10 @@ describe.each(awkwardCases)('text with %s', (_, text) => {
     ['the progress of a wait', (one) => renderProgress(reportWith(one))],
     ['a table', (one) => table(['KEY', 'VALUE'], [[one, one]]).join('\n')],
     ['a snapshot or a restore plan', (one) => linesOf([['members', one]])],
+    [
+      'the plan of a rebuild',
+      (one) => renderRebuild({ report: reportWith(one), position: null, entry, nowMs: 0 }),
+    ],
     [
       'a command in "e2d inspect"',
       (one) => {
