@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { blocker, type Finding, warning } from '../../../machines/preflight/finding.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { openSnapshots, readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { deadline } from '../../clock/deadline.ts';
@@ -53,7 +54,7 @@ export async function checkBackup(
   for (const { path } of snapshots.readKeyFiles) {
     if (await isReadableBy(owner, path)) continue;
     const cause = `e2d will run as user ${owner.uid}, who cannot read the key file ${path}.`;
-    return [blocker(cause, `Run "chown ${owner.uid} ${path}".`)];
+    return [blocker(cause, `Run "chown ${owner.uid} ${shellQuote(path)}".`)];
   }
   return checkStoreAnswers(snapshots, signal);
 }
