@@ -30,6 +30,7 @@ import {
   reword,
   timeout,
 } from './common-flags.ts';
+import { configCheckCommand } from './config/command.ts';
 import { ctlCommand } from './ctl/ctl-command.ts';
 import { dbCommands } from './db/commands.ts';
 import { endpointFormats } from './endpoints/render.ts';
@@ -67,6 +68,7 @@ export const commands: readonly Command[] = [
     ],
     load: () => import('./commands/run.ts'),
   },
+  configCheckCommand,
   {
     words: ['status'],
     summary: 'show the status of a node and its cluster',

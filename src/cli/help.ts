@@ -40,7 +40,7 @@ const topics: readonly Topic[] = [
     word: 'trying',
     title: 'Try out and set up e2d',
     shown: [],
-    named: ['playground', 'simulate', 'completion', 'version'],
+    named: ['config', 'playground', 'simulate', 'completion', 'version'],
   },
 ];
 

@@ -2,15 +2,19 @@ import { isIP } from 'node:net';
 import { isUnspecified } from '../config/address.ts';
 import type { HostEnvironment } from '../config/host-environment.ts';
 import { listenerNames, reachableAddresses, seedHosts } from '../config/hosts.ts';
-import { type CommandLine, loadConfig, loadValues } from '../config/load-config.ts';
+import {
+  type CommandLine,
+  type LoadOptions,
+  loadConfig,
+  loadValues,
+} from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { TlsUse } from '../config/tls-files.ts';
 import type { QuerySource } from '../discovery/own-address.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
-export interface LoadingOptions extends TlsUse {
+export interface LoadingOptions extends LoadOptions {
   readonly ask?: QuerySource;
   /** Whether a member waits for the address that its peers know, if this machine lacks it. */
   readonly awaitsKnown?: boolean;

@@ -1,4 +1,5 @@
 import { badConfig } from '../config/bad-config.ts';
+import { mustBe, toggle } from '../config/kinds.ts';
 import type { Option } from '../config/option.ts';
 import { findOption, optionOf } from '../config/options.ts';
 import type { E2dError } from '../errors/e2d-error.ts';
@@ -38,7 +39,7 @@ export function ownFlagProblems(command: Command, given: Invocation['flags']['gi
     const own = command.flags[name];
     const kind = own === undefined || isNodeOption(name, own) ? undefined : own.kind;
     if (kind === undefined || kind.parse(text) !== undefined) return [];
-    return [`${origin} ${JSON.stringify(text)} must be ${kind.allowed}.`];
+    return [`${origin} ${JSON.stringify(text)} ${mustBe(kind, text)}`];
   });
 }
 
@@ -57,5 +58,7 @@ export function usageError(problem: string, { command }: Pick<Invocation, 'comma
 }
 
 export function isVerbose({ flags }: Pick<Invocation, 'flags'>): boolean {
-  return flags.given.some(({ option, text }) => option === 'verbose' && text !== 'false');
+  return flags.given.some(
+    ({ option, text }) => option === 'verbose' && toggle.parse(text) !== false,
+  );
 }

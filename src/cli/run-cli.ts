@@ -1,4 +1,5 @@
 import { cac } from 'cac';
+import { toggle } from '../config/kinds.ts';
 import { didYouMean } from '../config/suggest.ts';
 import { explainDiskError } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
@@ -66,7 +67,7 @@ async function runCommand(
   terminal: Terminal,
 ): Promise<number> {
   const { flags, args } = parseInvocation(command, given);
-  if (flags.given.some(({ option, text }) => option === 'help' && text !== 'false')) {
+  if (flags.given.some(({ option, text }) => option === 'help' && toggle.parse(text) !== false)) {
     return showHelp(command.words, terminal);
   }
   const { run } = await command.load();

@@ -1,7 +1,9 @@
 import { type HostEnvironment, realHostEnvironment } from '../config/host-environment.ts';
 import { loadValues } from '../config/load-config.ts';
 import type { OptionValues } from '../config/options.ts';
+import { type ToleratedProblem, toleratedWarning } from '../config/raw-values.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import { sanitize } from '../errors/sanitize.ts';
 import { EtcdFault } from '../etcd/client/etcd-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { etcdFailedError } from './etcd-failed.ts';
@@ -18,11 +20,15 @@ export interface Session {
 
 /** Loads the options and runs `work`, which a stop signal can interrupt. */
 export async function inSession(
-  { command, flags }: Invocation,
+  { command, flags, terminal }: Invocation,
   work: (session: Session) => Promise<number>,
 ): Promise<number> {
   const environment = realHostEnvironment();
-  const values = await loadValues({ help: helpOf(command), flags }, environment);
+  const onTolerated = (problem: ToleratedProblem) => {
+    if (!(problem.option in command.flags)) return;
+    terminal.err(`Warning: ${sanitize(toleratedWarning(problem))}\n`);
+  };
+  const values = await loadValues({ help: helpOf(command), flags, onTolerated }, environment);
   return untilStopped(command, (signal) => work({ values, environment, signal }));
 }
 

@@ -1,6 +1,6 @@
 import { E2dError } from '../errors/e2d-error.ts';
 import { truncateText } from '../errors/sanitize.ts';
-import type { Findings, MutableFindings } from './raw-values.ts';
+import type { Findings } from './raw-values.ts';
 
 /**
  * Throws a single error that lists all problems, or returns if there are none.
@@ -8,7 +8,7 @@ import type { Findings, MutableFindings } from './raw-values.ts';
  * not exist yet.
  */
 export function throwOnConfigProblems(
-  { problems, warnings, missing }: MutableFindings,
+  { problems, warnings, missing }: Findings & { readonly missing: readonly string[] },
   help: string,
 ): void {
   if (problems.length > 0) throw badConfig({ problems: [...problems, ...missing], warnings }, help);

@@ -1,31 +1,47 @@
-const unitMs: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  y: 365 * 86_400_000,
-};
-const durationPattern = /^\+?(?:(?:\d+\.?\d*|\.\d+)(?:ns|us|µs|ms|s|m|h|d|y))+$/;
+const dayMs = 86_400_000;
+const units: readonly (readonly [RegExp, number])[] = [
+  [/^ns$/i, 1e-6],
+  [/^[uµ]s$/i, 1e-3],
+  [/^(ms|msecs?|milliseconds?)$/i, 1],
+  [/^(s|secs?|seconds?)$/i, 1000],
+  // A capital M is not a unit, because it means months in some tools and minutes in others.
+  [/^m$/, 60_000],
+  [/^(mins?|minutes?)$/i, 60_000],
+  [/^(h|hrs?|hours?)$/i, 3_600_000],
+  [/^(d|days?)$/i, dayMs],
+  [/^(w|wks?|weeks?)$/i, 7 * dayMs],
+  [/^(y|yrs?|years?)$/i, 365 * dayMs],
+];
 const maxTextLength = 200;
-const partPattern = /(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h|d|y)/g;
+const partPattern = /(\d+(?:\.\d*)?|\.\d+) *(\p{L}+) */guy;
 
 /**
- * Parses Go's duration syntax (`30s`, `1h30m`, `1.5s`, `500ms`), extended with days and 365-day
- * years (`7d`, `1y`). Returns milliseconds, or undefined if the text is invalid.
+ * Parses Go's duration syntax (`30s`, `1h30m`, `1.5s`), extended with days, weeks, 365-day years,
+ * unit names and spaces (`4w`, `1H`, `5 min`). Returns milliseconds, or undefined if it is invalid.
  */
 export function parseDurationMs(text: string): number | undefined {
   if (text === '0') return 0;
-  // The length is limited because the regex backtracks over every split of a run of digits.
-  if (text.length > maxTextLength || !durationPattern.test(text)) return undefined;
+  if (text.length > maxTextLength) return undefined;
+  const unsigned = text.replace(/^\+/, '');
   let totalMs = 0;
-  for (const [, amount, unit = ''] of text.matchAll(partPattern)) {
-    totalMs += Number(amount) * (unitMs[unit] ?? Number.NaN);
+  let length = 0;
+  for (const [part, amount, name = ''] of unsigned.matchAll(partPattern)) {
+    const [, unitMs] = units.find(([pattern]) => pattern.test(name)) ?? [];
+    if (unitMs === undefined) return undefined;
+    totalMs += Number(amount) * unitMs;
+    length += part.length;
   }
-  return totalMs;
+  return length > 0 && length === unsigned.length ? totalMs : undefined;
+}
+
+/** Explains a common mistake in a duration, or returns undefined. */
+export function durationHint(text: string): string | undefined {
+  if (/\d *M(?![a-z])/.test(text)) {
+    return '"M" is ambiguous: write "min" for minutes, or give months in days, such as 180d.';
+  }
+  if (/\d *mo/i.test(text)) return 'Months differ in length. Give them in days, such as 180d.';
+  if (/\d,\d/.test(text)) return 'Write a number without a comma, such as 1.5h or 1500ms.';
+  return /^[1-9][\d.]*$/.test(text) ? 'The unit is missing.' : undefined;
 }
 
 /** Formats a duration in the shortest Go syntax, to the millisecond: `90000` becomes `1m30s`. */

@@ -1,7 +1,8 @@
 import { lookup } from 'node:dns/promises';
-import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { fstatSync } from 'node:fs';
 import type { NetworkInterfaceInfo } from 'node:os';
 import { homedir, networkInterfaces, userInfo } from 'node:os';
+import { readBytesSync } from '../files/text.ts';
 import type { Environment } from './variables.ts';
 
 /** The parts of a process and its machine that a configuration depends on, besides the options. */
@@ -13,37 +14,10 @@ export interface HostEnvironment {
   readonly userName: string;
   readonly logGoesTo: 'terminal' | 'journal' | 'other';
   /** Returns the content of a file, and throws if it cannot be read. */
-  readonly readFile: (path: string) => string;
+  readonly readFile: (path: string) => Buffer;
   readonly networkInterfaces: () => NodeJS.Dict<readonly NetworkInterfaceInfo[]>;
   /** Resolves a host name to an IP address, and rejects if it has none. */
   readonly resolveHost: (name: string) => Promise<string>;
-}
-
-/** The maximum number of bytes to read. No configuration or PEM file is larger. */
-const maxFileBytes = 1024 * 1024;
-
-/**
- * Reads a file, and throws if it exceeds `maxFileBytes`. It does not check the size first, because
- * a device has no size and may never end.
- */
-function readSmallFile(path: string): string {
-  const file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  try {
-    const { bytes, length } = readHead(file);
-    if (length > maxFileBytes) throw new Error(`it is larger than ${maxFileBytes} bytes`);
-    return bytes.toString('utf8', 0, length);
-  } finally {
-    closeSync(file);
-  }
-}
-
-function readHead(file: number): { readonly bytes: Buffer; readonly length: number } {
-  const bytes = Buffer.alloc(maxFileBytes + 1);
-  let length = 0;
-  for (let read = -1; read !== 0 && length < bytes.length; length += read) {
-    read = readSync(file, bytes, length, bytes.length - length, null);
-  }
-  return { bytes, length };
 }
 
 /** Returns the environment of this process on this machine. */
@@ -54,7 +28,7 @@ export function realHostEnvironment(): HostEnvironment {
     homeDir: homedir(),
     userName: ownUserName(),
     logGoesTo: process.stderr.isTTY === true ? 'terminal' : isJournal() ? 'journal' : 'other',
-    readFile: readSmallFile,
+    readFile: (path) => readBytesSync(path),
     networkInterfaces,
     resolveHost: async (name) => (await lookup(name)).address,
   };

@@ -1,6 +1,6 @@
 import type { Address } from './address.ts';
 import { isHost, isUnspecified, parseAddress } from './address.ts';
-import { formatDuration, parseDurationMs } from './durations.ts';
+import { durationHint, formatDuration, parseDurationMs } from './durations.ts';
 
 /** A type of option value: how it is parsed, and how help and errors describe it. */
 export interface Kind<T> {
@@ -12,6 +12,8 @@ export interface Kind<T> {
   readonly word?: string;
   /** Parses a non-empty string. Returns undefined if it is invalid. */
   readonly parse: (text: string) => T | undefined;
+  /** Explains a common mistake in text that `parse` refuses, in a full sentence. */
+  readonly hint?: (text: string) => string | undefined;
   /**
    * The separator that joins several strings (a repeated flag, a list in the file) into one value.
    */
@@ -20,6 +22,11 @@ export interface Kind<T> {
   readonly choices?: readonly string[];
   /** Whether shell completion offers files or directories. */
   readonly completes?: 'files' | 'directories';
+}
+
+/** Completes a message about text that `kind` refuses: "must be ...", and any hint. */
+export function mustBe(kind: Kind<unknown>, given: string): string {
+  return `must be ${kind.allowed}. ${kind.hint?.(given) ?? ''}`.trim();
 }
 
 /** The longest duration allowed, in milliseconds: Node's timers cannot wait much longer. */
@@ -66,9 +73,18 @@ export function choice<const T extends string>(...choices: readonly T[]): Kind<T
   return {
     allowed: oneOf(choices),
     placeholder: choices.join('|'),
-    parse: (given) => choices.find((known) => known === given),
+    parse: (given) => choices.find((known) => known.toLowerCase() === given.toLowerCase()),
     choices,
   };
+}
+
+/** Accepts `1000`, `1,000`, `1_000`, `1e3` and `3.0`. `1.000` may mean 1 or 1000, so it is NaN. */
+function parseInteger(given: string): number {
+  const digits = /^[+-]?[1-9]\d{0,2}([,_' ])\d{3}(\1\d{3})*$/.test(given)
+    ? given.replace(/[,_' ]/g, '')
+    : given;
+  const value = /^[+-]?\d+(\.0{1,2}|(\.\d+)?e\+?\d+)?$/i.test(digits) ? Number(digits) : Number.NaN;
+  return Number.isInteger(value) ? value : Number.NaN;
 }
 
 export function integer(min: number, max: number): Kind<number> {
@@ -76,9 +92,11 @@ export function integer(min: number, max: number): Kind<number> {
     allowed: `a whole number from ${min} to ${max}`,
     placeholder: 'N',
     parse: (given) => {
-      const value = /^[+-]?\d+$/.test(given) ? Number(given) : Number.NaN;
+      const value = parseInteger(given);
       return value >= min && value <= max ? value : undefined;
     },
+    hint: (given) =>
+      /^\d+(\.\d{3})+$/.test(given) ? 'The dot is ambiguous. Write only digits.' : undefined,
   };
 }
 
@@ -86,7 +104,7 @@ export function integerOf<const T extends number>(...values: readonly T[]): Kind
   return {
     allowed: oneOf(values.map(String)),
     placeholder: 'N',
-    parse: (given) => values.find((known) => String(known) === given),
+    parse: (given) => values.find((known) => known === parseInteger(given)),
     choices: values.map(String),
   };
 }
@@ -100,6 +118,7 @@ export function durationWithin(minMs: number, maxMs: number, allowed: string): K
       const value = parseDurationMs(given);
       return value !== undefined && value >= minMs && value <= maxMs ? value : undefined;
     },
+    hint: durationHint,
   };
 }
 
@@ -110,18 +129,21 @@ export function duration(minMs: number): Kind<number> {
   return durationWithin(minMs, maxDurationMs, `a duration ${range}, such as ${examples}`);
 }
 
+/** Tools that rewrite YAML 1.1 turn `off` into `false`. */
+const offWords = /^(off|false|no)$/i;
+
 /** A duration in milliseconds, or 0 for off. `isOff` matches the words that mean off. */
-export function durationOrOff(minMs: number, isOff = /^off$/): Kind<number> {
-  const { allowed, placeholder, parse } = duration(minMs);
+export function durationOrOff(minMs: number, isOff = offWords): Kind<number> {
+  const kind = duration(minMs);
   return {
-    allowed: `${allowed}, or off`,
-    placeholder,
-    parse: (given) => (isOff.test(given) ? 0 : parse(given)),
+    ...kind,
+    allowed: `${kind.allowed}, or off`,
+    parse: (given) => (isOff.test(given) ? 0 : kind.parse(given)),
   };
 }
 
 /** Older configurations may also use a zero duration to mean off. */
-export const offOrZero = /^(off|0[a-z]*)$/;
+export const offOrZero = /^(off|false|no|0 ?[a-z]*)$/i;
 
 /** An age in milliseconds. No timer waits for it, so it may be years. */
 export const age = durationWithin(
@@ -134,8 +156,8 @@ export const toggle: Kind<boolean> = {
   allowed: 'true or false',
   placeholder: null,
   parse: (given) => {
-    if (/^(1|t|true)$/i.test(given)) return true;
-    return /^(0|f|false)$/i.test(given) ? false : undefined;
+    if (/^(1|t|true|y|yes|on)$/i.test(given)) return true;
+    return /^(0|f|false|n|no|off)$/i.test(given) ? false : undefined;
   },
   choices: ['true', 'false'],
 };
@@ -166,10 +188,14 @@ export const addresses: Kind<readonly Address[]> = {
   allowed: 'addresses separated by commas, such as 10.0.0.5,10.0.0.6:7980,[2001:db8::7]',
   placeholder: 'ADDR,...',
   parse: (given) => {
-    const found = commaSeparated(given).map(parseAddress);
+    const found = commaSeparated(given.replace(/\s/g, ',')).map(parseAddress);
     const known = found.filter((one) => one !== undefined && one.host !== null);
     return known.length === found.length && found.length > 0 ? (known as Address[]) : undefined;
   },
+  hint: (given) =>
+    /=https?:/.test(given)
+      ? "This looks like etcd's --initial-cluster. List only the hosts, without names or ports."
+      : undefined,
   joinedBy: ',',
 };
 

@@ -6,7 +6,11 @@ import type { MutableFindings } from './raw-values.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';
 
-const defaultPorts = { 'client-addr': 2379, 'peer-addr': 2380, 'gossip-addr': 7980 } as const;
+export const defaultPorts = {
+  'client-addr': 2379,
+  'peer-addr': 2380,
+  'gossip-addr': 7980,
+} as const;
 
 export interface Listeners {
   readonly host: string;
@@ -145,14 +149,17 @@ function warnIfExposed(
 function reportLoopbackOnly(
   all: ListenersByName,
   { values, origins }: ListenerRequest,
-  { problems }: MutableFindings,
+  { tolerated }: MutableFindings,
 ): void {
   const loopbackOnly = listenerNames.filter((role) => isLoopback(all[role].advertise.ip));
   if (loopbackOnly.length === listenerNames.length || values['required-cluster-size'] === 1) return;
   for (const role of loopbackOnly) {
-    problems.push(
-      `${optionLabel(role, origins)} uses the loopback address ${all[role].advertise.ip}, which ` +
-        "peers cannot reach. Use the same host as for this node's other addresses.",
-    );
+    tolerated.push({
+      option: role,
+      problem:
+        `${optionLabel(role, origins)} uses the loopback address ${all[role].advertise.ip}, ` +
+        "which peers cannot reach. Use the same host as for this node's other addresses.",
+      effect: 'Until then, only this machine can connect to it.',
+    });
   }
 }

@@ -1,13 +1,13 @@
-import { join, resolve } from 'node:path';
-import { textOf } from '../errors/e2d-error.ts';
+import { resolve } from 'node:path';
 import type { Address } from './address.ts';
 import { isUnspecified } from './address.ts';
 import { throwOnConfigProblems } from './bad-config.ts';
-import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
 import { decideRemoteControl } from './control-config.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { decideListeners } from './listeners.ts';
+import { type LoadedOptions, loadOptions } from './load-options.ts';
 import type { Endpoint, NodeConfig } from './node-config.ts';
+import { hasNodeData } from './node-data.ts';
 import type { OptionValues } from './options.ts';
 import type { Paths } from './paths.ts';
 import { controlSocketOf, resolvePaths, socketPathFits } from './paths.ts';
@@ -16,19 +16,25 @@ import {
   type Findings,
   type MutableFindings,
   type RawOption,
+  type ToleratedProblem,
+  toleratedWarning,
 } from './raw-values.ts';
 import { checkDiscoveryHasSize, checkRules } from './rules.ts';
 import { withScheduleInterval } from './schedule.ts';
-import { asShadow, checkShadow, withShadowDefaults } from './shadow.ts';
+import { asShadow, checkShadow } from './shadow.ts';
 import { decideSnapshots } from './snapshot-config.ts';
 import { decideTls, reportUnreadable, type TlsUse } from './tls-files.ts';
 import type { Origins } from './values.ts';
-import { optionLabel, readValues } from './values.ts';
-import { fromVariables } from './variables.ts';
+import { optionLabel } from './values.ts';
 
 /** The options from the command line, and the problems already found in it. */
 export interface CommandLine extends Findings {
   readonly given: readonly RawOption[];
+}
+
+export interface LoadOptions extends TlsUse {
+  /** Whether to accept a `ToleratedProblem`. By default, a node that has data does. */
+  readonly tolerates?: (paths: Paths) => boolean | Promise<boolean>;
 }
 
 /**
@@ -39,18 +45,58 @@ export interface CommandLine extends Findings {
 export async function loadConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  use: TlsUse = {},
+  { tolerates = (paths) => hasNodeData(paths, environment), ...use }: LoadOptions = {},
 ): Promise<NodeConfig> {
+  const { config, values, findings, earlyWarnings } = await examineConfig(
+    commandLine,
+    environment,
+    use,
+  );
+  const { tolerated, missing } = findings;
+  // While something is missing, the data may be too.
+  const isTolerated =
+    tolerated.length === 0 ||
+    missing.length > 0 ||
+    (await tolerates(resolvePaths(values, environment)));
+  const refused = isTolerated ? [] : tolerated.map(({ problem }) => problem);
+  const problems = [...findings.problems, ...refused];
+  throwOnConfigProblems({ problems, missing, warnings: earlyWarnings }, help);
+  if (config === null) throw new Error('no listen address was found, but no problem was reported');
+  return { ...config, warnings: [...tolerated.map(toleratedWarning), ...config.warnings] };
+}
+
+export interface ExaminedConfig extends LoadedOptions {
+  /** Null if the config file or the node's addresses are missing. Invalid values have defaults. */
+  readonly config: NodeConfig | null;
+  /** False if the config file is missing. */
+  readonly isComplete: boolean;
+  readonly findings: MutableFindings;
+  /** The warnings about the options themselves, which may explain a problem. */
+  readonly earlyWarnings: readonly string[];
+}
+
+/** Makes all checks of `loadConfig`, and returns their findings instead of throwing. */
+export async function examineConfig(
+  commandLine: CommandLine,
+  environment: HostEnvironment,
+  use: TlsUse = {},
+): Promise<ExaminedConfig> {
   const findings = createFindings(commandLine);
-  const { values, origins } = await loadOptions(commandLine.given, environment, {
-    findings,
-    isOfNode: true,
-  });
-  // Rules across options can be checked only once all options are known.
-  if (findings.missing.length > 0) throwOnConfigProblems(findings, help);
+  const options = await loadOptions(commandLine.given, environment, { findings, isOfNode: true });
   const earlyWarnings = [...findings.warnings];
+  // Rules across options can be checked only once all options are known.
+  const isComplete = findings.missing.length === 0;
+  const config = isComplete ? await decideConfig(options, { ...use, environment, findings }) : null;
+  return { ...options, config, findings, earlyWarnings, isComplete };
+}
+
+async function decideConfig(
+  { values, origins }: LoadedOptions,
+  context: TlsUse & { readonly environment: HostEnvironment; readonly findings: MutableFindings },
+): Promise<NodeConfig | null> {
+  const { environment, findings } = context;
   checkRules(values, origins, findings);
-  const security = decideTls(values, origins, { ...use, environment, findings });
+  const security = decideTls(values, origins, context);
   const snapshots = await withScheduleInterval(
     decideSnapshots(values, environment),
     origins,
@@ -66,11 +112,9 @@ export async function loadConfig(
   const paths = resolvePaths(values, environment);
   reportLongSocketPath(paths, origins, findings);
   checkShadow(values, paths, findings);
-  const isKnown = () => fileExists(join(paths.stateDir, 'identity.json'), environment);
+  const isKnown = () => hasNodeData(paths, environment);
   checkDiscoveryHasSize(values, origins, { findings, isKnown });
-  throwOnConfigProblems({ ...findings, warnings: earlyWarnings }, help);
-  if (listeners === undefined)
-    throw new Error('no listen address was found, but no problem was reported');
+  if (listeners === undefined) return null;
   const config: NodeConfig = {
     ...basicSettings(values, environment),
     ...security,
@@ -96,15 +140,6 @@ export async function loadConfig(
   return config.observes ? asShadow(config) : config;
 }
 
-/** Also true of a file that cannot be read. */
-function fileExists(path: string, { readFile }: HostEnvironment): boolean {
-  try {
-    return readFile(path) !== undefined;
-  } catch (problem) {
-    return (problem as NodeJS.ErrnoException).code !== 'ENOENT';
-  }
-}
-
 const help = 'e2d run --help';
 const defaultHttpPort = 7982;
 
@@ -116,6 +151,8 @@ export interface ValuesRequest {
    * False for a command that concerns no node. The machine's default config file is then ignored.
    */
   readonly isOfNode?: boolean;
+  /** Commands tolerate these problems, because an operator needs them while a member runs. */
+  readonly onTolerated?: (problem: ToleratedProblem) => void;
 }
 
 /**
@@ -124,12 +161,13 @@ export interface ValuesRequest {
  * @throws E2dError `E2D_BAD_CONFIG` or `E2D_NOT_READY`
  */
 export async function loadValues(
-  { help, flags, isOfNode = true }: ValuesRequest,
+  { help, flags, isOfNode = true, onTolerated }: ValuesRequest,
   environment: HostEnvironment,
 ): Promise<OptionValues> {
   const findings = createFindings(flags);
   const { values } = await loadOptions(flags.given, environment, { findings, isOfNode });
   throwOnConfigProblems(findings, help);
+  for (const problem of findings.tolerated) onTolerated?.(problem);
   return values;
 }
 
@@ -158,45 +196,6 @@ export async function loadLocalAccessConfig(
   const { dataDir, stateDir } = resolvePaths(values, environment);
   const { name = null, 'on-exit': onExit } = values;
   return { name, dataDir, stateDir, http: httpOf(values), tls, onExit, observes: values.observe };
-}
-
-async function loadOptions(
-  flags: readonly RawOption[],
-  environment: HostEnvironment,
-  { findings, isOfNode }: { readonly findings: MutableFindings; readonly isOfNode: boolean },
-): Promise<{ readonly values: OptionValues; readonly origins: Origins }> {
-  const variables = fromVariables(environment.env, findings);
-  const chosen = chooseConfigFile({ flags, variables }, findings);
-  const isRead = chosen !== null && (isOfNode || !chosen.isOwn);
-  const file = isRead ? await readFile(chosen, environment, findings) : [];
-  const { values, origins } = readValues([flags, variables, file], findings);
-  return { values: withShadowDefaults(values, origins), origins };
-}
-
-async function readFile(
-  { path: configured, origin, isOwn }: ChosenFile,
-  environment: HostEnvironment,
-  findings: MutableFindings,
-): Promise<readonly RawOption[]> {
-  const path = resolve(environment.cwd, configured);
-  let yaml: string;
-  try {
-    yaml = environment.readFile(path);
-  } catch (error) {
-    const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    if (isOwn && isAbsent) return [];
-    const remedy = isOwn ? '. Run the command as root, or select a node with --data-dir' : '';
-    const list = isOwn ? findings.problems : findings.missing;
-    list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
-    return [];
-  }
-  const { fromFile } = await import('./config-file.ts');
-  try {
-    return fromFile(path, yaml, findings);
-  } catch (error) {
-    findings.problems.push(`${origin} cannot be read (${textOf(error)}).`);
-    return [];
-  }
 }
 
 function basicSettings(values: OptionValues, environment: HostEnvironment) {

@@ -1,4 +1,4 @@
-/** A raw option value and its origin: `--name`, `E2D_NAME` or `name in /etc/e2d.yaml`. */
+/** A raw option value and its origin: `--name`, `E2D_NAME` or `name in /etc/e2d.yaml:3`. */
 export interface RawOption {
   /** The option's key in its table. */
   readonly option: string;
@@ -21,10 +21,33 @@ export interface MutableFindings {
    * come up late at boot.
    */
   readonly missing: string[];
+  readonly tolerated: ToleratedProblem[];
+}
+
+/**
+ * A mistake that a released version accepted. It is only a warning on a node that has data, so that
+ * an upgrade of e2d does not stop a member. It is an error on a new node and in `config check`.
+ */
+export interface ToleratedProblem {
+  readonly option: string;
+  readonly problem: string;
+  /** What a node does in the meantime, in a full sentence. */
+  readonly effect: string;
+}
+
+export function toleratedWarning({ problem, effect }: ToleratedProblem): string {
+  return `${problem} ${effect}`;
+}
+
+/** Removes the line ending that a file with CRLF, a YAML block or a secret leaves on a value. */
+export function withoutLineEnd(text: string): string {
+  let end = text.length;
+  while (text[end - 1] === '\n' || text[end - 1] === '\r') end -= 1;
+  return text.slice(0, end);
 }
 
 export function createFindings({ problems, warnings }: Findings = noFindings): MutableFindings {
-  return { problems: [...problems], warnings: [...warnings], missing: [] };
+  return { problems: [...problems], warnings: [...warnings], missing: [], tolerated: [] };
 }
 
 const noFindings: Findings = { problems: [], warnings: [] };

@@ -1,3 +1,4 @@
+import type { DiscoveryMethod } from './discovery.ts';
 import type { NodeConfig, SnapshotConfig } from './node-config.ts';
 
 /**
@@ -15,13 +16,15 @@ export function redactedConfig(config: NodeConfig): Readonly<Record<string, unkn
     },
     snapshots: config.snapshots && redactedSnapshots(config.snapshots),
     discovery: {
-      // A command line may contain secrets.
-      methods: config.discovery.methods.map(({ name, argument }) =>
-        name === 'exec' ? name : `${name}:${argument}`,
-      ),
+      methods: config.discovery.methods.map(shownMethod),
       doToken: config.discovery.doToken && '***',
     },
   };
+}
+
+/** Omits the command line of `exec`, which may contain secrets. */
+export function shownMethod({ name, argument }: DiscoveryMethod): string {
+  return name === 'exec' ? name : `${name}:${argument}`;
 }
 
 /** Returns the backup configuration without secrets. It shows only whether each key is set. */
@@ -61,7 +64,7 @@ export function withoutUser(url: string): string {
   return url.replace(/\/\/[^/?#]*@/, '//***@').replace(/(:\/\/[^?#]*[?#]).*$/s, '$1***');
 }
 
-function withoutValue(argument: string): string {
+export function withoutValue(argument: string): string {
   if (!argument.startsWith('-')) return '***';
   const equals = argument.indexOf('=');
   return equals < 0 ? argument : `${argument.slice(0, equals)}=***`;

@@ -1,5 +1,6 @@
 import { extraArgumentProblems, parseExtraArguments } from '../etcd/flags/extra-arguments.ts';
 import { formatDuration } from './durations.ts';
+import { defaultPorts } from './listeners.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import type { MutableFindings } from './raw-values.ts';
 import { checkSnapshots } from './snapshot-rules.ts';
@@ -13,6 +14,7 @@ export function checkRules(
   findings: MutableFindings,
 ): void {
   checkSeeds(values, origins, findings);
+  checkSeedPorts(values, origins, findings);
   checkHealthTimes(values, origins, findings);
   checkEtcdArguments(values, origins, findings);
   checkSnapshots(values, origins, findings);
@@ -38,10 +40,37 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
     );
   }
   if (size === 1 && seeds !== undefined) {
-    findings.problems.push(
-      `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size is 1. Set ` +
-        '-n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node cluster.',
-    );
+    findings.tolerated.push({
+      option: 'bootstrap-addrs',
+      problem:
+        `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size ` +
+        'is 1. Set -n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node ' +
+        'cluster.',
+      effect: keepsSize,
+    });
+  }
+}
+
+const keepsSize = 'Until then, the cluster keeps its size.';
+
+/** Seeds are gossip addresses, but operators who know etcd expect to list its URLs. */
+function checkSeedPorts(values: OptionValues, origins: Origins, findings: MutableFindings): void {
+  const gossipPort = values['gossip-addr'].port ?? defaultPorts['gossip-addr'];
+  for (const role of ['peer', 'client'] as const) {
+    const ports = [defaultPorts[`${role}-addr`], values[`${role}-addr`].port ?? 0];
+    const { port } =
+      values['bootstrap-addrs']?.find(
+        ({ port }) => port !== gossipPort && ports.includes(port ?? gossipPort),
+      ) ?? {};
+    if (!port) continue;
+    findings.tolerated.push({
+      option: 'bootstrap-addrs',
+      problem:
+        `${optionLabel('bootstrap-addrs', origins)} has port ${port}, which is etcd's ${role} ` +
+        `port. It takes gossip addresses, not etcd ${role} URLs. List only the hosts, or use ` +
+        `their gossip port (here ${gossipPort}).`,
+      effect: 'Until then, this node may not find the other nodes.',
+    });
   }
 }
 
@@ -55,12 +84,12 @@ export function checkDiscoveryHasSize(
   { findings, isKnown }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
-  // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
-  const list = isKnown() ? findings.warnings : findings.missing;
-  list.push(
+  const problem =
     `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
-      'or 7 on every node, or use -n 1 for a single-node cluster.',
-  );
+    'or 7 on every node, or use -n 1 for a single-node cluster.';
+  // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
+  if (isKnown()) findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSize });
+  else findings.missing.push(problem);
 }
 
 function checkHealthTimes(

@@ -33,10 +33,13 @@ export function checkSnapshots(
     const isServiceOption = serviceOptions.some((one) => one === name);
     if (values['snapshot-backup-url'] === undefined && !isServiceOption) {
       // An operator who sets snapshot options expects snapshots to be taken.
-      findings.problems.push(
-        `${optionLabel(name, origins)} is set without --snapshot-backup-url, so no snapshots would ` +
-          'be taken. Set a backup store, or remove the option.',
-      );
+      findings.tolerated.push({
+        option: name,
+        problem:
+          `${optionLabel(name, origins)} is set without --snapshot-backup-url, so no ` +
+          'snapshots would be taken. Set a backup store, or remove the option.',
+        effect: 'Until then, this node takes no backups.',
+      });
       continue;
     }
     findings.warnings.push(`${optionLabel(name, origins)} has no effect ${ineffective.condition}.`);

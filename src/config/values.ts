@@ -1,4 +1,5 @@
 import { truncateText } from '../errors/sanitize.ts';
+import { mustBe } from './kinds.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
 import type { MutableFindings, RawOption } from './raw-values.ts';
@@ -10,6 +11,20 @@ const maxShownLength = 200;
 /** Where each value came from, for messages about combinations of options. */
 export type Origins = ReadonlyMap<OptionName, string>;
 
+export interface ReadValues {
+  readonly values: OptionValues;
+  readonly origins: Origins;
+  /** Each value as it was written. */
+  readonly texts: ReadonlyMap<OptionName, string>;
+}
+
+/** The values under one reading of the config file, and what is wrong with them. */
+export interface Reading extends ReadValues {
+  /** Set if problems kept all options of the file from being read. */
+  readonly isFileBroken?: boolean;
+  readonly findings: MutableFindings;
+}
+
 /**
  * Reads each option from the first source that sets it. Sources are in order of precedence. An
  * invalid value is reported as a problem, and the option keeps its default.
@@ -17,24 +32,26 @@ export type Origins = ReadonlyMap<OptionName, string>;
 export function readValues(
   sources: readonly (readonly RawOption[])[],
   findings: MutableFindings,
-): { readonly values: OptionValues; readonly origins: Origins } {
+): ReadValues {
   const origins = new Map<OptionName, string>();
+  const texts = new Map<OptionName, string>();
   const values: Partial<Record<OptionName, unknown>> = {};
   for (const name of optionNames) {
-    const option = optionOf(name);
-    const given = firstGiven(name, sources);
-    if (given !== undefined) origins.set(name, given.origin);
-    const read = given === undefined ? undefined : option.kind.parse(given.text);
-    if (given !== undefined && read === undefined) {
-      const shown = option.secret
-        ? ' (value hidden)'
-        : ` ${JSON.stringify(truncateText(withoutUser(given.text), maxShownLength))}`;
-      findings.problems.push(`${given.origin}${shown} must be ${option.kind.allowed}.`);
-    }
-    values[name] =
-      read ?? (option.default === undefined ? undefined : option.kind.parse(option.default));
+    const { kind, secret, default: fallback } = optionOf(name);
+    values[name] = fallback === undefined ? undefined : kind.parse(fallback);
+    const { origin, text } = firstGiven(name, sources) ?? {};
+    if (origin === undefined || text === undefined) continue;
+    origins.set(name, origin);
+    texts.set(name, text.trim());
+    const read = kind.parse(text) ?? kind.parse(text.trim());
+    values[name] = read ?? values[name];
+    if (read !== undefined) continue;
+    const shown = secret
+      ? '(value hidden)'
+      : JSON.stringify(truncateText(withoutUser(text), maxShownLength));
+    findings.problems.push(`${origin} ${shown} ${mustBe(kind, text)}`);
   }
-  return { values: values as OptionValues, origins };
+  return { values: values as OptionValues, origins, texts };
 }
 
 /**

@@ -1,6 +1,6 @@
 import { truncateText } from '../errors/sanitize.ts';
 import { optionNames, optionOf, variableOf } from './options.ts';
-import type { MutableFindings, RawOption } from './raw-values.ts';
+import { type MutableFindings, type RawOption, withoutLineEnd } from './raw-values.ts';
 import { didYouMean } from './suggest.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -20,9 +20,10 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     const spellings = [option, ...(optionOf(option).formerly ?? [])];
     const variables = spellings.map(variableOf);
     for (const variable of variables) known.add(variable);
-    const origin = variables.find((variable) => (env[variable] ?? '') !== '');
+    const textOf = (variable: string) => withoutLineEnd(env[variable] ?? '');
+    const origin = variables.find((variable) => textOf(variable) !== '');
     if (origin === undefined) continue;
-    given.push({ option, origin, text: env[origin] ?? '' });
+    given.push({ option, origin, text: textOf(origin) });
     if (origin !== variables[0])
       findings.warnings.push(deprecationWarning(origin, variables[0] ?? ''));
   }

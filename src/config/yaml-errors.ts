@@ -22,6 +22,7 @@ const causes: Partial<Record<ErrorCode, string>> = {
 /** What the line itself shows is more specific than the parser's error code. */
 const patterns: readonly (readonly [RegExp, string])[] = [
   [/^ *\t/, 'it is indented with a tab. Use spaces'],
+  [/^```/, 'it is a Markdown code fence. Remove the lines with ```'],
   [/^ *[\w-]+=/, 'it uses "=". Write "key: value"'],
   [/^ *[\w-]+:\u00a0/, 'the colon is followed by a no-break space. Use an ordinary space'],
   [openQuote, 'the closing quote is missing'],

@@ -50,8 +50,10 @@ export class EtcdSelector {
   #desiredVersion: string | null = null;
   #problem: string | null = null;
   #installing: string | null = null;
+  readonly #findOrInstall: typeof locateEtcd;
 
-  constructor(config: NodeConfig, log: Pick<Log, 'info' | 'warn'>) {
+  constructor(config: NodeConfig, log: Pick<Log, 'info' | 'warn'>, findOrInstall = locateEtcd) {
+    this.#findOrInstall = findOrInstall;
     this.#config = config;
     this.#log = log;
     const cacheDir = cacheDirOf({ cacheDir: config.etcd.cacheDir, env: process.env });
@@ -379,7 +381,7 @@ export class EtcdSelector {
   async #search(
     wanted: { readonly version?: string },
     signal: AbortSignal,
-    locate = locateEtcd,
+    locate = this.#findOrInstall,
   ): Promise<EtcdBinaries> {
     const { binDir, cacheDir, version } = this.#config.etcd;
     const configured = {

@@ -15,9 +15,13 @@ const introduction = [
   `The default config file is ${code(defaultConfigFile)}. It is not read if \`--data-dir\` or ` +
     '`--state-dir` is set by a flag or variable. Other [commands](commands.md) read the same ' +
     'file and variables to find the node.',
+  'Run `e2d config check` to [check a configuration](../operations/check-config.md).',
   [
-    '- Write durations as `500ms`, `30s`, `1h30m`, `7d` or `1y` (365 days).',
-    '- Turn a switch off with `--flag=false`.',
+    '- Write durations as `500ms`, `30s`, `5 min`, `1h30m`, `7d`, `4w` or `1y` (365 days). `m` ' +
+      'means minutes. There is no unit for months, and `M` is refused.',
+    '- Write switches as `true`, `yes` or `on`, and `false`, `no` or `off`. Turn a switch off ' +
+      'with `--flag=false`.',
+    '- Write numbers as `10000`, `10,000`, `10_000` or `1e4`.',
     '- For a list, repeat the flag, or use a YAML list in the config file.',
     '- An empty variable counts as unset.',
     '- Set secrets in a variable or the config file, because other users can see flags.',

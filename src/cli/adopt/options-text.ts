@@ -1,4 +1,4 @@
-import { Document, isMap, parseDocument } from 'yaml';
+import { Document, isMap, parseAllDocuments, parseDocument, visit } from 'yaml';
 import type { NodeOptions } from './node-options.ts';
 
 /** `restart` is the command that applies a change to the file. */
@@ -8,7 +8,12 @@ const introduction = (restart: string) =>
 
 /** Sets these options in the text of a config file, and keeps its other options and comments. */
 export function withOptions(before: string | null, options: NodeOptions, restart: string): string {
-  const read = parseDocument(before ?? '', { schema: 'failsafe' });
+  const documents: readonly Document[] = parseAllDocuments(before ?? '', { schema: 'failsafe' });
+  const read: Document =
+    documents.find(({ contents }) => isMap(contents)) ??
+    parseDocument(before ?? '', { schema: 'failsafe' });
+  // Setting an option that has an anchor must not change the options that refer to it.
+  visit(read, { Alias: (_, alias) => read.createNode(alias.resolve(read)?.toJS(read)) });
   const isEmpty = !isMap(read.contents);
   const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : read;
   if (isEmpty) document.commentBefore = read.commentBefore ?? read.comment ?? introduction(restart);

@@ -1,4 +1,4 @@
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
@@ -21,6 +21,7 @@ import {
 } from '../../etcd/process/proc.ts';
 import { pathExists } from '../../files/is-file.ts';
 import { nullIfMissing } from '../../files/missing.ts';
+import { readText } from '../../files/text.ts';
 import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, ownFlag } from '../own-flags.ts';
@@ -153,7 +154,7 @@ async function readSelectedConfigFile(
   const findings = createFindings();
   const variables = fromVariables(env, findings);
   const file = configFileOf({ flags }, { env, cwd });
-  const before = await readFile(file, 'utf8').catch(nullIfMissing);
+  const before = await readText(file).catch(nullIfMissing);
   const given = [...flags.given, ...variables].find(({ option }) => option === 'data-dir')?.text;
   const fileFindings = createFindings();
   const written = before === null ? [] : fromFile(file, before, fileFindings);
@@ -221,7 +222,7 @@ function parseConfigText(
   const env = Object.fromEntries(
     Object.entries(environment.env).filter(([name]) => !name.startsWith('E2D_')),
   );
-  return loadConfig({ ...findings, given }, { ...environment, env });
+  return loadConfig({ ...findings, given }, { ...environment, env }, { tolerates: () => false });
 }
 
 async function supervisorOf(

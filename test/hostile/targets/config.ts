@@ -52,7 +52,7 @@ function environment(files: string, env: Record<string, string>): HostEnvironmen
     homeDir: '/home/somebody',
     userName: 'somebody',
     logGoesTo: 'other',
-    readFile: (path) => (path === '/etc/e2d.yaml' ? files : ''),
+    readFile: (path) => Buffer.from(path === '/etc/e2d.yaml' ? files : ''),
     networkInterfaces: () => ({}),
     resolveHost: async () => '10.0.0.9',
   };

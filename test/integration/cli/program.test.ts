@@ -156,7 +156,7 @@ describe('e2d run on a machine that is still booting', () => {
     const { ended, line } = startRun('--config', late);
     expect(await line()).toMatch(/Waiting to start: .*--config .*ENOENT/);
     await writeFile(late, 'log-level: loud\n');
-    expect(await line()).toMatch(/log-level in .*late.yaml "loud" must be/);
+    expect(await line()).toMatch(/log-level in .*late.yaml:1 "loud" must be/);
     expect(await ended).toBe(2);
   });
 

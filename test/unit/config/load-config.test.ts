@@ -149,16 +149,16 @@ describe('all problems are reported at once', () => {
       'Found 9 problems:',
       '  - E2D_BOOTSTRAP_ADDR is not a known environment variable. Did you mean ' +
         'E2D_BOOTSTRAP_ADDRS?',
-      '  - dataDir in /srv/e2d.yaml is not an option. Did you mean data-dir?',
-      expect.stringMatching(/^ {2}- learner-timeout in \/srv\/e2d.yaml "5" must be a duration/),
+      '  - dataDir in /srv/e2d.yaml:1 is not an option. Did you mean data-dir?',
+      expect.stringMatching(/^ {2}- learner-timeout in \/srv\/e2d.yaml:2 "5" must be a duration/),
       expect.stringMatching(/^ {2}- E2D_LOG_LEVEL "loud" must be trace, /),
       expect.stringMatching(/^ {2}- --required-cluster-size 3 needs --bootstrap-addrs/),
-      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml is set without --peer-key/),
+      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml:3 is set without --peer-key/),
       expect.stringMatching(
-        /^ {2}- peer-cert in \/srv\/e2d.yaml turns on TLS, which also needs --ca/,
+        /^ {2}- peer-cert in \/srv\/e2d.yaml:3 turns on TLS, which also needs --ca/,
       ),
       expect.stringMatching(/turns on TLS, which also needs --server-cert and --server-key/),
-      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml "\/srv\/p.crt" cannot be read/),
+      expect.stringMatching(/^ {2}- peer-cert in \/srv\/e2d.yaml:3 "\/srv\/p.crt" cannot be read/),
     ]);
   });
 
@@ -287,20 +287,21 @@ describe('the config file', () => {
   });
 
   test.each([
-    ['- name', /must contain "option: value" lines/],
-    ['name', /must contain "option: value" lines/],
+    ['- name', /line 1 must be "key: value"/],
+    ['name', /line 1 must be "key: value"/],
     ['name: [a, b]', /name in .* must be a single value: ./],
     ['name: {a: b}', /must be a single value/],
     ['config: other.yaml', /config in .* is not allowed in a config file/],
     ['name: a\nname: b', /line 2 sets name a second time/],
-    ['name: &x [*x]\n', /cannot be read \(Alias resolution is disabled\)/],
+    ['name: &x [*x]\n', /line 1 .* no earlier anchor/],
     ['name: a\n  b: c', /is not valid YAML/],
   ])('%j is refused', async (yaml, expected) => {
     expect(await refused(yaml)).toMatch(expected);
   });
 
   test.each(['', '# nothing\n', '---\n'])('%j is treated as empty', async (yaml) => {
-    expect((await from(yaml)).name).toBeNull();
+    const warnings = ['No options are set in /srv/e2d.yaml.'];
+    expect(await from(yaml)).toMatchObject({ name: null, warnings });
   });
 });
 
@@ -411,7 +412,7 @@ describe('without --config, the config file', () => {
 describe('a resource that does not exist yet is awaited', () => {
   test('and an unreadable file names the user who needs access', async () => {
     const readFile = (path: string) => {
-      if (path !== '/etc/gossip.key') return '';
+      if (path !== '/etc/gossip.key') return Buffer.alloc(0);
       throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
     };
     const flags = commandLine({ 'gossip-key-file': '/etc/gossip.key' });

@@ -11,7 +11,7 @@ const lan = { address: '10.0.0.5', family: 'IPv4', internal: false } as const;
 export interface World {
   readonly flags?: Readonly<Record<string, string>>;
   readonly env?: Readonly<Record<string, string>>;
-  readonly files?: Readonly<Record<string, string>>;
+  readonly files?: Readonly<Record<string, string | Uint8Array>>;
   readonly hosts?: Readonly<Record<string, string>>;
   readonly addresses?: readonly { address: string; family: string; internal: boolean }[];
   readonly logGoesTo?: HostEnvironment['logGoesTo'];
@@ -28,7 +28,7 @@ export function environment(world: World): HostEnvironment {
     logGoesTo: world.logGoesTo ?? 'other',
     readFile: (path) => {
       const text = world.files?.[path];
-      if (text !== undefined) return text;
+      if (text !== undefined) return Buffer.from(text);
       const problem = new Error(`ENOENT: no such file or directory, open '${path}'`);
       throw Object.assign(problem, { code: 'ENOENT' });
     },

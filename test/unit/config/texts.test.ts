@@ -18,6 +18,11 @@ describe('durations', () => {
     ['2000µs', 2],
     ['1000000ns', 1],
     ['0', 0],
+    ['5min', 300_000],
+    ['5 Minutes', 300_000],
+    ['1H', 3_600_000],
+    ['1h 30m', 5_400_000],
+    ['4w', 28 * 86_400_000],
     ['7d', 604_800_000],
     ['1y', 365 * 86_400_000],
     ['1y1.5d12h', 367 * 86_400_000],
@@ -25,7 +30,7 @@ describe('durations', () => {
     expect(parseDurationMs(text)).toBeCloseTo(expected, 6);
   });
 
-  test.each(['', '5', 's', '5 m', '-5m', '1w', '1Y', '5min', '1h 30m', '.s', '1e3s', '٣s'])(
+  test.each(['', '5', 's', '5M', '1H30M', '-5m', '6mo', '1,5h', '1h30', '.s', '1e3s', '٣s'])(
     '%j is not a duration',
     (text) => {
       expect(parseDurationMs(text)).toBeUndefined();

@@ -58,13 +58,16 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['0', /1, 3, 5 or 7/],
     ['2', /1, 3, 5 or 7/],
     ['9', /1, 3, 5 or 7/],
-    ['3.0', /1, 3, 5 or 7/],
+    ['3.5', /1, 3, 5 or 7/],
     ['3', /needs --bootstrap-addrs/],
   ],
   'bootstrap-addrs': [
     [':7980', /addresses separated by commas/],
     ['10.0.0.5,10.0.0.6:x', /addresses separated by commas/],
     [',', /addresses separated by commas/],
+    ['http://10.0.0.6:2380', /port 2380, which is etcd's peer port/],
+    ['10.0.0.6:2379', /port 2379, which is etcd's client port/],
+    ['n1=http://10.0.0.6:2380', /looks like etcd's --initial-cluster/],
   ],
   'gossip-label': [['two words', /letters, digits/]],
   'bootstrap-timeout': [
@@ -74,19 +77,19 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['577h', /to 576h/],
   ],
   'health-check-interval': [
-    ['1 m', /a duration/],
+    ['1M', /"M" is ambiguous/],
     ['0', /a duration from 100ms/],
     ['5m', /must be less than --health-check-timeout/],
   ],
   'health-check-timeout': [
-    ['5min', /a duration/],
+    ['300', /The unit is missing/],
     ['0s', /a duration from 1s/],
   ],
   'learner-timeout': [['later', /a duration/]],
   'max-removals-per-hour': [
     ['-1', /a whole number from 0 to 1000/],
     ['1.5', /a whole number/],
-    ['1e3', /a whole number/],
+    ['1.000', /The dot is ambiguous/],
     ['1001', /to 1000/],
   ],
   'defrag-max-stall': [
@@ -116,7 +119,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['switch', /--tls-migration is set without TLS\. Also set --ca-cert/],
   ],
   'client-cert-auth': [
-    ['on', /must be true or false/],
+    ['maybe', /must be true or false/],
     ['true', /--client-cert-auth is set without TLS, so no client certificate would be checked/],
   ],
   'gossip-key-file': [['/none.key', /--gossip-key-file "\/none.key" cannot be read/]],
@@ -167,9 +170,9 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['60', /a duration/],
     ['25d', /to 576h/],
   ],
-  'snapshot-compression': [['yes', /true or false/]],
+  'snapshot-compression': [['gzip', /true or false/]],
   'snapshot-schedule': [['daily', /a five-field cron expression/]],
-  'control-store': [['yes', /true or false/]],
+  'control-store': [['s3', /true or false/]],
   'snapshot-encryption': [
     ['2', /true or false/],
     ['true', /needs --ca-key .* or --snapshot-encryption-key-file/],
@@ -177,11 +180,15 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   'snapshot-encryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
   'snapshot-decryption-key-file': [['/none.key', /"\/none.key" cannot be read \(ENOENT/]],
   'snapshot-keep-all': [
-    ['1w', /a duration from 0 to 100y/],
+    ['1 month', /Give them in days/],
     ['-1h', /a duration from 0/],
   ],
   'snapshot-keep-hourly': [['7', /a duration from 0 to 100y, such as .* 7d or 1y/]],
-  'snapshot-keep-daily': [['101y', /a duration from 0 to 100y/]],
+  'snapshot-keep-daily': [
+    ['101y', /a duration from 0 to 100y/],
+    ['6m', /means 6 minutes.* For 6 months, write 180d/],
+    ['3d', /inconsistent with --snapshot-keep-hourly \(7 d\)/],
+  ],
   'snapshot-keep-count': [
     ['0', /a whole number from 1/],
     ['many', /a whole number from 1/],
@@ -228,7 +235,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['events', /"\/etc\/e2d\/events.yaml" cannot be read \(ENOENT/],
   ],
   'log-level': [
-    ['INFO', /trace, debug, info, warn, error or fatal/],
+    ['loud', /trace, debug, info, warn, error or fatal/],
     ['verbose', /trace, debug/],
   ],
   'log-format': [['text', /json, pretty or journal/]],
@@ -257,7 +264,7 @@ describe('a wrong value is refused with its origin and the allowed values', () =
       flags: { config: 'e2d.yaml' },
       files: { '/srv/e2d.yaml': `${name}: ${JSON.stringify(value)}\n` },
     });
-    const origin = `${name} in /srv/e2d.yaml`;
+    const origin = `${name} in /srv/e2d.yaml:1`;
     expect(message.replaceAll(origin, `--${name}`)).toMatch(expected);
     expect(message).toContain(origin);
   });
@@ -306,7 +313,7 @@ describe('secrets', () => {
     ]);
   });
   test.each(secrets)('an invalid --%s is not printed', async (name) => {
-    expect(await refusal({ flags: { [name]: 'hunter2\n' } })).not.toContain('hunter2');
+    expect(await refusal({ flags: { [name]: 'hunter2\nx' } })).not.toContain('hunter2');
   });
   test('the lines of a broken config file are not printed', async () => {
     const message = await refusal({

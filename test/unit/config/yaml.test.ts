@@ -38,6 +38,7 @@ test.each([
   ['a: 1\n  b: hunter2', /line 1 .* the next line is indented too far/],
   ['a: 1\nb=hunter2\nc: 1', /line 2 .* uses "="/],
   ['a: 1\nb:hunter2\nc: 1', /line 2 .* a space after the colon/],
+  ['```yaml\na: 1\n```', /line 1 .* Markdown code fence/],
   ['a:hunter2', /line 1 must be "key: value", with a space/],
   ['a: 1\nb: "hunter2\nc: 1\nd: 1\n', /line 2 .* closing quote is missing/],
   ['a: [::1]:2379', /line 1 .* starts a list. Put the value in quotes/],

@@ -81,7 +81,7 @@ describe('a configuration', () => {
     expect(problemsIn(`# ${long}`)).toEqual(['/c is longer than 65536 characters.']);
     const { readFile } = realHostEnvironment();
     expect(thrown(() => readFile('/dev/zero'))).toBe('it is larger than 1048576 bytes');
-    expect(readFile('/dev/null')).toBe('');
+    expect(readFile('/dev/null')).toHaveLength(0);
   });
 
   test('is parsed in at most linear time', () => {

@@ -16,6 +16,12 @@ describe('the options of an adopted node', () => {
     ]);
   });
 
+  test('change neither the aliases of their old values, nor a file with a trailing ---', () => {
+    const text = withOptions('name: &n a\nzone: *n\n---\n', { name: 'b' }, restart);
+    const read = fromFile('e2d.yaml', text, createFindings());
+    expect(read.map(({ text }) => text)).toEqual(['b', 'a']);
+  });
+
   test('are merged into an existing file, keeping its comments and other keys', () => {
     const before = '# Mine\n#zone: a\nsnapshot-interval: 5m # often\ndata-dir: /other\n';
     const text = withOptions(before, { 'data-dir': '/var/lib/etcd', name: 'n1' }, restart);

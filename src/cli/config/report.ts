@@ -1,0 +1,72 @@
+import type { HostEnvironment } from '../../config/host-environment.ts';
+import { type CommandLine, examineConfig } from '../../config/load-config.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { MutableFindings } from '../../config/raw-values.ts';
+import { E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
+import { truncateText } from '../../errors/sanitize.ts';
+import { loadNodeConfig } from '../load-node-config.ts';
+import { riskWarnings } from './risks.ts';
+import { effectiveSettings, type Setting } from './settings.ts';
+import { checkStart } from './start-checks.ts';
+
+export interface ConfigReport {
+  readonly file: string | null;
+  readonly errors: readonly string[];
+  readonly warnings: readonly string[];
+  /** Empty if the config file cannot be read. */
+  readonly settings: readonly Setting[];
+}
+
+/** A message may quote a value of any length. */
+const maxMessageLength = 1000;
+
+/**
+ * Makes the checks of a start without changing anything. What a start would wait for, or tolerate
+ * on a node with data, is an error here.
+ */
+export async function checkConfig(
+  flags: CommandLine,
+  environment: HostEnvironment,
+  signal: AbortSignal,
+): Promise<ConfigReport> {
+  const examined = await examineConfig(flags, environment);
+  const { findings, file } = examined;
+  // Without the file, the remaining checks would describe another node.
+  const isKnown = examined.isComplete && examined.isFileBroken !== true;
+  const loaded = isKnown ? examined.config : null;
+  const config = loaded && (await withOwnAddress(loaded, { flags, environment, findings }));
+  if (config !== null) {
+    findings.warnings.push(...riskWarnings(config));
+    await checkStart(config, { findings, signal });
+  }
+  const tolerated = findings.tolerated.map(({ problem }) => problem);
+  const tidy = (messages: readonly string[]) =>
+    [...new Set(messages)].map((message) => truncateText(message, maxMessageLength));
+  return {
+    file,
+    errors: tidy([...findings.problems, ...tolerated, ...findings.missing]),
+    warnings: tidy(findings.warnings),
+    settings: isKnown ? effectiveSettings({ ...examined, config }) : [],
+  };
+}
+
+interface LoadContext {
+  readonly flags: CommandLine;
+  readonly environment: HostEnvironment;
+  readonly findings: MutableFindings;
+}
+
+/** Chooses the host as a start does, because the certificates must be valid for it. */
+async function withOwnAddress(
+  config: NodeConfig,
+  { flags, environment, findings }: LoadContext,
+): Promise<NodeConfig> {
+  if (findings.problems.length + findings.missing.length > 0) return config;
+  try {
+    return await loadNodeConfig(flags, environment, { tolerates: () => true });
+  } catch (error) {
+    if (!(error instanceof E2dError)) throw error;
+    findings.problems.push(textWithRemedy(error));
+    return config;
+  }
+}

@@ -1,0 +1,67 @@
+import { BlockList, isIPv6 } from 'node:net';
+import { resolve } from 'node:path';
+import { parseStoreUrl } from '../../backup/store/store-url.ts';
+import { isLoopback } from '../../config/address.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+
+/** Warns about valid setups that put data at risk. They may be deliberate, so a start is silent. */
+export function riskWarnings(config: NodeConfig): readonly string[] {
+  return [backupRisk(config), gossipRisk(config)].filter((risk) => risk !== null);
+}
+
+function backupRisk({ snapshots, observes, dataDir }: NodeConfig): string | null {
+  if (observes) return null;
+  if (snapshots === null) {
+    return 'No backups are taken, so losing the disks loses all data. Set --snapshot-backup-url.';
+  }
+  const location = locationOf(snapshots.url);
+  if (location?.kind === 'file') {
+    return `${resolve(location.path)}/`.startsWith(`${dataDir}/`)
+      ? 'The backup store is inside the data directory. Put it on another disk.'
+      : null;
+  }
+  return location === null || snapshots.encryptionKeyFile !== null
+    ? null
+    : 'Backups are not encrypted, so anyone who can read the backup store can read all data. Set ' +
+        '--snapshot-encryption-key-file.';
+}
+
+/** Null for an invalid URL, which is already reported. */
+function locationOf(url: string) {
+  try {
+    return parseStoreUrl(url);
+  } catch (error) {
+    if (error instanceof E2dError) return null;
+    throw error;
+  }
+}
+
+function gossipRisk({ gossip, gossipKeyFile, caKeyFile, tls, requiredSize }: NodeConfig) {
+  const { host } = gossip.advertise;
+  if (gossipKeyFile !== null || caKeyFile !== null || isLoopback(host)) return null;
+  const isPublic = !isPrivate(host);
+  // A single node does not gossip until its cluster grows. With TLS, a start already warns.
+  if (!isPublic && (requiredSize === 1 || tls !== null)) return null;
+  return (
+    `Gossip is not encrypted on the ${isPublic ? 'public ' : ''}address ${host}, so anyone who ` +
+    'can reach it can pose as a node. Set --gossip-key-file or --ca-key.'
+  );
+}
+
+const privateRanges = [
+  ['10.0.0.0', 8],
+  ['100.64.0.0', 10],
+  ['169.254.0.0', 16],
+  ['172.16.0.0', 12],
+  ['192.168.0.0', 16],
+  ['fc00::', 7],
+  ['fe80::', 10],
+] as const;
+
+function isPrivate(ip: string): boolean {
+  const familyOf = (address: string) => (isIPv6(address) ? 'ipv6' : 'ipv4');
+  const ranges = new BlockList();
+  for (const [network, bits] of privateRanges) ranges.addSubnet(network, bits, familyOf(network));
+  return ranges.check(ip, familyOf(ip));
+}

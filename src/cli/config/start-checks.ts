@@ -1,0 +1,124 @@
+import { asyncScheduler } from 'rxjs';
+import { identityAtStart, withIdsOfData } from '../../../machines/lifecycle/identity-at-start.ts';
+import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
+import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
+import { tlsProblems } from '../../certificates/check-tls.ts';
+import { renewalTimes } from '../../certificates/renewal.ts';
+import { systemClock } from '../../clock/clock.ts';
+import { missingAddress } from '../../config/missing-address.ts';
+import type { NodeConfig } from '../../config/node-config.ts';
+import type { MutableFindings } from '../../config/raw-values.ts';
+import { flagValueRedactor } from '../../config/redact.ts';
+import { E2dError, textOf, textWithRemedy } from '../../errors/e2d-error.ts';
+import { findEtcd } from '../../etcd/binaries/find.ts';
+import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
+import { withClusterSettings } from '../../etcd/flags/cluster-settings.ts';
+import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
+import { EtcdSelector } from '../../member/etcd-selector.ts';
+import { GossipKeys } from '../../peers/gossip-keys.ts';
+import { parseFlags } from '../../rolling-restart/preflight/try-flags.ts';
+import { checkMigrationStep } from '../../tls-migration/check-migration-step.ts';
+
+interface CheckContext {
+  readonly findings: MutableFindings;
+  readonly signal: AbortSignal;
+}
+
+/** Runs the checks that a node makes after it has loaded its configuration, but only reads. */
+export async function checkStart(config: NodeConfig, context: CheckContext): Promise<void> {
+  const { problems, missing } = context.findings;
+  const ofEtcd = config.observes ? [] : [checkIdentity, checkEtcd];
+  for (const check of [
+    checkAddresses,
+    checkCertificates,
+    checkGossipKeys,
+    checkBackupKeys,
+    ...ofEtcd,
+  ]) {
+    try {
+      await check(config, context);
+    } catch (error) {
+      context.signal.throwIfAborted();
+      const isReported = missing.length > 0 && /\b(ENOENT|EACCES|EISDIR)\b/.test(textOf(error));
+      if (!isReported) problems.push(textWithRemedy(error));
+    }
+  }
+}
+
+/** This is only a warning, so that a file can be checked before it is copied to its machine. */
+async function checkAddresses(config: NodeConfig, { findings }: CheckContext): Promise<void> {
+  const missing = await missingAddress(config);
+  if (missing !== null) findings.warnings.push(missing);
+}
+
+async function checkCertificates(
+  { tls, urls, caKeyFile }: NodeConfig,
+  { findings }: CheckContext,
+): Promise<void> {
+  if (tls === null) return;
+  const renewable = await renewalTimes({ tls, caKeyFile }).catch(() => null);
+  const problems = await tlsProblems(tls, urls, systemClock.wallTime());
+  for (const { code, path, sentence, remedy } of problems) {
+    const isRenewed = code === 'expired' && renewable?.has(path) === true;
+    if (isRenewed) findings.warnings.push(`${sentence} e2d renews it at start with --ca-key.`);
+    else findings.problems.push(`${sentence} ${remedy}`);
+  }
+}
+
+async function checkGossipKeys(config: NodeConfig, { findings }: CheckContext): Promise<void> {
+  const log = { info: () => undefined, warn: () => undefined };
+  const keys = await GossipKeys.open(config, { scheduler: asyncScheduler, log });
+  findings.warnings.push(...(keys?.warnings() ?? []));
+}
+
+async function checkBackupKeys({ snapshots }: NodeConfig): Promise<void> {
+  await readKeys(snapshots?.readKeyFiles ?? []);
+}
+
+/** Compares the name, address, size and TLS options with those that the member is known by. */
+async function checkIdentity(config: NodeConfig, { findings }: CheckContext): Promise<void> {
+  const { name, urls, requiredSize, dataDir, stateDir } = config;
+  const { data } = await inspectDataDir(dataDir, 'for-reading');
+  if (data.kind === 'unknown') {
+    findings.warnings.push(`The options were not compared with this node's data: ${data.problem}.`);
+    return;
+  }
+  const saved = await readIdentity(stateDir);
+  const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
+  const found = identityAtStart(started, saved && withIdsOfData(saved, data), data);
+  if (found.kind === 'refused') findings.problems.push(`${found.sentence} ${found.remedy}`);
+  await checkMigrationStep(config);
+}
+
+/** Has the etcd that a start would choose parse its flags. It never downloads one. */
+async function checkEtcd(config: NodeConfig, { findings, signal }: CheckContext): Promise<void> {
+  const identity = await readIdentity(config.stateDir).catch(() => null);
+  const log = { info: () => undefined, warn: (text: unknown) => findings.warnings.push(`${text}`) };
+  const selector = new EtcdSelector(config, log, async (search) => {
+    const { binaries } = await findEtcd(search);
+    if (binaries !== null) return binaries;
+    throw new E2dError('no matching etcd is installed.', { code: 'E2D_NOT_READY', remedy: '' });
+  });
+  const hasFlags = config.etcd.extraArgs.length > 0;
+  try {
+    await selector.find(signal, requestedVersions(identity));
+  } catch (error) {
+    if (!(error instanceof E2dError) || error.code !== 'E2D_NOT_READY') throw error;
+    if (hasFlags) findings.warnings.push(notInstalled);
+    return;
+  }
+  const own = withClusterSettings(config.etcd, identity?.settings?.flags);
+  // Flags that e2d refuses are already reported.
+  if (!hasFlags || extraArgumentProblems(own.extraArgs, own.passEnv).length > 0) return;
+  const binaries = await selector.programs(signal, requestedVersions(identity)[0]);
+  // S20: etcd repeats a value that it rejects.
+  const redact = flagValueRedactor(config.etcd.extraArgs);
+  for (const { cause } of await parseFlags({ binaries, ...own }, signal)) {
+    findings.problems.push(`${redact(cause)} Correct --etcd-extra-args.`);
+  }
+}
+
+const notInstalled =
+  'The flags in --etcd-extra-args were not checked, because etcd is not installed yet. Run ' +
+  '"e2d etcd install" first.';

@@ -1,0 +1,86 @@
+import { resolve } from 'node:path';
+import { textOf } from '../errors/e2d-error.ts';
+import { decodeText } from '../files/text.ts';
+import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
+import type { HostEnvironment } from './host-environment.ts';
+import { createFindings, type MutableFindings, type RawOption } from './raw-values.ts';
+import { checkRetention } from './retention-rules.ts';
+import { withShadowDefaults } from './shadow.ts';
+import { type Reading, readValues } from './values.ts';
+import { fromVariables } from './variables.ts';
+
+export interface LoadedOptions extends Omit<Reading, 'findings'> {
+  /** The absolute path of the config file, or null if none was read. */
+  readonly file: string | null;
+}
+
+/** Reads the options. Precedence: flag, `E2D_*` variable, config file, default. */
+export async function loadOptions(
+  flags: readonly RawOption[],
+  environment: HostEnvironment,
+  { findings, isOfNode }: { readonly findings: MutableFindings; readonly isOfNode: boolean },
+): Promise<LoadedOptions> {
+  const variables = fromVariables(environment.env, findings);
+  const chosen = chooseConfigFile({ flags, variables }, findings);
+  const isRead = chosen !== null && (isOfNode || !chosen.isOwn);
+  const bytes = isRead ? readFile(chosen, environment, findings) : null;
+  const overrides = [...flags, ...variables];
+  const read = (file: readonly RawOption[], own: MutableFindings): Reading => {
+    const isInUse = ({ option }: { option: string }) =>
+      overrides.every((one) => one.option !== option);
+    const result = { ...own, tolerated: own.tolerated.filter(isInUse) };
+    const given = readValues([flags, variables, file], result);
+    const values = withShadowDefaults(checkRetention(given, result), given.origins);
+    return { ...given, values, findings: result };
+  };
+  const file = chosen && bytes && { ...chosen, bytes, path: resolve(environment.cwd, chosen.path) };
+  const reading = file ? await readText(file, read, environment) : read([], createFindings());
+  findings.problems.push(...reading.findings.problems);
+  findings.warnings.push(...reading.findings.warnings);
+  findings.tolerated.push(...reading.findings.tolerated);
+  return { ...reading, file: file?.path ?? null };
+}
+
+function readFile(
+  { path, origin, isOwn }: ChosenFile,
+  environment: HostEnvironment,
+  findings: MutableFindings,
+): Buffer | null {
+  try {
+    return environment.readFile(resolve(environment.cwd, path));
+  } catch (error) {
+    const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
+    if (isOwn && isAbsent) return null;
+    const remedy = isOwn ? '. Run the command as root, or select a node with --data-dir' : '';
+    const list = isOwn ? findings.problems : findings.missing;
+    list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
+    return null;
+  }
+}
+
+async function readText(
+  { path, origin, isOwn, bytes }: ChosenFile & { readonly bytes: Buffer },
+  read: (file: readonly RawOption[], findings: MutableFindings) => Reading,
+  environment: HostEnvironment,
+): Promise<Reading> {
+  const { fromFile } = await import('./config-file.ts');
+  const readAs = (decode: (bytes: Buffer) => string) => {
+    const findings = createFindings();
+    let given: readonly RawOption[] = [];
+    try {
+      given = fromFile(path, decode(bytes), findings);
+    } catch (error) {
+      findings.problems.push(`${origin} cannot be read: ${textOf(error)}.`);
+    }
+    if (!isOwn && given.length + findings.problems.length === 0) {
+      findings.warnings.push(`No options are set in ${path}.`);
+    }
+    const isFileBroken = given.length === 0 && findings.problems.length > 0;
+    return { ...read(given, findings), isFileBroken };
+  };
+  const current = readAs(decodeText);
+  // Released versions took neither a lone CR for a line ending, nor NUL for a sign of binary data.
+  if (!/\r(?!\n)|\0/.test(bytes.toString())) return current;
+  const { chooseReading } = await import('./misread-file.ts');
+  return chooseReading({ path, current, former: readAs(String) }, environment);
+}

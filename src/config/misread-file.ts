@@ -1,0 +1,90 @@
+import { join } from 'node:path';
+import { z } from 'zod';
+import { jsonOrNull } from '../errors/json-or-null.ts';
+import type { HostEnvironment } from './host-environment.ts';
+import { schemesOf } from './listeners.ts';
+import { hasNodeData } from './node-data.ts';
+import { type Paths, resolvePaths } from './paths.ts';
+import { createFindings } from './raw-values.ts';
+import { checkRules } from './rules.ts';
+import { decideTls } from './tls-files.ts';
+import type { Reading } from './values.ts';
+
+export interface Readings {
+  readonly path: string;
+  readonly current: Reading;
+  /** As released versions read the file: a comment hid all lines after it that end in CR. */
+  readonly former: Reading;
+}
+
+/**
+ * Chooses how to read a file that released versions misread. It is read in full, unless a node
+ * created its data under the misreading and would now abandon that data or refuse to start.
+ */
+export function chooseReading(
+  { path, current, former }: Readings,
+  environment: HostEnvironment,
+): Reading {
+  if (problemOf(former, environment) !== undefined) return current;
+  const paths = resolvePaths(former.values, environment);
+  if (!hasNodeData(paths, environment) || contradictsIdentity(former, environment)) return current;
+  const conflict = conflictOf(current, paths, environment);
+  if (conflict === null) return current;
+  const problem =
+    `Earlier versions of e2d ignored settings in ${path} because of its CR line endings, ` +
+    `and the data in ${paths.dataDir} does not fit them. Read in full, the file ${conflict}. ` +
+    'Make the settings match this node, and save the file with LF line endings.';
+  const effect = 'Until then, those settings stay ignored, including any for backups and TLS.';
+  const tolerated = [...former.findings.tolerated, { option: 'config', problem, effect }];
+  return { ...former, findings: { ...former.findings, warnings: [], tolerated } };
+}
+
+/** Returns why the node that has its data in `used` cannot run with this reading, or null. */
+function conflictOf(reading: Reading, used: Paths, environment: HostEnvironment) {
+  const paths = resolvePaths(reading.values, environment);
+  if (paths.dataDir !== used.dataDir) {
+    return hasNodeData(paths, environment) ? null : `names ${paths.dataDir}, which has no data`;
+  }
+  const problem = problemOf(reading, environment);
+  if (problem !== undefined) return `is invalid (${problem.replace(/\.$/, '')})`;
+  const { name, peerUrl } = identityOf(reading, environment) ?? {};
+  if (name === undefined && paths.stateDir !== used.stateDir) {
+    return `names ${paths.stateDir}, which lacks this member's identity`;
+  }
+  if (name !== undefined && name !== (reading.values.name ?? name)) {
+    return `renames the member ${name}`;
+  }
+  return peerUrl === undefined || hasScheme(peerUrl, reading, environment) ? null : 'turns on TLS';
+}
+
+function problemOf({ values, origins, findings: own }: Reading, environment: HostEnvironment) {
+  const findings = createFindings(own);
+  checkRules(values, origins, findings);
+  decideTls(values, origins, { environment, findings });
+  return findings.problems[0];
+}
+
+/** Such an identity shows that the node has been running with the whole file. */
+function contradictsIdentity(reading: Reading, environment: HostEnvironment): boolean {
+  const identity = identityOf(reading, environment);
+  if (identity === null) return false;
+  const hasPeers = identity.requiredSize > 1 && reading.values['required-cluster-size'] === 1;
+  return hasPeers || !hasScheme(identity.peerUrl, reading, environment);
+}
+
+function hasScheme(url: string, { values, origins }: Reading, environment: HostEnvironment) {
+  const { tls } = decideTls(values, origins, { environment, findings: createFindings() });
+  return schemesOf(tls).served.some((scheme) => url.startsWith(`${scheme}:`));
+}
+
+const identitySchema = z.object({ name: z.string(), peerUrl: z.string(), requiredSize: z.int() });
+
+/** Null if the identity is absent or unreadable. The node itself reports the latter. */
+function identityOf({ values }: Reading, environment: HostEnvironment) {
+  const path = join(resolvePaths(values, environment).stateDir, 'identity.json');
+  try {
+    return identitySchema.parse(jsonOrNull(environment.readFile(path).toString()));
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,191 @@
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { newIdentity } from '../../../machines/lifecycle/identity-at-start.ts';
+import { awaitConfig } from '../../../src/cli/await-config.ts';
+import { realHostEnvironment } from '../../../src/config/host-environment.ts';
+import { writeMachineMarker } from '../../../src/disk/machine-marker.ts';
+import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
+import { callE2d } from '../../support/call-e2d.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
+import { commandLine } from '../config/machine.ts';
+
+let directory = '';
+let dataDir = '';
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'e2d-check-'));
+  dataDir = join(directory, 'data');
+  vi.stubEnv('PATH', '');
+  vi.stubEnv('E2D_ETCD_BIN_DIR', '');
+  vi.stubEnv('E2D_ETCD_CACHE_DIR', join(directory, 'cache'));
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  rmSync(directory, { recursive: true });
+});
+
+function write(name: string, content: string | Buffer): string {
+  writeFileSync(join(directory, name), content, { mode: 0o700 });
+  return join(directory, name);
+}
+
+let fileCount = 0;
+
+async function check(content: string | Buffer, ...flags: string[]) {
+  fileCount += 1;
+  const file = write(`${fileCount}.yaml`, content);
+  const args = ['config', 'check', '--config', file, '--data-dir', dataDir, ...flags];
+  const { exit, out } = await callE2d(...args, '--json');
+  return { exit, out, file, args, ...JSON.parse(out) };
+}
+
+const lines = (...all: string[]) => `${all.join('\n')}\n`;
+
+test('equivalent files give identical JSON', async () => {
+  const clean = lines(
+    '# e2d',
+    'name: off',
+    'zone: off',
+    'snapshot-backup-url: s3://bucket/p',
+    'snapshot-compression: true',
+    'snapshot-keep-daily: 28d',
+    'snapshot-keep-count: 1000',
+    'snapshot-verify-interval: off',
+    'healthcheck-timeout: 5m',
+  );
+  const respelt = lines(
+    'x-common: &common { snapshot-backup-url: "s3://bucket/p" }',
+    'healthcheck-timeout: 5 min',
+    '<<: *common',
+    'name: &name off',
+    'zone: *name',
+    'snapshot-compression: Yes',
+    'snapshot-keep-daily: 4W',
+    'snapshot-keep-count: 1,000',
+    'snapshot-verify-interval: false',
+    '---',
+  );
+  const expected = await check(clean);
+  expect(expected).toMatchObject({ exit: 0, valid: true, errors: [] });
+  expect(expected.settings).toMatchObject({
+    name: { value: 'off', source: 'file' },
+    'snapshot-keep-daily': { value: '28d', source: 'file' },
+    'snapshot-verify-interval': { value: 'off', source: 'file' },
+    'backup-delay': { value: '5s', source: 'default' },
+    'client-addr': { value: '127.0.0.1:2379', source: 'default' },
+    'data-dir': { value: dataDir, source: 'flag' },
+    'ca-cert': { value: null, source: 'default' },
+  });
+  const withEnding = (ending: string) => clean.replaceAll('\n', ending);
+  const utf16 = Buffer.from(`\uFEFF${withEnding('\r\n')}`, 'utf16le');
+  for (const content of [respelt, withEnding('\r'), `\uFEFF${clean}`, utf16]) {
+    expect((await check(content)).out).toBe(expected.out);
+  }
+});
+
+test('reports all errors at once with their lines, and creates nothing', async () => {
+  vi.stubEnv('E2D_LEARNER_TIMEOUT', '5M');
+  const key = write('gossip.key', 'too short');
+  const yaml = lines('nmae: a', 'snapshot-backup-url:', 'ca-key: /none', `gossip-key-file: ${key}`);
+  const { exit, valid, errors, file } = await check(yaml, '--no-such-flag');
+  expect({ exit, valid }).toEqual({ exit: 2, valid: false });
+  expect(errors).toEqual([
+    expect.stringContaining('--no-such-flag is not a flag'),
+    `nmae in ${file}:1 is not an option. Did you mean name?`,
+    expect.stringMatching(/^E2D_LEARNER_TIMEOUT "5M" .* is ambiguous/),
+    expect.stringContaining(key),
+    expect.stringContaining(`${file}:2 has no value`),
+    expect.stringContaining(`${file}:3 "/none" cannot be read`),
+  ]);
+  expect(readdirSync(directory)).toHaveLength(2);
+});
+
+test('does not present defaults as the settings of a file that it cannot parse', async () => {
+  const { exit, errors, warnings, settings } = await check('bootstrap-addrs:\n\t- 10.0.0.6');
+  expect(errors).toEqual([expect.stringMatching(/line 2 .* indented with a tab/)]);
+  expect({ exit, warnings, settings }).toEqual({ exit: 2, warnings: [], settings: {} });
+});
+
+test('shows the source of each setting, but no secret', async () => {
+  vi.stubEnv('E2D_AWS_SECRET_KEY', 'hunter2\r\n');
+  const yaml = lines(
+    'snapshot-backup-url: s3://bucket/p',
+    'aws-access-key: hunter2',
+    's3-endpoint: https://ann:hunter2@s3.example',
+    's3-proxy: http://hunter2.example',
+    'etcd-extra-args: --auth-token=hunter2',
+    'peer-discovery: exec:find --token hunter2',
+  );
+  const { args, out: json } = await check(yaml, '-n', '1');
+  const { exit, out } = await callE2d(...args);
+  expect(exit).toBe(0);
+  expect(out).toMatch(/^Configuration: valid, 2 warnings\n/);
+  expect(out).toMatch(/^aws-secret-key +E2D_AWS_SECRET_KEY +\*\*\*$/m);
+  expect(out).toMatch(/^etcd-extra-args +file, line 5 +--auth-token=\*\*\*$/m);
+  expect(out).toContain('were not checked, because etcd is not installed');
+  expect(out + json).not.toContain('hunter2');
+});
+
+test.each([
+  ['', /No options are set in the config file/],
+  ['name: a', /No backups are taken/],
+  ['snapshot-backup-url: s3://bucket/p', /Backups are not encrypted/],
+  ['snapshot-backup-url: file://DATA/b', /inside the data directory/],
+  ['host: 203.0.113.5', /Gossip is not encrypted on the public address 203.0.113.5/],
+])('%j is only a warning', async (yaml, warning) => {
+  const { exit, warnings } = await check(yaml.replace('DATA', dataDir));
+  expect(exit).toBe(0);
+  expect(warnings).toContainEqual(expect.stringMatching(warning));
+});
+
+test('checks certificates, and accepts an expired one that a start would renew', async () => {
+  const ca = new CertificateAuthority();
+  const yamlWith = (...issue: Parameters<typeof ca.issue>) => {
+    const { certificate, key } = ca.issue(...issue);
+    return lines(
+      'host: 127.0.0.1',
+      `ca-cert: ${write('ca.crt', ca.certificate)}`,
+      `server-cert: &cert ${write('n.crt', certificate)}`,
+      `server-key: &key ${write('n.key', key)}`,
+      'peer-cert: *cert',
+      'peer-key: *key',
+    );
+  };
+  expect((await check(yamlWith('n', ['127.0.0.1']))).errors).toEqual([]);
+  expect((await check(yamlWith('n', ['10.0.0.9']))).errors).toEqual([
+    expect.stringMatching(/n\.crt.*127\.0\.0\.1/),
+  ]);
+  const period = { from: new Date(Date.now() - 7_200_000), to: new Date(Date.now() - 3_600_000) };
+  const expired = yamlWith('n', ['127.0.0.1'], period);
+  expect((await check(expired)).errors).toEqual([expect.stringContaining('expired')]);
+  expect(await check(expired, '--ca-key', write('ca.key', ca.key))).toMatchObject({
+    exit: 0,
+    warnings: expect.arrayContaining([expect.stringContaining('renews it at start')]),
+  });
+});
+
+test('compares the options with a node’s data, and tolerates no mistake', async () => {
+  const node = { name: 'n1', peerUrl: 'http://127.0.0.1:2380', requiredSize: 1, dataDir };
+  mkdirSync(join(dataDir, 'e2d'), { recursive: true });
+  await writeIdentity(join(dataDir, 'e2d'), newIdentity(node, 'abcdef', { memberId: '1' }));
+  const { exit, errors } = await check(lines('name: n2', 'snapshot-backup-url:'));
+  expect(exit).toBe(2);
+  expect(errors).toEqual([
+    expect.stringContaining('known to its cluster with --name n1'),
+    expect.stringContaining('has no value'),
+  ]);
+});
+
+test('a start tolerates them while the data disk is not mounted yet', async () => {
+  vi.stubEnv('STATE_DIRECTORY', join(directory, 'machine'));
+  const config = write('e2d.yaml', 'snapshot-backup-url:');
+  const start = () =>
+    awaitConfig(commandLine({ config, 'data-dir': dataDir }), realHostEnvironment(), {
+      stop: new AbortController().signal,
+      onMissing: (message) => Promise.reject(new Error(message)),
+    });
+  await expect(start()).rejects.toMatchObject({ code: 'E2D_BAD_CONFIG' });
+  await writeMachineMarker({ dataDir, env: process.env }, { mountPoint: dataDir });
+  expect((await start())?.warnings[0]).toContain('has no value');
+});

@@ -1,0 +1,130 @@
+import { describe, expect, test } from 'vitest';
+import { loadValues } from '../../../src/config/load-config.ts';
+import {
+  allTlsFiles,
+  commandLine,
+  environment,
+  load,
+  readableTlsFiles,
+  refusal,
+  type World,
+} from './machine.ts';
+
+const dayMs = 86_400_000;
+const store = 'snapshot-backup-url: s3://bucket/p\n';
+
+function identityIn(dataDir: string, fields: object = {}) {
+  const identity = { name: 'old', peerUrl: 'http://127.0.0.1:2380', requiredSize: 1, ...fields };
+  return { [`${dataDir}/e2d/identity.json`]: JSON.stringify(identity) };
+}
+
+function worldOf(yaml: string, files: World['files'] = {}, flags: World['flags'] = {}): World {
+  return { flags: { config: 'e2d.yaml', ...flags }, files: { '/srv/e2d.yaml': yaml, ...files } };
+}
+
+describe('a mistake that a released version accepted', () => {
+  const three = 'required-cluster-size: 3\nbootstrap-addrs: ';
+  test.each([
+    ['snapshot-backup-url:', /:1 has no value, so no backups/, { snapshots: null }],
+    ['snapshot-backup-url: ""', /has no value, so no backups/, { snapshots: null }],
+    ['zone: a\ngossip-key-file:', /gossip-key-file in \S+:2 has no value/, { gossipKeyFile: null }],
+    ['snapshot-interval: 5m', /is set without --snapshot-backup-url/, { snapshots: null }],
+    ['bootstrap-addrs: 10.0.0.6', /cluster size is 1/, { requiredSize: 1 }],
+    [`${three}http://10.0.0.6:2380`, /etcd's peer port/, { requiredSize: 3 }],
+    [`${three}10.0.0.6\nclient-addr: 127.0.0.1`, /loopback address/, { requiredSize: 3 }],
+    ['etcd-cache-dir: ~/c', /does not expand/, { etcd: { cacheDir: '/srv/~/c' } }],
+    ['etcd-cache-dir: null', /a path named "null"/, { etcd: { cacheDir: '/srv/null' } }],
+    ['etcd-cache-dir: “c”', /typographic quotes/, { etcd: { cacheDir: '/srv/“c”' } }],
+    [
+      `${store}snapshot-keep-daily: 6m`,
+      /:2 is 6m, which means 6 minutes/,
+      { snapshots: { retention: { dailyMs: 186 * dayMs } } },
+    ],
+    [
+      `${store}snapshot-keep-all: 1m\nsnapshot-keep-hourly: 2m`,
+      /For 2 months, write 60d/,
+      { snapshots: { retention: { hourlyMs: 62 * dayMs } } },
+    ],
+    [
+      `${store}snapshot-keep-daily: 3d`,
+      /inconsistent with --snapshot-keep-hourly/,
+      { snapshots: { retention: { hourlyMs: 7 * dayMs, dailyMs: 3 * dayMs } } },
+    ],
+  ])('%j stops only a new node', async (yaml, message, expected) => {
+    expect(await refusal(worldOf(yaml))).toMatch(message);
+    for (const data of [identityIn('/srv/data'), { '/srv/data/member': '' }]) {
+      const config = await load(worldOf(yaml, data));
+      expect(config).toMatchObject(expected);
+      expect(config.warnings[0]).toMatch(message);
+      expect(config.warnings[0]).toContain('Until then');
+    }
+  });
+
+  test('does not make a command prune months of snapshots', async () => {
+    const flags = commandLine({ 'snapshot-keep-daily': '6m' });
+    const reported: string[] = [];
+    const onTolerated = ({ option }: { option: string }) => reported.push(option);
+    const values = await loadValues({ help: '', flags, onTolerated }, environment({}));
+    expect(values['snapshot-keep-daily']).toBe(186 * dayMs);
+    expect(reported).toEqual(['snapshot-keep-daily']);
+  });
+
+  test('does not end the wait for a config file, which may name the data', async () => {
+    const flags = { config: 'late.yaml', 'snapshot-keep-daily': '6m' };
+    await expect(load({ flags })).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
+  });
+
+  test.each([
+    [`${store}snapshot-keep-daily: 0`, {}],
+    [`${store}snapshot-keep-hourly: 2y`, {}],
+    [`${store}snapshot-keep-hourly: 30m`, {}],
+    ['ca-key: ""\nzone:\netcd-extra-args:\nname: a', {}],
+    ['snapshot-backup-url:\nname: a', { 'snapshot-backup-url': 's3://bucket/p' }],
+  ])('is not seen in %j with %j', async (yaml, flags) => {
+    expect((await load(worldOf(yaml, {}, flags))).warnings).toEqual([]);
+  });
+});
+
+describe('a file with CR line endings, which released versions read as one comment', () => {
+  const withCr = (yaml: string) => `# e2d\n${yaml}\n${store}`.replaceAll('\n', '\r');
+  const tls = Object.entries(allTlsFiles).map((entry) => entry.join(': '));
+  const old = identityIn('/srv/data');
+
+  test.each([
+    ['a new node', 'data-dir: /d', {}],
+    ['data that fits it', 'name: old', old],
+    ['data in the directory that it names', 'data-dir: /d', { ...old, ...identityIn('/d') }],
+    ['a member of a larger cluster', 'name: new', identityIn('/srv/data', { requiredSize: 3 })],
+  ])('is read in full for %s', async (_, yaml, files) => {
+    const clean = await load(worldOf(`${yaml}\n${store}`, files));
+    expect(await load(worldOf(withCr(yaml), files))).toEqual(clean);
+  });
+
+  test.each([
+    ['data-dir: /d', /names \/d, which has no data/],
+    ['state-dir: /s', /names \/s, which lacks this member's identity/],
+    ['name: new', /renames the member old/],
+    ['nmae: old', /the file is invalid \(nmae in/],
+    [tls.join('\n'), /turns on TLS/],
+  ])('stays ignored if the data was created without %j', async (yaml, reason) => {
+    const world = worldOf(withCr(yaml), { ...old, ...readableTlsFiles });
+    expect(await load(world)).toMatchObject({
+      dataDir: '/srv/data',
+      stateDir: '/srv/data/e2d',
+      name: null,
+      tls: null,
+      warnings: [expect.stringMatching(reason)],
+    });
+    const values = await loadValues(
+      { help: '', flags: commandLine(world.flags) },
+      environment(world),
+    );
+    expect(values['data-dir']).toBe('data');
+  });
+
+  test('is refused, not ignored, after a typo on a member that uses its TLS options', async () => {
+    const member = identityIn('/srv/data', { peerUrl: 'https://10.0.0.5:2380' });
+    const world = worldOf(withCr(`${tls.join('\n')}\nnmae: a`), { ...member, ...readableTlsFiles });
+    expect(await refusal(world)).toMatch(/nmae in \S+:7 is not an option/);
+  });
+});
