@@ -1,3 +1,5 @@
+const { inlinedDependencies } = require('./package.json');
+
 /** Imports point downwards only: cli -> node -> subjects -> adapters -> pure core. */
 const adapters = ['gossip', 'etcd', 'control', 'journal', 'visualize', 'inspect-page', 'pki'];
 
@@ -188,10 +190,13 @@ module.exports = {
     },
     {
       name: 'no-developer-tool-at-run-time',
-      comment: 'Only `npm run visualize` draws pictures. Its packages are not installed with e2d.',
+      comment: 'List a package in inlinedDependencies, so that the SBOM and the audit cover it.',
       severity: 'error',
       from: { path: '^(src|machines)/', pathNot: '^src/visualize/(svg|files|write)\\.ts$' },
-      to: { dependencyTypes: ['npm-dev'] },
+      to: {
+        dependencyTypes: ['npm-dev'],
+        pathNot: inlinedDependencies.map((name) => `^node_modules/${name}/`),
+      },
     },
     {
       name: 'pictures-are-not-drawn-at-run-time',

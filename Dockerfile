@@ -10,13 +10,13 @@ FROM $BASE AS build
 WORKDIR /build
 COPY package.json package-lock.json ./
 RUN npm ci --ignore-scripts --no-audit --no-fund
-COPY build.js tsconfig.json ./
+COPY build.js is-installed.js tsconfig.json LICENSE ./
 COPY machines machines
 COPY src src
 COPY visualizations visualizations
 COPY docs/sbom.cdx.json docs/sbom.cdx.json
 ARG REVISION
-RUN npm run build && npx tsx src/packaging/npm.ts /opt && tar -xzf /opt/e2d-*.tgz -C /opt
+RUN npm pack --pack-destination /opt && tar -xzf /opt/e2d-*.tgz -C /opt
 RUN node dist/src/cli/main.js etcd install --etcd-cache-dir /opt/etcd
 
 FROM $BASE

@@ -139,8 +139,14 @@ async function bundle() {
     cwd: root,
     platform: 'node',
     tsconfig: false,
-    // The build that RxJS exports for Node.js cannot be tree-shaken.
-    resolve: { alias: { rxjs: join(root, 'node_modules/rxjs/dist/esm/index.js') } },
+    resolve: {
+      alias: {
+        // The build that RxJS exports for Node.js cannot be tree-shaken.
+        rxjs: join(root, 'node_modules/rxjs/dist/esm/index.js'),
+        // `debug` imports this if it is installed, but only dev tools depend on it.
+        'supports-color': false,
+      },
+    },
     transform: { define },
     plugins: [parsedProtocol, withoutReflection],
   });
@@ -165,7 +171,7 @@ async function bundle() {
   );
 }
 
-/** Bundles the e2db library. Applications install its dependencies themselves. */
+/** Bundles the e2db library. npm installs its dependencies, because its types refer to theirs. */
 async function bundleLibrary() {
   const bundled = await rolldown({
     input: 'src/e2db/index.ts',
@@ -230,6 +236,12 @@ async function removeOld(/** @type {readonly string[]} */ names) {
   await writeFile(list, JSON.stringify(names));
 }
 
+/** Keeps source maps and the files of the previous build out of the npm package. */
+function writeNpmIgnore(/** @type {readonly string[]} */ names) {
+  const packed = names.filter((name) => !name.includes('.map')).map((name) => `!${name}\n`);
+  return writeAtomically(join(folder, '.npmignore'), `*\n${packed.join('')}`);
+}
+
 const program = `#!/usr/bin/env node
 import { createRequire } from 'node:module';
 
@@ -260,6 +272,7 @@ for (const [name, content] of [...written].reverse()) {
 const names = [...written.keys()];
 const code = names.map((name) => `${name}.${process.arch}.code`);
 await removeOld([...names, ...code]);
+await writeNpmIgnore([...names, ...code]);
 // A code cache left by the previous build would change the one that V8 generates now.
 await Promise.all(code.map((name) => rm(join(folder, name), { force: true })));
 execFileSync(process.execPath, [seed, '--eval', warmUp(names)], {

@@ -1,12 +1,21 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { deadline } from '../clock/deadline.ts';
 import { locateEtcd } from '../etcd/binaries/locate.ts';
 import { progressLines } from '../etcd/binaries/progress-lines.ts';
 import { addBinariesToSbom } from './engines.ts';
+import { binaryLicences, licencesFile } from './licences.ts';
 import { copyProgram } from './program.ts';
 import { projectRoot, readPackageMetadata } from './project.ts';
 
@@ -62,6 +71,7 @@ try {
   for (const name of etcdBinaries.filter((one) => existsSync(join(etcd, one)))) {
     cpSync(join(etcd, name), join(directory, 'etcd', name), { dereference: true });
   }
+  appendFileSync(join(programDir, licencesFile), binaryLicences(node ?? process.execPath));
   const sbom = addBinariesToSbom(join(programDir, 'docs/sbom.cdx.json'), [
     { name: 'node', path: join(directory, 'node') },
     { name: 'etcd', path: join(directory, 'etcd/etcd') },

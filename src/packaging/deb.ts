@@ -15,6 +15,7 @@ import { commands } from '../cli/commands.ts';
 import { bashCompletion } from '../cli/completion/bash.ts';
 import { fishCompletion } from '../cli/completion/fish.ts';
 import { zshCompletion } from '../cli/completion/zsh.ts';
+import { licencesFile } from './licences.ts';
 import { manPage } from './man-page.ts';
 import { optionsFile } from './options-file.ts';
 import { copyProgram, writeFiles } from './program.ts';
@@ -30,12 +31,18 @@ function systemdUnit(name: string): string {
   return text.replace('/usr/local/bin/e2d', '/usr/bin/e2d');
 }
 
+/** dpkg requires this field. The variables are those of Debian's own packaging tools. */
+function maintainer(): string {
+  const { DEBFULLNAME: name, DEBEMAIL: email } = process.env;
+  return [name, email && `<${email}>`].filter(Boolean).join(' ') || 'Unspecified';
+}
+
 function controlFile({ version, description, engines }: PackageMetadata): string {
   const fields = {
     Package: 'e2d',
     Version: version,
     Architecture: 'all',
-    Maintainer: 'The makers of e2d <e2d@example.com>',
+    Maintainer: maintainer(),
     Section: 'database',
     Priority: 'optional',
     Depends: `nodejs (${engines.node.replace('>=', '>= ')}), passwd`,
@@ -59,8 +66,9 @@ function writePackageTree(directory: string, metadata: PackageMetadata): void {
     'usr/share/fish/vendor_completions.d/e2d.fish': fishCompletion(commands),
     'usr/share/man/man1/e2d.1.gz': gzipSync(manPage(commands, metadata.version)),
     'usr/share/doc/e2d/copyright':
-      `License: ${metadata.license}\nLicenses of bundled packages: ` +
-      '/usr/lib/e2d/docs/licences.txt\n',
+      `License: ${metadata.license}, see /usr/lib/e2d/LICENSE\n` +
+      `Licenses of bundled packages: /usr/lib/e2d/${licencesFile}\n`,
+    'usr/share/doc/e2d/changelog.gz': gzipSync(readFileSync(join(projectRoot, 'CHANGELOG.md'))),
     'DEBIAN/control': controlFile(metadata),
   });
   // Holds the config files of a machine with several clusters.
@@ -74,7 +82,7 @@ function writePackageTree(directory: string, metadata: PackageMetadata): void {
   }
 }
 
-/** `npm run build:deb [-- FOLDER [VERSION]]` builds a package for Debian and its derivatives. */
+/** `npm run build:deb [-- DIRECTORY [VERSION]]` builds a package for Debian and Ubuntu. */
 const metadata = readPackageMetadata();
 const [target = projectRoot, version = metadata.version] = process.argv.slice(2);
 const directory = mkdtempSync(join(tmpdir(), 'e2d-deb-'));

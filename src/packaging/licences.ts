@@ -1,30 +1,62 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { type LockedPackage, productionPackages } from './lock-file.ts';
 import { projectRoot } from './project.ts';
 
-interface LockfilePackage {
-  readonly version?: string;
-  readonly license?: string;
-  readonly dev?: boolean;
-}
+/** The path of the third-party notices in every package. */
+export const licencesFile = 'dist/licences.txt';
+
+const separator = '\n---\n\n';
+const apacheNotice = 'Apache-2.0. The LICENSE file of e2d has the text.';
 
 /**
  * Returns the licences of all packages bundled in `dist/`, as those licences require. Each text
  * appears once, below the names of the packages that use it.
  */
 export function licences(): string {
-  const lock = readFileSync(join(projectRoot, 'package-lock.json'), 'utf8');
-  const packages: Readonly<Record<string, LockfilePackage>> = JSON.parse(lock).packages;
   const packagesByText = new Map<string, string[]>();
-  for (const [path, { version, license = '', dev = false }] of Object.entries(packages)) {
-    const directory = join(projectRoot, path);
-    if (path === '' || dev || !existsSync(directory)) continue;
-    const file = readdirSync(directory).find((name) => /^(licen[cs]e|copying)/i.test(name));
-    const text = file === undefined ? license : readFileSync(join(directory, file), 'utf8').trim();
-    const name = `${path.replace(/^.*node_modules\//, '')} ${version}`;
-    packagesByText.set(text, [...(packagesByText.get(text) ?? []), name]);
+  for (const one of productionPackages()) {
+    const text = noticeOf(one);
+    packagesByText.set(text, [...(packagesByText.get(text) ?? []), `${one.name} ${one.version}`]);
   }
   return [...packagesByText]
     .map(([text, names]) => `${names.join('\n')}\n\n${text}\n`)
-    .join('\n---\n\n');
+    .join(separator);
+}
+
+/** Some packages have no licence file, and state their licence only in the README. */
+function noticeOf({ path, license = 'Unknown licence' }: LockedPackage): string {
+  const directory = join(projectRoot, path);
+  const read = (pattern: RegExp) =>
+    readdirSync(directory)
+      .filter((name) => pattern.test(name))
+      .sort()
+      .map((name) => readFileSync(join(directory, name), 'utf8').trim())
+      .join('\n\n');
+  const files = read(/^(licen[cs]e|copying|copyright|notice)/i);
+  if (files !== '') return files;
+  if (license === 'Apache-2.0') return apacheNotice;
+  const inReadme = /^Copyright[\s\S]+?SOFTWARE\.$/m.exec(read(/^readme/i))?.[0];
+  return inReadme ?? `${license}. The package includes no licence text.`;
+}
+
+/** Returns the notices of the Node.js and etcd binaries, to append to those of the packages. */
+export function binaryLicences(node: string): string {
+  const prefix = dirname(dirname(realpathSync(node)));
+  // An official release has the first file, and distribution packages have one of the others.
+  const file = [
+    'LICENSE',
+    'share/doc/nodejs/LICENSE',
+    'share/doc/nodejs/copyright',
+    'share/licenses/nodejs/LICENSE',
+  ]
+    .map((path) => join(prefix, path))
+    .find((path) => existsSync(path));
+  if (file === undefined) {
+    process.stderr.write(
+      `Warning: found no Node.js licence under ${prefix}. Distribute it with the binary.\n`,
+    );
+  }
+  const text = file === undefined ? 'MIT' : readFileSync(file, 'utf8').trim();
+  return ['', `etcd\n\n${apacheNotice}\n`, `Node.js\n\n${text}\n`].join(separator);
 }

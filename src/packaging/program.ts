@@ -1,6 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, extname, join } from 'node:path';
-import { licences } from './licences.ts';
+import { licences, licencesFile } from './licences.ts';
 import { type PackageMetadata, projectRoot } from './project.ts';
 
 /** Returns the bundle files of the latest build. `dist/` may also contain older ones. */
@@ -12,19 +12,19 @@ function bundleFiles(): readonly string[] {
 }
 
 /** Other files that e2d reads at run time. It finds them by these relative paths. */
-const runtimeFiles = ['dist/inspect-page', 'visualizations', 'docs/sbom.cdx.json'];
+const runtimeFiles = ['dist/inspect-page', 'visualizations'];
+const notices = ['LICENSE', 'docs/sbom.cdx.json'];
 
 /** Copies the built program into a directory, from which it runs with only Node.js. */
 export function copyProgram(directory: string, metadata: PackageMetadata): void {
-  for (const part of [...bundleFiles(), ...runtimeFiles]) {
+  for (const part of [...bundleFiles(), ...runtimeFiles, ...notices]) {
     cpSync(join(projectRoot, part), join(directory, part), { recursive: true });
   }
-  const { version, description, license, engines } = metadata;
-  const bin = { e2d: 'dist/src/cli/main.js' };
-  const manifest = { name: 'e2d', version, description, license, type: 'module', engines, bin };
+  const { name, version, description, license, engines, bin } = metadata;
+  const manifest = { name, version, description, license, type: 'module', engines, bin };
   writeFiles(directory, {
     'package.json': `${JSON.stringify(manifest, null, 2)}\n`,
-    'docs/licences.txt': licences(),
+    [licencesFile]: licences(),
   });
 }
 

@@ -23,6 +23,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/install.md: Single binary': 'test/integration/packaging/binary.test.ts runs the binary',
   'docs/install.md: Single binary, 2': 'needs binaries for another architecture',
   'docs/kubernetes.md: Follow the runbooks in a pod': 'needs a container runtime',
+  'docs/install.md: npm': 'test/integration/packaging/npm-package.test.ts does the same',
   'docs/kubernetes.md: Publish etcd as a Service': 'needs Kubernetes',
   'docs/kubernetes.md: Publish etcd as a Service, 2': 'needs Kubernetes',
   "docs/kubernetes.md: Replace kubeadm's etcd pod": 'needs Kubernetes',

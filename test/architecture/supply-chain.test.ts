@@ -1,12 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { lockedPackages, productionPackages } from '../../src/packaging/lock-file.ts';
+import { readPackageMetadata } from '../../src/packaging/project.ts';
 import { auditVerdict } from '../supply-chain/audit-verdict.ts';
-import { lockedPackages, productionPackages, readManifest } from '../supply-chain/lock-file.ts';
 import { refOf, sbomFile, sbomText } from '../supply-chain/sbom.ts';
-import { readProjectFile } from './project-files.ts';
+import { projectDirectory, readProjectFile } from './project-files.ts';
 
 /** The direct dependencies. A new one needs a reason, because it runs with e2d's privileges. */
 const directDependencies = {
@@ -40,10 +38,17 @@ const withInstallScript = ['protobufjs'];
 
 describe('production packages', () => {
   test('are only those that e2d needs', () => {
-    expect(Object.keys(readManifest().dependencies).sort()).toEqual(
+    expect([...readPackageMetadata().inlinedDependencies].sort()).toEqual(
       Object.keys(directDependencies).sort(),
     );
     expect(productionPackages().length).toBeLessThanOrEqual(maxProductionPackages);
+  });
+
+  test('are not installed with e2d, except those that e2db imports', () => {
+    // Put a new package into devDependencies, and list it in inlinedDependencies.
+    expect(JSON.parse(readProjectFile('package.json'))).not.toHaveProperty('dependencies');
+    const installed = Object.keys(readPackageMetadata().optionalDependencies);
+    expect(installed).toEqual(['@grpc/grpc-js', 'etcd3', 'rxjs']);
   });
 
   test('have licences that are compatible with that of e2d', () => {
@@ -73,9 +78,9 @@ describe('production packages', () => {
 
 describe('all packages', () => {
   test('in package.json are pinned to the version in the lockfile', () => {
-    const { dependencies, devDependencies } = readManifest();
+    const { optionalDependencies, devDependencies } = readPackageMetadata();
     const locked = new Map(lockedPackages().map(({ path, version }) => [path, version]));
-    for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
+    for (const [name, version] of Object.entries({ ...optionalDependencies, ...devDependencies })) {
       expect(version, name).toMatch(/^\d+\.\d+\.\d+$/);
       expect(version, name).toBe(locked.get(`node_modules/${name}`));
     }
@@ -100,22 +105,22 @@ describe('the SBOM', () => {
   });
 
   test('lists exactly the production packages that npm reports', () => {
-    // Use "npm ls", because "npm sbom --omit=dev" omits packages that a dev tool also needs (zod).
-    const directory = mkdtempSync(join(tmpdir(), 'e2d-sbom-'));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    for (const file of ['package.json', 'package-lock.json']) {
-      writeFileSync(join(directory, file), readProjectFile(file));
-    }
-    const args = ['ls', '--all', '--omit=dev', '--json', '--package-lock-only'];
-    const output = execFileSync('npm', args, {
-      cwd: directory,
-      encoding: 'utf8' as const,
-      maxBuffer: 2 ** 25,
-      stdio: ['ignore', 'pipe', 'ignore'],
-    });
+    const direct = readPackageMetadata().inlinedDependencies.map((name) => `[name="${name}"]`);
+    const inlined = `:root > :is(${direct.join(', ')})`;
+    const output = execFileSync(
+      'npm',
+      ['query', '--package-lock-only', `${inlined}, ${inlined} *`],
+      {
+        cwd: projectDirectory,
+        encoding: 'utf8' as const,
+        maxBuffer: 2 ** 25,
+        stdio: ['ignore', 'pipe', 'ignore'],
+      },
+    );
+    const reported = JSON.parse(output) as { name: string; version: string }[];
     const { components } = JSON.parse(committed) as { components: { 'bom-ref': string }[] };
     const listed = components.map((one) => one['bom-ref']).sort();
-    expect(listed).toEqual([...new Set(refsUnder(JSON.parse(output) as Tree))].sort());
+    expect(listed).toEqual([...new Set(reported.map(refOf))].sort());
   });
 
   test('lists the dependencies of each package', () => {
@@ -130,33 +135,21 @@ describe('the SBOM', () => {
   });
 });
 
-interface Tree {
-  readonly version: string;
-  readonly dependencies?: Readonly<Record<string, Tree>>;
-}
-
-function refsUnder({ dependencies = {} }: Tree): readonly string[] {
-  return Object.entries(dependencies).flatMap(([name, tree]) => [
-    refOf({ name, version: tree.version }),
-    ...refsUnder(tree),
-  ]);
-}
-
 describe('an audit', () => {
-  test('fails on a high-severity vulnerability', () => {
-    const high = { name: 'x', severity: 'high', range: '<2' };
-    const moderate = { name: 'y', severity: 'moderate' };
-    expect(auditVerdict(JSON.stringify({ vulnerabilities: { x: high, y: moderate } }))).toEqual({
-      kind: 'vulnerable',
-      sentences: ['x <2: high'],
-    });
-    expect(auditVerdict(JSON.stringify({ vulnerabilities: { y: moderate } })).kind).toBe('clean');
+  test('fails on a high-severity vulnerability in a production package', () => {
+    const x = { name: 'x', severity: 'high', range: '<2', nodes: ['node_modules/x'] };
+    const y = { name: 'y', severity: 'moderate', nodes: ['node_modules/y'] };
+    const tool = { name: 'tool', severity: 'critical', nodes: ['node_modules/tool'] };
+    const audit = (vulnerabilities: object) =>
+      auditVerdict(JSON.stringify({ vulnerabilities }), [...x.nodes, ...y.nodes]);
+    expect(audit({ x, y, tool })).toEqual({ kind: 'vulnerable', sentences: ['x <2: high'] });
+    expect(audit({ y, tool }).kind).toBe('clean');
   });
 
   test.each(['', '{}', 'null', '<html>', '{"message":"no","error":{"summary":"","code":"E"}}'])(
     'without a report counts as unanswered: %s',
     (output) => {
-      expect(auditVerdict(output).kind).toBe('unanswered');
+      expect(auditVerdict(output, []).kind).toBe('unanswered');
     },
   );
 });

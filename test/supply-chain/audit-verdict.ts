@@ -10,7 +10,12 @@ export type AuditVerdict =
 const reportSchema = z.object({
   vulnerabilities: z.record(
     z.string(),
-    z.looseObject({ name: z.string(), severity: z.string(), range: z.string().default('') }),
+    z.looseObject({
+      name: z.string(),
+      severity: z.string(),
+      range: z.string().default(''),
+      nodes: z.array(z.string()),
+    }),
   ),
 });
 const failureSchema = z.object({
@@ -20,13 +25,17 @@ const failureSchema = z.object({
 
 const failingSeverities = ['high', 'critical'];
 
-/** Reads what `npm audit --json` printed. Only a whole report is taken for an answer. */
-export function auditVerdict(output: string): AuditVerdict {
+/**
+ * Reads the output of `npm audit --json`, and considers only the packages at these lockfile paths.
+ * Anything but a complete report counts as unanswered.
+ */
+export function auditVerdict(output: string, paths: readonly string[]): AuditVerdict {
   const content = parseJson(output);
   const report = reportSchema.safeParse(content);
   if (report.success) {
     const found = Object.values(report.data.vulnerabilities);
     const sentences = found
+      .filter(({ nodes }) => nodes.some((path) => paths.includes(path)))
       .filter(({ severity }) => failingSeverities.includes(severity))
       .map(({ name, severity, range }) => `${name} ${range}: ${severity}`);
     return sentences.length === 0 ? { kind: 'clean' } : { kind: 'vulnerable', sentences };

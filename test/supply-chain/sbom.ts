@@ -1,10 +1,9 @@
 import {
   type LockedPackage,
-  type Manifest,
   productionPackages,
-  readManifest,
   resolvePackage,
-} from './lock-file.ts';
+} from '../../src/packaging/lock-file.ts';
+import { type PackageMetadata, readPackageMetadata } from '../../src/packaging/project.ts';
 
 export const sbomFile = 'docs/sbom.cdx.json';
 
@@ -13,7 +12,7 @@ export const sbomFile = 'docs/sbom.cdx.json';
  * and where it was made: the same lock gives the same bytes.
  */
 export function sbomText(): string {
-  const manifest = readManifest();
+  const manifest = readPackageMetadata();
   const packages = [...productionPackages()].sort((a, b) => (a.path < b.path ? -1 : 1));
   const sbom = {
     $schema: 'http://cyclonedx.org/schema/bom-1.5.schema.json',
@@ -23,17 +22,17 @@ export function sbomText(): string {
     metadata: { component: { ...rootComponent(manifest) } },
     components: distinct(packages).map(component),
     dependencies: [
-      { ref: refOf(manifest), dependsOn: refsOf(packages, '', manifest.dependencies) },
+      { ref: refOf(manifest), dependsOn: refsOf(packages, '', manifest.inlinedDependencies) },
       ...distinct(packages).map((one) => ({
         ref: refOf(one),
-        dependsOn: refsOf(packages, one.path, one.dependencies),
+        dependsOn: refsOf(packages, one.path, Object.keys(one.dependencies)),
       })),
     ],
   };
   return `${JSON.stringify(sbom, null, 1)}\n`;
 }
 
-function rootComponent(manifest: Manifest) {
+function rootComponent(manifest: PackageMetadata) {
   const { name, version, description, license } = manifest;
   return {
     'bom-ref': refOf(manifest),
@@ -69,9 +68,9 @@ function distinct(packages: readonly LockedPackage[]): readonly LockedPackage[] 
 function refsOf(
   packages: readonly LockedPackage[],
   from: string,
-  dependencies: Readonly<Record<string, string>>,
+  names: readonly string[],
 ): readonly string[] {
-  return Object.keys(dependencies)
+  return names
     .map((name) => resolvePackage(packages, from, name))
     .filter((found) => found !== undefined)
     .map(refOf)

@@ -1,11 +1,10 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { killAllIn, processesIn } from '../../../src/playground/processes.ts';
-import { minimalEnvironment } from '../../support/isolation.ts';
-import { LoopbackBlock } from '../../support/loopback.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { processesIn } from '../../../src/playground/processes.ts';
+import { startClusterAndWrite } from './installed-node.ts';
 import { copyProject } from './project-copy.ts';
 
 /** The only commands that the single-file build needs on a machine. */
@@ -43,32 +42,19 @@ test('the single-file build is reproducible, and its SBOM lists Node.js and etcd
   ]);
 });
 
-test('the single-file build runs a node on a machine without Node.js or etcd', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'e2d-binary-'));
-  onTestFinished(() => {
-    killAllIn(directory);
-    rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
-  });
+test('the single-file build runs a cluster on a machine without Node.js or etcd', () => {
   execFileSync('sha256sum', ['--check', 'e2d.sha256'], { cwd: builds, stdio: 'pipe' });
-  const binDir = join(directory, 'bin');
+  const binDir = join(builds, 'bin');
   mkdirSync(binDir);
   for (const name of requiredCommands) {
     const path = execFileSync('sh', ['-c', `command -v ${name}`], { encoding: 'utf8' }).trim();
     symlinkSync(path, join(binDir, name));
   }
-  const options = {
-    env: { ...minimalEnvironment(directory), PATH: binDir, STATE_DIRECTORY: directory },
-    encoding: 'utf8',
-  } as const;
-  const data = ['--data-dir', join(directory, 'data')];
-  const host = new LoopbackBlock().next();
-  const node = spawn(file, ['run', '--host', host, ...data], { ...options, stdio: 'ignore' });
-  onTestFinished(() => void node.kill('SIGKILL'));
-  // This command and the node both start for the first time, concurrently.
-  const waitFlags = ['--wait', '--timeout', '4m'];
-  expect(execFileSync(file, ['status', ...waitFlags, ...data], options)).toContain(
-    'healthy (1 of 1',
-  );
-  const [etcd] = processesIn(directory, 'etcd');
-  expect(readlinkSync(`/proc/${etcd}/exe`)).toContain(`${directory}/.cache/e2d-`);
+  const { home } = startClusterAndWrite(file, { PATH: binDir });
+  const [etcd] = processesIn(home, 'etcd');
+  const etcdBinary = readlinkSync(`/proc/${etcd}/exe`);
+  expect(etcdBinary).toContain(`${home}/.cache/e2d-`);
+  const read = (path: string) => readFileSync(join(etcdBinary, '../../program', path), 'utf8');
+  expect(read('LICENSE')).toContain('Apache License');
+  expect(read('dist/licences.txt')).toMatch(/^xstate \d.*^etcd$.*^Node\.js$/ms);
 });

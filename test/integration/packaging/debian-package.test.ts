@@ -70,6 +70,8 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
     expect(await property('ActiveState')).toBe('inactive');
     expect(await machine.run('stat --format "%a %U %G" /etc/e2d.yaml')).toBe('640 root e2d');
     expect(await machine.run('man --where e2d')).toContain('e2d.1');
+    const notices = await machine.run("cat $(grep -o '/usr/.*' /usr/share/doc/e2d/copyright)");
+    expect(notices).toMatch(/Apache License.*^xstate \d/ms);
   });
 
   test('starts a service that becomes ready once etcd serves, and reports its status to systemd', async () => {

@@ -5,9 +5,11 @@ import { fromFile } from '../../../src/config/config-file.ts';
 import { optionNames, optionOf } from '../../../src/config/options.ts';
 import { createFindings } from '../../../src/config/raw-values.ts';
 import { licences } from '../../../src/packaging/licences.ts';
+import { productionPackages } from '../../../src/packaging/lock-file.ts';
 import { manPage } from '../../../src/packaging/man-page.ts';
 import { optionsFile } from '../../../src/packaging/options-file.ts';
-import { productionPackages } from '../../supply-chain/lock-file.ts';
+import { readPackageMetadata } from '../../../src/packaging/project.ts';
+import { readProjectFile } from '../../architecture/project-files.ts';
 
 const text = optionsFile({ 'data-dir': '/srv/etcd' });
 
@@ -58,4 +60,15 @@ test('the licence file covers all packages, with each text once', () => {
     expect(text).toContain(`${name} ${version}`);
   const parts = text.split('\n---\n').map((part) => part.replace(/^(.+\n)+\n/, ''));
   expect(new Set(parts).size).toBe(parts.length);
+});
+
+test('the licence file quotes the README of a package that has no licence file', () => {
+  expect(licences()).toMatch(/^data-uri-to-buffer \S+\n\nCopyright .*Nathan Rajlich/m);
+});
+
+test('the changelog starts with the current version, which no earlier release had', () => {
+  const { version } = readPackageMetadata();
+  const [newest, ...older] = readProjectFile('CHANGELOG.md').match(/(?<=^## )\S+/gm) ?? [];
+  expect(newest).toBe(version);
+  expect(older).not.toContain(version);
 });

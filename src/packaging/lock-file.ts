@@ -1,5 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { z } from 'zod';
-import { readProjectFile } from '../architecture/project-files.ts';
+import { projectRoot, readPackageMetadata } from './project.ts';
 
 const versions = z.record(z.string(), z.string()).default({});
 const lockedSchema = z.object({
@@ -11,6 +13,8 @@ const lockedSchema = z.object({
   optional: z.boolean().default(false),
   hasInstallScript: z.boolean().default(false),
   dependencies: versions,
+  optionalDependencies: versions,
+  peerDependencies: versions,
 });
 const lockSchema = z.object({
   lockfileVersion: z.literal(3),
@@ -23,43 +27,34 @@ export interface LockedPackage extends z.infer<typeof lockedSchema> {
   readonly path: string;
 }
 
-/** Direct dependencies by name, with what package.json says of their versions. */
-export interface Manifest {
-  readonly name: string;
-  readonly version: string;
-  readonly license: string;
-  readonly description: string;
-  readonly dependencies: Readonly<Record<string, string>>;
-  readonly devDependencies: Readonly<Record<string, string>>;
-}
-
-const manifestSchema = z.object({
-  name: z.string(),
-  version: z.string(),
-  license: z.string(),
-  description: z.string(),
-  dependencies: versions,
-  devDependencies: versions,
-});
-
-export function readManifest(): Manifest {
-  return manifestSchema.parse(JSON.parse(readProjectFile('package.json')));
-}
-
-/** Every package of package-lock.json but the project itself, by its place. */
+/** Returns every package in the lockfile, except the project itself. */
 export function lockedPackages(): readonly LockedPackage[] {
-  const { packages } = lockSchema.parse(JSON.parse(readProjectFile('package-lock.json')));
-  return Object.entries(packages)
+  const text = readFileSync(join(projectRoot, 'package-lock.json'), 'utf8');
+  return Object.entries(lockSchema.parse(JSON.parse(text)).packages)
     .filter(([path]) => path !== '')
     .map(([path, locked]) => ({ ...locked, path, name: path.replace(/^.*node_modules\//, '') }));
 }
 
-/** What is installed where e2d runs. */
+/** Returns the packages that e2d ships: the inlined ones, and everything that they depend on. */
 export function productionPackages(): readonly LockedPackage[] {
-  return lockedPackages().filter(({ dev }) => !dev);
+  const all = lockedPackages();
+  const reached = new Set<LockedPackage>();
+  const visit = (from: string, name: string): void => {
+    const found = resolvePackage(all, from, name);
+    if (found === undefined || reached.has(found)) return;
+    reached.add(found);
+    const needed = {
+      ...found.dependencies,
+      ...found.optionalDependencies,
+      ...found.peerDependencies,
+    };
+    for (const next of Object.keys(needed)) visit(found.path, next);
+  };
+  for (const name of readPackageMetadata().inlinedDependencies) visit('', name);
+  return all.filter((one) => reached.has(one));
 }
 
-/** The one that a package gets when it asks for a name: the nearest above it. */
+/** Resolves an import as Node.js does: in the nearest `node_modules` directory above `from`. */
 export function resolvePackage(
   all: readonly LockedPackage[],
   from: string,
