@@ -33,6 +33,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/migration/etcd-manager.md: Undo': 'needs etcd-manager',
   'docs/operations/aws.md: Instance refresh': 'needs cloud machines',
   'docs/operations/aws.md: Run in an AWS Auto Scaling group': 'needs cloud machines',
+  'docs/operations/check-config.md: Check the configuration':
+    'test/unit/cli/config-check.test.ts does the same',
   'docs/operations/discovery.md: Discover peers': 'needs cloud machines',
   'docs/operations/reset.md: Reset a node':
     'test/integration/lifecycle/reset.test.ts does the same',
