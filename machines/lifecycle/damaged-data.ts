@@ -1,6 +1,7 @@
 import { adviseOnDamage } from '../recovery/damage-advice.ts';
 import type { Decision } from './decision.ts';
 import { cite, type LifecycleFacts } from './lifecycle-facts.ts';
+import { askForTrust } from './tls-mismatch.ts';
 
 /** S2: damaged data stays in place until a cluster replaces the member, or an operator decides. */
 export function decideBrokenData(facts: LifecycleFacts): Decision | null {
@@ -8,7 +9,8 @@ export function decideBrokenData(facts: LifecycleFacts): Decision | null {
   if (data.kind !== 'unreadable') return null;
   const cause = `this node's data is unreadable (${data.problem.replace(/\.$/, '')})`;
   return (
-    decideOnDamage(facts, cause) ?? {
+    decideOnDamage(facts, cause) ??
+    askForTrust(facts) ?? {
       kind: 'wait',
       rule: 'S2',
       reason: `${cause}. This node rejoins automatically when the other members have quorum`,

@@ -30,7 +30,8 @@ export function enableTlsStep(world: World, node: Node): Step {
 
 /** Follows the remedy `replace-certificates`. `e2d pki status` shows which CA a node has. */
 export function certificateSteps(world: World, nodes: readonly Node[]): readonly Step[] {
-  if (world.authorityPhase !== 'done') return [];
+  // The new CA is the only current one once the old one is being dropped.
+  if (world.authorityPhase !== 'drop-old' && world.authorityPhase !== 'done') return [];
   return nodes
     .filter(({ machine }) => machine.certificates.issuer === 'old')
     .map((node) => ({
