@@ -335,6 +335,11 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'A user or role with that name already exists.',
     remedy: 'Nothing was changed. Inspect it with etcdctl.',
   },
+  E2D_VALUE_UNREADABLE: {
+    exit: 1,
+    sentence: 'The value is not a Kubernetes object, or the API server encrypted it.',
+    remedy: 'Run the command without --yaml.',
+  },
   E2D_WRONG_LINEAGE: {
     exit: 1,
     sentence: "The cluster's lineage is not the one that was to be written.",

@@ -51,6 +51,8 @@ const exempt: Readonly<Record<string, string>> = {
     'downloads etcd; test/integration/lifecycle/version-walks.test.ts changes versions',
   'docs/restore/README.md: Restore and point-in-time recovery':
     'test/integration/restore/moment.test.ts does the same',
+  'docs/restore/kubernetes-objects.md: Read Kubernetes objects from a backup':
+    'test/unit/cli/snapshot/backup-history.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes':
     'test/integration/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 2': 'needs a kubelet',

@@ -44,6 +44,10 @@ const clusterToken = matching(
   'TOKEN',
 );
 
+const showSecrets = {
+  'show-secrets': option(toggle, { help: 'show the data of Secrets in the output of --yaml' }),
+};
+
 /** The `e2d snapshot` subcommands, in help order. */
 export const snapshotCommands: readonly Command[] = [
   {
@@ -178,6 +182,8 @@ export const snapshotCommands: readonly Command[] = [
     summary: 'list the keys that differ between two points in time in the backup store',
     flags: {
       ...selectorFlags,
+      yaml: option(toggle, { help: 'also show how each Kubernetes object changed, as YAML' }),
+      ...showSecrets,
       lineage,
       ...store,
       ...decryptionKeyFlags,
@@ -202,6 +208,8 @@ export const snapshotCommands: readonly Command[] = [
       }),
       output: option(file, { help: 'write the value to this new file' }),
       put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
+      yaml: option(toggle, { help: 'show a Kubernetes object as YAML' }),
+      ...showSecrets,
       lineage,
       ...store,
       ...decryptionKeyFlags,
@@ -210,6 +218,10 @@ export const snapshotCommands: readonly Command[] = [
     },
     argument: { name: 'KEY' },
     examples: [
+      {
+        does: 'Show a Kubernetes object',
+        line: 'e2d snapshot get-key /registry/deployments/shop/web --yaml',
+      },
       {
         does: 'Restore a key to its value of ten minutes ago',
         line: 'e2d snapshot get-key /app/settings --at 10m --put',

@@ -3,8 +3,9 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
-import type { KeySelection } from '../../backup/snapshots/key-selection.ts';
+import { type KeySelection, latin1Of } from '../../backup/snapshots/key-selection.ts';
 import { keysAt } from '../../backup/snapshots/keys-at.ts';
+import { valuesAt } from '../../backup/snapshots/values-at.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, usageError } from '../own-flags.ts';
@@ -12,6 +13,8 @@ import { type BackupHistory, queryFor, withBackupHistory } from './backup-histor
 import { toPointInTime } from './point-in-time.ts';
 import { pointInTime } from './point-in-time-flags.ts';
 import { readFilter } from './read-selector.ts';
+import { readYamlFlags } from './read-yaml-flags.ts';
+import type { YamlOptions } from './render-yaml.ts';
 
 /** Whether a key existed at the first point in time, and at the second. */
 interface KeyPresence {
@@ -30,6 +33,7 @@ interface Point {
 
 /** Shows which keys differ between two points in time, using only the backup store. */
 export async function run(invocation: Invocation): Promise<number> {
+  const yaml = readYamlFlags(invocation, 'json');
   const { selection, matches } = await readFilter(invocation);
   return withBackupHistory(invocation, async (backupHistory) => {
     const points: Point[] = [];
@@ -59,11 +63,36 @@ export async function run(invocation: Invocation): Promise<number> {
     if (rows.length === 0) {
       terminal.err(`No keys differ between revisions ${from.revision} and ${to.revision}.\n`);
     }
+    const comparison = { from, to, selection, presences: new Map(changed) };
+    const objectDiffOf = yaml && (await readObjectDiffs(comparison, yaml, backupHistory));
     for (const { key, ...presence } of rows) {
       terminal.out(`${signOf(presence)} ${sanitize(key.toString())}\n`);
+      for (const line of (await objectDiffOf?.(latin1Of(key))) ?? []) terminal.out(`    ${line}\n`);
     }
     return 0;
   });
+}
+
+interface Comparison {
+  readonly from: Point;
+  readonly to: Point;
+  readonly selection: KeySelection;
+  readonly presences: KeyPresences;
+}
+
+/** Reads the values that differ, and returns a function that renders the diff of one key. */
+async function readObjectDiffs(
+  { from, to, selection, presences }: Comparison,
+  options: YamlOptions,
+  backupHistory: BackupHistory,
+): Promise<(key: string) => Promise<readonly string[]>> {
+  const { renderYamlDiff } = await import('./render-yaml.ts');
+  const read = ({ plan }: Point, side: keyof KeyPresence) => {
+    const keys = [...presences].flatMap(([key, presence]) => (presence[side] ? [key] : []));
+    return valuesAt(plan, { keys, selection }, backupHistory);
+  };
+  const [before, after] = [await read(from, 'was'), await read(to, 'is')];
+  return (key) => renderYamlDiff({ before: before.get(key), after: after.get(key) }, options);
 }
 
 function pointInTimeArgument(text: string, invocation: Invocation): PointInTime {

@@ -19,6 +19,7 @@ import { isOn, ownFlag } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
+import { readYamlFlags } from './read-yaml-flags.ts';
 import { printWarnings } from './session.ts';
 
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
@@ -26,6 +27,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const name = invocation.argument ?? '';
   const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
   const output = ownFlag('output', invocation) as string | undefined;
+  const yaml = readYamlFlags(invocation, 'put');
   return withBackupHistory(invocation, async (session) => {
     const at = given === undefined ? null : toPointInTime(given);
     const key = Buffer.from(name);
@@ -33,14 +35,16 @@ export async function run(invocation: Invocation): Promise<number> {
       ? lastValue(key, { ...session, invocation })
       : valueAt(key, at, { ...session, invocation }));
     if (value === null) throw keyNotFoundError(name, at);
+    const text = yaml && (await (await import('./render-yaml.ts')).renderYaml(name, value, yaml));
     const { terminal } = invocation;
     if (output !== undefined) {
       const path = resolve(session.environment.cwd, output);
-      await writeValue(path, value);
+      const content = text === null ? value : Buffer.from(text);
+      await writeValue(path, content);
       terminal.err(
-        `Wrote the value of ${sanitize(name)} to ${path} (${formatSize(value.length)}).\n`,
+        `Wrote the value of ${sanitize(name)} to ${path} (${formatSize(content.length)}).\n`,
       );
-    } else if (!isOn('put', invocation)) terminal.out(`${textIn(name, value)}\n`);
+    } else if (!isOn('put', invocation)) terminal.out(text ?? `${textIn(name, value)}\n`);
     if (isOn('put', invocation)) await restoreKey(name, value, { ...session, invocation });
     return 0;
   });
@@ -137,7 +141,9 @@ function textIn(name: string, value: Buffer): string {
   if (isUtf8(value)) return value.toString();
   throw new E2dError(`The value of ${sanitize(name)} is binary and cannot be printed.`, {
     code: 'E2D_OUTPUT_FILE',
-    remedy: 'Save it with --output FILE, or write it to the cluster with --put.',
+    remedy:
+      'Save it with --output FILE, or write it to the cluster with --put. For a Kubernetes ' +
+      'object, pass --yaml.',
   });
 }
 

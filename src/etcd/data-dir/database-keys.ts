@@ -28,13 +28,13 @@ export function readKeyAt(
  */
 export function readKeysAt(
   path: string,
-  { revision, markOf }: { readonly revision: number; markOf(value: Buffer): string },
+  { revision, markOf }: { readonly revision: number; markOf(value: Buffer, key: string): string },
 ): Promise<Map<string, string>> {
   return withBoltTree(path, async (tree, root) => {
     const found = new Map<string, string | null>();
     for await (const { key, value } of versionsUpTo(revision, tree, root)) {
       const name = key.toString('latin1');
-      if (!found.has(name)) found.set(name, value === null ? null : markOf(value));
+      if (!found.has(name)) found.set(name, value === null ? null : markOf(value, name));
     }
     const existing = [...found].flatMap(([key, fingerprint]) =>
       fingerprint === null ? [] : [[key, fingerprint] as const],

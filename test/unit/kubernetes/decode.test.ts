@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { type Field, message } from '../../../src/etcd/data-dir/protobuf.ts';
 import { decodeKubernetesValue } from '../../../src/kubernetes/decode.ts';
+import { storedValue, storedValues } from '../../support/kubernetes/stored-values.ts';
 
 const text = (number: number, value: string): Field => [number, Buffer.from(value)];
 const metadata: Field = [1, message(text(1, 'web'), text(3, 'shop'), [9, message([1, 86_400])])];
@@ -16,6 +17,18 @@ function stored(apiVersion: string, kind: string, ...fields: Field[]): Buffer {
 }
 
 describe('decoding a Kubernetes value', () => {
+  test.each(storedValues)('gives the same JSON as Kubernetes: $key', async ({ key, object }) => {
+    expect(await decodeKubernetesValue(storedValue(key))).toEqual({ kind: 'object', object });
+  });
+
+  test('leaves out unset fields, but keeps a zero that was set', async () => {
+    const spec = message([1, 0], [5, 0], [7, 0]);
+    const decoded = await decodeKubernetesValue(
+      stored('apps/v1', 'Deployment', metadata, [2, spec]),
+    );
+    expect(decoded).toHaveProperty('object.spec', { replicas: 0, selector: null });
+  });
+
   test('shows the metadata of a kind without a schema', async () => {
     const value = stored('example.com/v1', 'Widget', metadata, text(2, 'spec'));
     expect(await decodeKubernetesValue(value)).toEqual({

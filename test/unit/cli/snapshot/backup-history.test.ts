@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -10,6 +10,7 @@ import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
+import { storedValue } from '../../../support/kubernetes/stored-values.ts';
 import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 import { putOf, storeRevisions } from '../../backup/chain/samples.ts';
 
@@ -164,6 +165,35 @@ test('log and diff show only the selected keys', async () => {
   expect(await diff('--keys-from', list)).toEqual(['a,b']);
   expect((await call('log', '--namespace', 'shop')).out.match(/ put /g)).toHaveLength(3);
   expect((await call('log', '--deletions')).out).toMatch(/^\S+ {2}18 {2}delete {2}a,b\n$/);
+});
+
+test('get-key and diff show Kubernetes objects as YAML, without the data of Secrets', async () => {
+  const secret = (password: string) =>
+    JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: {}, data: { password } });
+  const events = [
+    putOf('db', secret('b2xk')),
+    { ...putOf('web', ''), value: storedValue('core.v1.Service') },
+    { ...putOf('db', secret('bmV3')), version: 2 },
+  ];
+  const store = await storeOf([first, { ...events }]);
+  onTestFinished(() => rm(store, { recursive: true }));
+  const call = (...args: readonly string[]) =>
+    callE2d('snapshot', ...args, '--snapshot-backup-url', `file://${store}`);
+  expect((await call('get-key', 'web', '--yaml')).out).toMatch(/^apiVersion: v1\nkind: Service\n/);
+  expect((await call('get-key', 'db')).out).toBe(`${secret('bmV3')}\n`);
+  const file = join(store, 'db.yaml');
+  await call('get-key', 'db', '--yaml', '--output', file);
+  expect(await readFile(file, 'utf8')).toContain('password: <hidden>');
+  const diff = async (...flags: readonly string[]) =>
+    (await call('diff', '11', '13', ...flags)).out;
+  expect(await diff()).toBe('~ db\n+ web\n');
+  const hidden = await diff('--yaml');
+  expect(hidden).toContain('    -   password: <hidden>\n    +   password: <hidden, changed>\n');
+  expect(hidden).toContain('+ web\n    + apiVersion: v1\n');
+  expect(await diff('--yaml', '--show-secrets')).toMatch(/- +password: b2xk\n +\+ +password: bmV3/);
+  for (const flags of [['--show-secrets'], ['--yaml', '--put']]) {
+    expect(await call('get-key', 'db', ...flags)).toMatchObject({ exit: 2, out: '' });
+  }
 });
 
 test('in a shared store, a cluster is selected by its lineage or by a snapshot', async () => {

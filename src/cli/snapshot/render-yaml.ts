@@ -1,0 +1,69 @@
+import { E2dError } from '../../errors/e2d-error.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { decodeKubernetesValue, type KubernetesValue } from '../../kubernetes/decode.ts';
+import { hideSecretData, toYaml } from '../../kubernetes/yaml.ts';
+import { diffLines } from '../output/line-diff.ts';
+
+export interface YamlOptions {
+  readonly showsSecrets: boolean;
+}
+
+const incompleteNote = '# Incomplete: this e2d has no schema for some fields, and leaves them out.';
+const hiddenNote = "# The Secret's data is hidden. Pass --show-secrets to see it.";
+
+/** Returns the value of a key as YAML. Throws `E2D_VALUE_UNREADABLE` if it is not an object. */
+export async function renderYaml(
+  name: string,
+  value: Uint8Array,
+  options: YamlOptions,
+): Promise<string> {
+  const decoded = await decodeKubernetesValue(value);
+  if (decoded.kind !== 'object') {
+    throw new E2dError(`Cannot show ${sanitize(name)} as YAML: ${whyUnreadable(decoded)}.`, {
+      code: 'E2D_VALUE_UNREADABLE',
+      remedy:
+        decoded.kind === 'encrypted'
+          ? 'Write it back with --put instead of --yaml, and read it with kubectl.'
+          : 'Run the command without --yaml to get the stored value.',
+    });
+  }
+  const isHidden = decoded.object.kind === 'Secret' && !options.showsSecrets;
+  const notes = [
+    ...(decoded.incomplete ? [incompleteNote] : []),
+    ...(isHidden ? [hiddenNote] : []),
+  ];
+  return `${[...notes, ...linesOf(decoded, undefined, options)].join('\n')}\n`;
+}
+
+/** Returns the lines of a diff between two values of a key. A missing key has no value. */
+export async function renderYamlDiff(
+  values: { readonly before: Uint8Array | undefined; readonly after: Uint8Array | undefined },
+  options: YamlOptions,
+): Promise<readonly string[]> {
+  const before = values.before && (await decodeKubernetesValue(values.before));
+  const after = values.after && (await decodeKubernetesValue(values.after));
+  const sides = [before, after].filter((side) => side !== undefined);
+  const unreadable = sides.find((side) => side.kind !== 'object');
+  if (unreadable !== undefined) return [`# Not shown: ${whyUnreadable(unreadable)}.`];
+  const lines = diffLines(linesOf(before, undefined, options), linesOf(after, before, options));
+  if (sides.some((side) => side.kind === 'object' && side.incomplete)) {
+    return [incompleteNote, ...lines];
+  }
+  return lines.length > 0 ? lines : ['# No differences, except possibly in managedFields.'];
+}
+
+function linesOf(
+  value: KubernetesValue | undefined,
+  earlier: KubernetesValue | undefined,
+  { showsSecrets }: YamlOptions,
+): readonly string[] {
+  if (value?.kind !== 'object') return [];
+  const earlierObject = earlier?.kind === 'object' ? earlier.object : undefined;
+  const shown = showsSecrets ? value.object : hideSecretData(value.object, earlierObject);
+  return toYaml(shown).replace(/\n$/, '').split('\n');
+}
+
+function whyUnreadable(value: Exclude<KubernetesValue, { kind: 'object' }>): string {
+  if (value.kind === 'other') return 'the value is not a Kubernetes object in protobuf or JSON';
+  return `the API server encrypted the value (${value.provider}, key ${sanitize(value.keyName)})`;
+}
