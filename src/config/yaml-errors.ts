@@ -6,7 +6,7 @@ const notKeyValue = 'expected "key: value", with a space after the colon';
 
 export const openQuote = /^ *[\w-]+: +(?:"[^"]*|'[^']*)$/;
 export const tooDeep = 'the values are nested too deeply';
-export const unknownAlias = `"*" starts an alias, but no earlier anchor has its name. ${quoteValue}`;
+export const unknownAlias = `"*" starts an alias, but no earlier anchor matches. ${quoteValue}`;
 
 const causes: Partial<Record<ErrorCode, string>> = {
   BAD_ALIAS: `"*" or "&" starts an alias or anchor. ${quoteValue}`,

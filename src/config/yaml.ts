@@ -96,7 +96,7 @@ class Refusal extends Error {}
 /** Converts YAML nodes into values, within the limits on size and depth. */
 class Expansion {
   readonly #lineOf: (node: unknown) => number;
-  /** Each finished anchor, with the length of its value. An alias cannot refer to its own parent. */
+  /** Each finished anchor, with the length of its value. An alias cannot refer to its parent. */
   readonly #anchors = new Map<string, { readonly value: YamlValue; readonly length: number }>();
   #length = 0;
 
