@@ -14,7 +14,8 @@ const apacheNotice = 'Apache-2.0. The LICENSE file of e2d has the text.';
  * appears once, below the names of the packages that use it.
  */
 export function licences(): string {
-  const packagesByText = new Map<string, string[]>();
+  const schemas = 'Schemas from k8s.io/api and k8s.io/apimachinery, by The Kubernetes Authors';
+  const packagesByText = new Map([[apacheNotice, [schemas]]]);
   for (const one of productionPackages()) {
     const text = noticeOf(one);
     packagesByText.set(text, [...(packagesByText.get(text) ?? []), `${one.name} ${one.version}`]);
