@@ -62,8 +62,8 @@ describe('adoption', () => {
   });
 
   test.each([
-    ['s3://backups/k', '/root/backup.key'],
-    ['file:///home/backups', '/etc/backup.key'],
+    ['s3://backups/k', '/var/tmp/backup.key'],
+    ['file:///var/tmp/backups', '/etc/backup.key'],
   ])('refuses %s with %s, which the service cannot see', async (url, keyFile) => {
     const { config } = await planWith(url, keyFile);
     await expect(refuseHiddenPaths(config)).rejects.toThrow('the e2d service has no access');
