@@ -135,6 +135,22 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The key to restore already exists in the cluster.',
     remedy: 'Delete the key first, or save the value with --output FILE and write it with etcdctl.',
   },
+  E2D_KEY_TERMINATING: {
+    exit: 1,
+    sentence: 'The Kubernetes object was already marked for deletion at that point in time.',
+    remedy: 'Omit --at to restore the last version from before the deletion began.',
+  },
+  E2D_KEYS_INCOMPLETE: {
+    exit: 1,
+    sentence: 'Some of the selected keys were not restored.',
+    remedy: 'Resolve the problems that the command listed, and run it again with the same --at.',
+  },
+  E2D_DELETION_UNKNOWN: {
+    exit: 1,
+    sentence: 'The backup does not show when the selected keys began to be deleted.',
+    remedy:
+      'Find a point in time before the deletion with "e2d snapshot log", and pass it with --at.',
+  },
   E2D_KEY_UNKNOWN: {
     exit: 1,
     sentence: 'The key did not exist at the requested point in time.',

@@ -59,6 +59,8 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 3':
     'test/integration/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 4': 'needs a kubelet',
+  'docs/restore/keys.md: Restore deleted keys or a Kubernetes namespace':
+    'test/integration/restore/restore-keys.test.ts does the same',
   'docs/restore/offline.md: Restore all nodes at once':
     'test/integration/cli/snapshot-restore.test.ts does the same with its own snapshot',
   'docs/restore/offline.md: Restore offline':
@@ -67,7 +69,8 @@ const exempt: Readonly<Record<string, string>> = {
     'test/integration/cli/snapshot-stock-tools.test.ts runs it',
   'docs/runbooks.md: A clock is wrong': 'sets the clock of the whole machine',
   'docs/runbooks.md: A key was deleted': 'test/integration/restore/moment.test.ts does the same',
-  'docs/runbooks.md: A key was deleted, 2': 'test/integration/restore/moment.test.ts does the same',
+  'docs/runbooks.md: A key was deleted, 2':
+    'test/integration/restore/restore-keys.test.ts does the same',
   'docs/runbooks.md: A key was deleted, 3': 'test/integration/restore/moment.test.ts does the same',
   'docs/security/gossip.md: Encrypt gossip':
     'needs the e2d user, and only creates and copies a file',

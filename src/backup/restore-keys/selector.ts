@@ -1,3 +1,4 @@
+import { sanitize } from '../../errors/sanitize.ts';
 import { isInNamespace } from '../../kubernetes/storage-key.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../snapshots/key-selection.ts';
 
@@ -34,4 +35,9 @@ export function selectorOf({
     matches: (key) =>
       isExplicit(key) || (namespace !== null && isInNamespace(key, namespace, root)),
   };
+}
+
+/** Converts a key in latin1 to text for a message. */
+export function printableKey(key: string): string {
+  return sanitize(Buffer.from(key, 'latin1').toString());
 }

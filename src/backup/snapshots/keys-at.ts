@@ -10,7 +10,7 @@ import type { BackupReader } from './backup-reader.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 
-interface ReadContext extends Bounds {
+export interface ReadContext extends Bounds {
   readonly snapshots: OpenSnapshots;
   readonly backup: BackupReader;
 }

@@ -1,4 +1,4 @@
-import { directory, file, integer, matching, text, toggle } from '../../config/kinds.ts';
+import { directory, duration, file, integer, matching, text, toggle } from '../../config/kinds.ts';
 import { option } from '../../config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import {
@@ -13,7 +13,7 @@ import {
   tls,
 } from '../common-flags.ts';
 import { pointInTime, pointInTimeFlags, time } from './point-in-time-flags.ts';
-import { selectorFlags } from './selector-flags.ts';
+import { kubernetesPrefixFlag, selectorFlags } from './selector-flags.ts';
 
 const retention = pick(
   'Retention',
@@ -210,6 +210,7 @@ export const snapshotCommands: readonly Command[] = [
       put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
       yaml: option(toggle, { help: 'show a Kubernetes object as YAML' }),
       ...showSecrets,
+      ...kubernetesPrefixFlag,
       lineage,
       ...store,
       ...decryptionKeyFlags,
@@ -228,6 +229,48 @@ export const snapshotCommands: readonly Command[] = [
       },
     ],
     load: () => import('./get-key.ts'),
+  },
+  {
+    words: ['snapshot', 'restore-keys'],
+    summary: 'write deleted keys or a Kubernetes namespace back into the running cluster',
+    flags: {
+      ...selectorFlags,
+      at: option(pointInTime, {
+        help: 'point in time to restore: a revision, a timestamp, or an age such as 10m',
+        defaultNote: 'just before the most recent deletion began',
+      }),
+      overwrite: option(toggle, { help: 'replace keys that exist with a different value' }),
+      'include-expired': option(toggle, {
+        help: 'also restore keys whose lease has expired, without a lease',
+      }),
+      force: option(toggle, {
+        help: 'restore Kubernetes objects despite conflicts or an unknown encryption key',
+      }),
+      wait: option(duration(1), {
+        help: 'time to wait for a recent deletion to reach the backup store',
+        default: '30s',
+      }),
+      'dry-run': option(toggle, { help: 'list what would be restored, and change nothing' }),
+      yes,
+      lineage,
+      ...store,
+      ...decryptionKeyFlags,
+      ...ownEtcd,
+      ...nodeSelectionFlags,
+      json,
+    },
+    argument: { name: 'KEY', many: true, optional: true },
+    examples: [
+      {
+        does: 'Restore a deleted Kubernetes namespace',
+        line: 'e2d snapshot restore-keys --namespace shop',
+      },
+      {
+        does: 'Reset a prefix to its values of ten minutes ago',
+        line: 'e2d snapshot restore-keys --prefix /app/ --at 10m --overwrite',
+      },
+    ],
+    load: () => import('./restore-keys.ts'),
   },
   {
     words: ['snapshot', 'verify'],

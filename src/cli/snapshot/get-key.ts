@@ -19,6 +19,7 @@ import { isOn, ownFlag } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
+import { valueToPut } from './put-object.ts';
 import { readYamlFlags } from './read-yaml-flags.ts';
 import { printWarnings } from './session.ts';
 
@@ -31,10 +32,13 @@ export async function run(invocation: Invocation): Promise<number> {
   return withBackupHistory(invocation, async (session) => {
     const at = given === undefined ? null : toPointInTime(given);
     const key = Buffer.from(name);
-    const value = await (at === null
+    const found = await (at === null
       ? lastValue(key, { ...session, invocation })
       : valueAt(key, at, { ...session, invocation }));
-    if (value === null) throw keyNotFoundError(name, at);
+    if (found === null) throw keyNotFoundError(name, at);
+    const value = isOn('put', invocation)
+      ? await valueToPut(name, found, { ...session, invocation })
+      : found;
     const text = yaml && (await (await import('./render-yaml.ts')).renderYaml(name, value, yaml));
     const { terminal } = invocation;
     if (output !== undefined) {

@@ -2,7 +2,7 @@ import { type Page, type Tree, withBoltTree } from './bolt-tree.ts';
 import { readFields } from './wal-records.ts';
 
 /** The fields of etcd's `KeyValue`. */
-const [keyField, createField, valueField] = [1, 2, 5];
+const [keyField, createField, modField, versionField, valueField, leaseField] = [1, 2, 3, 4, 5, 6];
 /** A revision is `<8 bytes>_<8 bytes>`. A deletion has one more letter after it. */
 const revisionBytes = 17;
 
@@ -43,6 +43,44 @@ export function readKeysAt(
   });
 }
 
+export interface KeyVersion {
+  readonly value: Uint8Array;
+  readonly modRevision: number;
+  /** The number of writes since the key was created. */
+  readonly version: number;
+  readonly leaseId?: string | undefined;
+}
+
+/**
+ * Reads the wanted keys that existed at a revision from a snapshot, by key in latin1. If the
+ * revision is infinite, it returns the revision of the last write instead.
+ */
+export function readVersionsAt(
+  path: string,
+  { revision, isWanted }: { readonly revision: number; isWanted(key: string): boolean },
+): Promise<{ readonly versions: Map<string, KeyVersion>; readonly revision: number }> {
+  return withBoltTree(path, async (tree, root) => {
+    const versions = new Map<string, KeyVersion>();
+    const seen = new Set<string>();
+    let last = 0;
+    for await (const { key, value, fields } of versionsUpTo(revision, tree, root)) {
+      last ||= Number(fields.get(modField) ?? 0);
+      const name = key.toString('latin1');
+      if (!isWanted(name) || seen.has(name)) continue;
+      seen.add(name);
+      if (value === null) continue;
+      const lease = fields.get(leaseField);
+      versions.set(name, {
+        value: Buffer.from(value),
+        modRevision: Number(fields.get(modField)),
+        version: Number(fields.get(versionField)),
+        leaseId: typeof lease === 'bigint' ? String(BigInt.asIntN(64, lease)) : undefined,
+      });
+    }
+    return { versions, revision: Number.isFinite(revision) ? revision : last };
+  });
+}
+
 /** Reads the key that was written or deleted last, or null if the database has no keys. */
 export function readLastWrite(
   path: string,
@@ -66,6 +104,7 @@ async function* versionsUpTo(revision: number, tree: Tree, root: Page) {
     const [key, value] = [fields.get(keyField), fields.get(valueField)];
     if (!Buffer.isBuffer(key)) continue;
     const isDeletion = entry.key.length > revisionBytes;
-    yield { key, value: isDeletion ? null : Buffer.isBuffer(value) ? value : Buffer.alloc(0) };
+    const stored = Buffer.isBuffer(value) ? value : Buffer.alloc(0);
+    yield { key, value: isDeletion ? null : stored, fields };
   }
 }

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { Manifest } from '../../support/kubernetes/api-client.ts';
 import { hasKubernetes } from '../../support/kubernetes/binaries.ts';
 import { ControlPlane } from '../../support/kubernetes/control-plane.ts';
+import { recoverNamespace } from './namespace-recovery.ts';
 
 /** The tests share one control plane. Each uses its own namespace, and leaves etcd healthy. */
 let plane: ControlPlane;
@@ -17,6 +18,12 @@ describe.skipIf(!hasKubernetes)('Kubernetes on e2d', () => {
   }, 600_000);
 
   afterAll(() => plane.destroy());
+
+  test(
+    'K1, K2: gets a deleted namespace back with one command, and keeps it',
+    () => recoverNamespace(plane),
+    400_000,
+  );
 
   test('loses no object and keeps serving when the leader loses its disk', async () => {
     const { api, cluster, apiServer } = plane;

@@ -1,0 +1,95 @@
+import type { StoredEvent, StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { History } from '../../../machines/backup/histories.ts';
+import type { Gap } from '../../../machines/backup/planner/changes.ts';
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
+import { isShortLived } from '../../kubernetes/resources.ts';
+import { parseObjectKey } from '../../kubernetes/storage-key.ts';
+import type { RestoreRequester } from '../snapshots/backup-reader.ts';
+import { changesSince } from '../snapshots/changes-since.ts';
+import { latin1Of } from '../snapshots/key-selection.ts';
+import type { ReadContext } from '../snapshots/keys-at.ts';
+import type { KeyChange } from './deletion.ts';
+import type { Selector } from './selector.ts';
+
+export type SearchContext = ReadContext & { readonly seeker: RestoreRequester };
+
+/** What happened to the selected keys between one snapshot and the next. */
+export interface ChangesAfter {
+  /** The changes after `gap`, in order. */
+  readonly changes: readonly KeyChange[];
+  readonly hasIgnoredDeletion: boolean;
+  /** The last gap in the change log. `endMs` is the latest time at which it can have ended. */
+  readonly gap: (Gap & { readonly endMs: number }) | undefined;
+  /** The changes with their values. Undefined after a gap, or if they are too large to keep. */
+  readonly revisions: readonly StoredRevision[] | undefined;
+}
+
+export interface Span {
+  readonly history: History;
+  readonly snapshot: E2dEntry;
+  readonly until: number | undefined;
+}
+
+const maxKeptBytes = 128 * 1024 * 1024;
+
+/** Routine changes are those of keys with a lease, and of objects that controllers manage. */
+export async function readChangesAfter(
+  { history, snapshot, until }: Span,
+  selector: Selector,
+  context: SearchContext,
+  countsRoutine: boolean,
+): Promise<ChangesAfter> {
+  let changes: KeyChange[] = [];
+  let hasIgnoredDeletion = false;
+  let revisions: StoredRevision[] | undefined = [];
+  let gap: Gap | undefined;
+  let keptBytes = 0;
+  const leased = new Set<string>();
+  const since = { kind: 'revision', revision: snapshot.record.revision } as const;
+  const filter = { selection: selector.selection, until };
+  for await (const step of changesSince(since, history, context, filter)) {
+    if (step.kind === 'gap') {
+      [gap, changes, revisions] = [step, [], undefined];
+      continue;
+    }
+    const { revision, seen, events } = step.change;
+    revisions?.push(step.change);
+    for (const event of events) {
+      const key = latin1Of(event.key);
+      keptBytes += key.length + (event.kind === 'put' ? event.value.length : 0);
+      if (!selector.matches(key)) continue;
+      if (event.kind === 'put' && event.leaseId !== undefined) leased.add(key);
+      else if (event.kind === 'put') leased.delete(key);
+      const isRoutine = leased.has(key) || isManaged(key, selector);
+      if (isRoutine && !countsRoutine) hasIgnoredDeletion ||= event.kind === 'delete';
+      else changes.push({ key, revision, seenMs: seen.toMs, kind: await kindOf(event) });
+    }
+    if (keptBytes > maxKeptBytes) revisions = undefined;
+  }
+  const endMs = await gapEndMs(gap, history, context);
+  return { changes, hasIgnoredDeletion, revisions, gap: gap && { ...gap, endMs } };
+}
+
+/** Tells whether controllers delete this key during normal operation. */
+export function isManaged(key: string, { isExplicit, root }: Selector): boolean {
+  return !isExplicit(key) && isShortLived(parseObjectKey(key, root)?.resource ?? '');
+}
+
+export async function kindOf(event: StoredEvent): Promise<KeyChange['kind']> {
+  if (event.kind === 'delete') return 'delete';
+  if (event.version === 1) return 'write';
+  const value = await inspectValue(event.value);
+  if (isMarkedForDeletion(value)) return 'mark';
+  return value.object === undefined && value.encryptionKey === undefined ? 'write' : 'update';
+}
+
+/** Returns when the first revision after a gap was written, whichever keys it changed. */
+async function gapEndMs(gap: Gap | undefined, history: History, context: SearchContext) {
+  if (gap === undefined) return Infinity;
+  const since = { kind: 'revision', revision: gap.to } as const;
+  for await (const step of changesSince(since, history, context, { until: gap.to + 1 })) {
+    if (step.kind === 'change') return step.change.seen.toMs;
+  }
+  return Infinity;
+}

@@ -1,0 +1,191 @@
+import type { RawKeys } from '../../etcd/client/raw-keys.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  isMarkedForDeletion,
+  type ObjectSummary,
+} from '../../kubernetes/object-summary.ts';
+import { resources } from '../../kubernetes/resources.ts';
+import { namespaceKey, type ObjectKey, parseObjectKey } from '../../kubernetes/storage-key.ts';
+import {
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+  refuseUnlessForced,
+  valueAfter,
+} from './key-plan.ts';
+
+interface Check extends RestoreOptions {
+  readonly planned: ReadonlyMap<string, PlannedKey>;
+  readonly cluster: Pick<RawKeys, 'read' | 'scan'>;
+  readonly root: string;
+  /** Reads a key from the running cluster, once. */
+  liveValue(key: string): Promise<InspectedValue | undefined>;
+}
+
+type PlannedObject = ObjectKey & { readonly planned: PlannedKey };
+
+/**
+ * Makes the API server's checks, because a write to etcd bypasses them. It refuses
+ * the objects that conflict with the running cluster, and adds warnings to others.
+ */
+export async function checkConflicts(
+  planned: Check['planned'],
+  cluster: Check['cluster'],
+  options: RestoreOptions,
+): Promise<void> {
+  const { root } = options.selector;
+  const known = new Map<string, InspectedValue | undefined>();
+  const liveValue = async (key: string) => {
+    if (known.has(key)) return known.get(key);
+    const live = (await cluster.read([key])).get(key);
+    known.set(key, live && (await inspectValue(live.value)));
+    return known.get(key);
+  };
+  const check = { ...options, planned, cluster, root, liveValue };
+  const objects = () =>
+    [...planned.values()].filter(isWritten).flatMap((one) => {
+      const parsed = parseObjectKey(one.key, root);
+      const isObject = one.stored.object !== undefined || one.stored.encryptionKey !== undefined;
+      return parsed !== null && isObject ? [{ ...parsed, planned: one }] : [];
+    });
+  await checkEncryptionKeys([...planned.values()].filter(isWritten), check);
+  for (const object of objects()) await checkNamespace(object, check);
+  await checkServices(
+    objects().filter(({ resource }) => resource === resources.services),
+    check,
+  );
+  for (const object of objects()) {
+    if (object.resource === resources.claims) await checkClaim(object.planned, check);
+    else if (object.resource === resources.volumes) object.planned.warnings.push(volumeWarning);
+    else await checkDefinition(object, check);
+  }
+}
+
+function futureValue(key: string, { planned, liveValue }: Check) {
+  const own = planned.get(key);
+  return own === undefined ? liveValue(key) : valueAfter(own);
+}
+
+/** One value that the API server cannot decrypt makes every list of its resource fail. */
+async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): Promise<void> {
+  const encrypted = keys.filter(({ stored }) => stored.encryptionKey !== undefined);
+  const unseen = new Set(encrypted.map(({ stored }) => stored.encryptionKey));
+  // Values of the same resource are most likely to use the key, and far fewer than all values.
+  const prefixes = encrypted.map(({ key }) => {
+    const resource = parseObjectKey(key, check.root)?.resource;
+    return resource === undefined
+      ? key.slice(0, key.indexOf('/', 1) + 1)
+      : `${check.root}/${resource}/`;
+  });
+  for (const prefix of new Set([...prefixes, `${check.root}/`])) {
+    if (unseen.size === 0) return;
+    for await (const [, { value }] of check.cluster.scan(prefix)) {
+      if (value.toString('latin1', 0, 8) !== 'k8s:enc:') continue;
+      unseen.delete((await inspectValue(value)).encryptionKey);
+      if (unseen.size === 0) return;
+    }
+  }
+  for (const planned of encrypted.filter(({ stored }) => unseen.has(stored.encryptionKey))) {
+    const message =
+      `It is encrypted with the key ${planned.stored.encryptionKey}, which no live value uses. ` +
+      'If the API server lacks that key, listing this resource fails in all namespaces.';
+    refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
+  }
+}
+
+async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
+  const { resource, name, planned } = object;
+  const namespace = resource === 'namespaces' ? name : object.namespace;
+  if (namespace === null) return;
+  const key = namespaceKey(namespace, check.root);
+  // Overwriting the namespace does not stop a deletion that its controller has begun.
+  if (isMarkedForDeletion(await check.liveValue(key))) {
+    const message = `Kubernetes is still deleting the namespace ${namespace}. Wait until it is gone.`;
+    refuseUnlessForced(planned, { reason: 'namespace-terminating', message }, check);
+  } else if ((await futureValue(key, check)) === undefined) {
+    const message = `The namespace ${namespace} does not exist. Create or restore it first.`;
+    refuseUnlessForced(planned, { reason: 'namespace-missing', message }, check);
+  }
+}
+
+async function checkServices(services: readonly PlannedObject[], check: Check): Promise<void> {
+  if (services.length === 0) return;
+  const users = new Map<string, string>();
+  for await (const [key, { value }] of check.cluster.scan(`${check.root}/${resources.services}/`)) {
+    const own = check.planned.get(key);
+    if (own !== undefined && isWritten(own)) continue;
+    const { namespace, name } = parseObjectKey(key, check.root) ?? {};
+    const { object } = await inspectValue(value);
+    for (const address of addressesOf(object)) users.set(address, `${namespace}/${name}`);
+  }
+  for (const { planned } of services) {
+    const { object } = planned.stored;
+    const addresses = addressesOf(object);
+    const conflicts = addresses.filter((address) => users.has(address));
+    if (conflicts.length > 0) {
+      const uses = conflicts.map((one) => `Service ${users.get(one)} now uses its ${one}.`);
+      const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
+      refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
+    } else if (object === undefined) {
+      planned.warnings.push('It is encrypted, so its cluster IP and node ports were not checked.');
+    } else if (addresses.some((address) => address.startsWith('node port'))) {
+      planned.warnings.push(
+        'The API server reserves its node ports again within 3 minutes. Until then, a new ' +
+          'Service could take them.',
+      );
+    }
+    if (object?.spec?.type === 'LoadBalancer')
+      planned.warnings.push('Its load balancer may be created again, with a new address.');
+  }
+}
+
+function addressesOf(service: ObjectSummary | undefined): readonly string[] {
+  const { clusterIP, clusterIPs = [], ports = [], healthCheckNodePort } = service?.spec ?? {};
+  const ips = [clusterIP, ...clusterIPs].filter((ip) => ip && ip !== 'None');
+  const nodePorts = [healthCheckNodePort, ...ports.map(({ nodePort }) => nodePort)].filter(Boolean);
+  const addresses = ips.map((ip) => `cluster IP ${ip}`);
+  return [...new Set(addresses.concat(nodePorts.map((port) => `node port ${port}`)))];
+}
+
+const volumeWarning =
+  "The backup does not have the volume's contents. Check that they still exist.";
+
+async function checkClaim(planned: PlannedKey, check: Check): Promise<void> {
+  const { object } = planned.stored;
+  const name = object?.spec?.volumeName;
+  if (object === undefined) {
+    planned.warnings.push(`It is encrypted, so its volume was not checked. ${volumeWarning}`);
+  }
+  if (!name) return;
+  const volume = await futureValue(`${check.root}/${resources.volumes}/${name}`, check);
+  const { spec, status } = volume?.object ?? {};
+  const { uid, namespace, name: claimName } = spec?.claimRef ?? {};
+  if (uid && uid !== object?.metadata.uid) {
+    const message = `Its volume ${name} now belongs to another claim, ${namespace}/${claimName}.`;
+    refuseUnlessForced(planned, { reason: 'volume-in-use', message }, check);
+    return;
+  }
+  const isReleased = status?.phase === 'Released' || status?.phase === 'Failed';
+  const isDoomed = isReleased && spec?.persistentVolumeReclaimPolicy !== 'Retain';
+  if (volume === undefined || isDoomed || isMarkedForDeletion(volume)) {
+    planned.warnings.push(
+      `Its volume ${name} ${volume === undefined ? 'was' : 'is being'} deleted, and the backup ` +
+        "does not have the volume's contents. Without the volume, the claim becomes Lost.",
+    );
+  } else {
+    const binding = isReleased ? `Its volume ${name} was released, and will be bound again. ` : '';
+    planned.warnings.push(`${binding}${volumeWarning}`);
+  }
+}
+
+async function checkDefinition({ resource, planned }: PlannedObject, check: Check): Promise<void> {
+  const [group = '', plural] = resource.split('/');
+  if (!group.includes('.') || /^api(extensions|registration)\.k8s\.io$/.test(group)) return;
+  const key = `${check.root}/${resources.definitions}/${plural}.${group}`;
+  const definition = await futureValue(key, check);
+  if (definition !== undefined && !isMarkedForDeletion(definition)) return;
+  planned.warnings.push(
+    `Kubernetes serves it only after you install the CustomResourceDefinition ${plural}.${group}.`,
+  );
+}

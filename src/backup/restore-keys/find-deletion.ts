@@ -1,0 +1,138 @@
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { History } from '../../../machines/backup/histories.ts';
+import { revisions } from '../../../machines/backup/planner/refusals.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
+import { namespaceKey } from '../../kubernetes/storage-key.ts';
+import { runWithPlan } from '../snapshots/follow-plan.ts';
+import {
+  type ChangesAfter,
+  readChangesAfter,
+  type SearchContext,
+  type Span,
+} from './changes-after.ts';
+import { Deletion } from './deletion.ts';
+import { printableKey, type Selector } from './selector.ts';
+import { readStoredValues, type StoredValues } from './stored-values.ts';
+
+export interface BeforeDeletion extends StoredValues {
+  readonly deletion: Deletion;
+}
+
+/**
+ * Returns the selected keys as they were just before their most recent deletion began, or null if
+ * the backup has no deletion. Throws `E2D_DELETION_UNKNOWN` if its start is uncertain.
+ */
+export async function readBeforeDeletion(
+  selector: Selector,
+  context: SearchContext & { readonly lived: readonly History[] },
+): Promise<BeforeDeletion | null> {
+  // Routine deletions happen all the time, so they count only if there are no others.
+  for (const countsRoutine of [false, true]) {
+    let hasRoutine = false;
+    for (const history of context.lived) {
+      const found = await searchHistory(history, selector, context, countsRoutine);
+      if (typeof found === 'object') return found;
+      hasRoutine ||= found;
+    }
+    if (!hasRoutine) break;
+  }
+  return null;
+}
+
+/**
+ * Searches from the newest snapshot backwards, so that a recent deletion is found without reading
+ * older change logs. Without a deletion, it returns whether it ignored a routine one.
+ */
+async function searchHistory(
+  history: History,
+  selector: Selector,
+  context: SearchContext,
+  countsRoutine: boolean,
+): Promise<BeforeDeletion | boolean> {
+  const { namespace, root } = selector;
+  const ownKey = namespace === null ? null : namespaceKey(namespace, root);
+  let deletion: Deletion | undefined;
+  let hasRoutine = false;
+  let markedRevision = Infinity;
+  for (const [index, snapshot] of history.snapshots.entries()) {
+    const until = history.snapshots[index - 1]?.record.revision;
+    const span = { snapshot, until, history };
+    const after = await readChangesAfter(span, selector, context, countsRoutine);
+    hasRoutine ||= after.hasIgnoredDeletion;
+    for (const change of after.changes.toReversed()) {
+      if (deletion !== undefined) deletion.addEarlier(change);
+      else if (change.kind === 'delete' || change.kind === 'mark')
+        deletion = new Deletion(change, ownKey);
+    }
+    const { gap } = after;
+    const isOldest = index === history.snapshots.length - 1;
+    const mayStartEarlier = deletion?.couldStartAt(gap?.endMs ?? takenAtMs(snapshot)) ?? true;
+    if (mayStartEarlier && gap !== undefined) {
+      throw unknownStartError(`the change log lacks ${revisions(gap.from, gap.to)}`);
+    }
+    const isLast = isOldest || gap !== undefined;
+    const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
+    if (deletion === undefined || (needsOlder && !isLast)) continue;
+    const found = await readBefore(deletion, { snapshot, until, after }, selector, context);
+    const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
+    if (marked === undefined) return requireReadable(found);
+    markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
+    if (isLast) {
+      throw unknownStartError(
+        `${printableKey(marked)} was already marked for deletion at revision ${found.revision}, ` +
+          'and the change log does not have the revision that marked it',
+      );
+    }
+  }
+  return hasRoutine;
+}
+
+/** S26: the restore planner decides whether the revision can be read. */
+function readBefore(
+  deletion: Deletion,
+  { snapshot, until = Infinity, after }: Omit<Span, 'history'> & { readonly after: ChangesAfter },
+  selector: Selector,
+  context: SearchContext,
+): Promise<BeforeDeletion> {
+  const revision = deletion.start.revision - 1;
+  const query = {
+    request: { kind: 'revision', revision, from: snapshot.id } as const,
+    seeker: context.seeker,
+    isReadOnly: true,
+    optionFor: (point: { readonly revision: number }) => `--at ${point.revision}`,
+  };
+  const alreadyRead = ({ entry }: RestorePlan): readonly StoredRevision[] | undefined =>
+    entry.id === snapshot.id && revision <= until
+      ? after.revisions?.filter((change) => change.revision <= revision)
+      : undefined;
+  return runWithPlan(context.backup, query, async (plan) => ({
+    ...(await readStoredValues(plan, selector, context, alreadyRead(plan))),
+    deletion,
+  }));
+}
+
+/** Any write of an encrypted object, except the first, may be the one that marked it. */
+function requireReadable(found: BeforeDeletion): BeforeDeletion {
+  const { deletion, values } = found;
+  for (const key of deletion.decidingKeys()) {
+    const stored = values.get(key);
+    if (stored?.encryptionKey === undefined || stored.version === 1) continue;
+    throw unknownStartError(
+      `the API server encrypted ${printableKey(key)}, so e2d cannot see whether its last write, ` +
+        `at revision ${stored.modRevision}, marked it for deletion`,
+      `If the object had no finalizers, pass --at ${found.revision}. Otherwise, find the write ` +
+        'that began the deletion with "e2d snapshot log", and pass the revision before it.',
+    );
+  }
+  return found;
+}
+
+function unknownStartError(reason: string, remedy?: string): E2dError {
+  return new E2dError(`Cannot determine when the most recent deletion began: ${reason}.`, {
+    code: 'E2D_DELETION_UNKNOWN',
+    ...(remedy && { remedy }),
+  });
+}

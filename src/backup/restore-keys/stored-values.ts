@@ -1,0 +1,44 @@
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { type KeyVersion, readVersionsAt } from '../../etcd/data-dir/database-keys.ts';
+import { type InspectedValue, inspectValue } from '../../kubernetes/object-summary.ts';
+import { latin1Of } from '../snapshots/key-selection.ts';
+import { type ReadContext, withSnapshotFile } from '../snapshots/keys-at.ts';
+import type { Selector } from './selector.ts';
+
+export type StoredValue = KeyVersion & InspectedValue;
+
+/** The selected keys as they were at one revision. */
+export interface StoredValues {
+  readonly plan: RestorePlan;
+  readonly revision: number;
+  /** By key, in latin1. */
+  readonly values: ReadonlyMap<string, StoredValue>;
+}
+
+/** Reads the selected keys of a plan. `changes` replaces the plan's legs, if already read. */
+export async function readStoredValues(
+  plan: RestorePlan,
+  selector: Selector,
+  context: ReadContext,
+  changes?: readonly StoredRevision[],
+): Promise<StoredValues> {
+  const { versions: found, revision: snapshotRevision } = await withSnapshotFile(
+    plan,
+    context,
+    (file, revision) => readVersionsAt(file, { revision, isWanted: selector.matches }),
+  );
+  const later = changes ?? context.backup.selectedChanges(plan.legs, selector.selection);
+  for await (const { revision: modRevision, events } of later) {
+    for (const event of events) {
+      const key = latin1Of(event.key);
+      if (event.kind === 'delete') found.delete(key);
+      else if (selector.matches(key)) found.set(key, { ...event, modRevision });
+    }
+  }
+  const values = new Map<string, StoredValue>();
+  for (const [key, version] of found) {
+    values.set(key, { ...version, ...(await inspectValue(version.value)) });
+  }
+  return { plan, revision: plan.revision ?? snapshotRevision, values };
+}

@@ -1,0 +1,93 @@
+import { historiesOf } from '../../../machines/backup/planner/plan-restore.ts';
+import { awaitBackupOfDeletions } from '../../backup/restore-keys/await-backup.ts';
+import type { Deletion } from '../../backup/restore-keys/deletion.ts';
+import { readBeforeDeletion } from '../../backup/restore-keys/find-deletion.ts';
+import type { Selector } from '../../backup/restore-keys/selector.ts';
+import { readStoredValues, type StoredValues } from '../../backup/restore-keys/stored-values.ts';
+import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
+import { E2dError } from '../../errors/e2d-error.ts';
+import { ignoreAuthError } from '../../etcd/client/etcd-error.ts';
+import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import { isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
+import { namespaceKey } from '../../kubernetes/storage-key.ts';
+import type { Invocation } from '../command.ts';
+import { withOwnEtcd } from '../etcd/own-cluster.ts';
+import { ownFlag } from '../own-flags.ts';
+import { type BackupHistory, queryFor } from './backup-history.ts';
+import { toPointInTime } from './point-in-time.ts';
+import type { GivenTime } from './point-in-time-flags.ts';
+import { printWarnings } from './session.ts';
+
+/** The values that `restore-keys` writes back. */
+export interface KeySource extends StoredValues {
+  /** The deletion that decided the revision. Absent with `--at`. */
+  readonly deletion?: Deletion;
+  readonly isOfLatestHistory: boolean;
+}
+
+/** Reads the selected keys at `--at`, or else from before their most recent deletion. */
+export async function readKeySource(
+  selector: Selector,
+  listed: BackupHistory,
+  invocation: Invocation,
+): Promise<KeySource> {
+  const at = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
+  const history = await compareWithCluster(selector, listed, invocation);
+  const found = await (at === undefined
+    ? readBeforeDeletion(selector, history)
+    : runWithPlan(history.backup, queryFor(toPointInTime(at), history, '--at'), (plan) =>
+        readStoredValues(plan, selector, history),
+      ));
+  if (found === null) {
+    throw new E2dError('The change log has no deletion of the selected keys.', {
+      code: 'E2D_DELETION_UNKNOWN',
+      remedy: 'Check the selection with "e2d snapshot log", or choose a point in time with --at.',
+    });
+  }
+  printWarnings(found.plan.warnings, invocation);
+  requireRestorable(found, selector);
+  const latest = history.lived[0]?.snapshots ?? [];
+  return { ...found, isOfLatestHistory: latest.some(({ id }) => id === found.plan.entry.id) };
+}
+
+/** Warns if the backup is of another cluster. Without `--at`, it waits for recent deletions. */
+function compareWithCluster(
+  selector: Selector,
+  history: BackupHistory,
+  invocation: Invocation,
+): Promise<BackupHistory> {
+  return withOwnEtcd(invocation, history, async (etcd) => {
+    const record = await readClusterRecord(etcd, { signal: history.signal }).catch(ignoreAuthError);
+    const [running, stored] = [record?.lineage, history.lived[0]?.lineage];
+    if (running === undefined || stored === undefined) return history;
+    if (running !== stored) {
+      const warning = `The backup is of lineage ${stored}, but the cluster is lineage ${running}.`;
+      printWarnings([warning], invocation);
+      return history;
+    }
+    if (ownFlag('at', invocation) !== undefined) return history;
+    const backup = await awaitBackupOfDeletions(selector, history, {
+      etcd,
+      timeoutMs: ownFlag('wait', invocation) as number,
+      onWait: (revision) =>
+        invocation.terminal.err(`Waiting for the backup to reach revision ${revision}.\n`),
+    });
+    const lived = historiesOf(backup.listing.entries, history.seeker);
+    return { ...history, backup, lived: 'kind' in lived ? history.lived : lived };
+  });
+}
+
+function requireRestorable(
+  { values, revision }: StoredValues,
+  { namespace, root }: Selector,
+): void {
+  const remedy = 'Omit --at, or find an earlier revision with "e2d snapshot log".';
+  if (values.size === 0) {
+    const message = `None of the selected keys existed at revision ${revision}.`;
+    throw new E2dError(message, { code: 'E2D_KEY_UNKNOWN', remedy });
+  }
+  if (namespace !== null && isMarkedForDeletion(values.get(namespaceKey(namespace, root)))) {
+    const message = `The namespace ${namespace} was already being deleted at revision ${revision}.`;
+    throw new E2dError(message, { code: 'E2D_KEY_TERMINATING', remedy });
+  }
+}

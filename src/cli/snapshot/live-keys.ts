@@ -1,0 +1,26 @@
+import { RawKeys } from '../../etcd/client/raw-keys.ts';
+import type { Invocation } from '../command.ts';
+import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
+import type { Session } from '../session.ts';
+
+/** A transaction of a megabyte has to reach the disks of a quorum. */
+const callTimeoutMs = 15_000;
+
+/** Runs `work` with access to the keys of this node's etcd. */
+export async function withRawKeys<T>(
+  invocation: Invocation,
+  session: Session,
+  work: (cluster: RawKeys) => Promise<T>,
+): Promise<T> {
+  const { url, tls } = await resolveEtcdAccess(invocation, session);
+  const cluster = new RawKeys(
+    url,
+    { timeoutMs: callTimeoutMs, ...(tls && { tls }) },
+    session.signal,
+  );
+  try {
+    return await work(cluster);
+  } finally {
+    cluster.close();
+  }
+}

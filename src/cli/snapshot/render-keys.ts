@@ -1,0 +1,112 @@
+import type { KeyChange } from '../../backup/restore-keys/deletion.ts';
+import type { PlannedKey, SkipReason, Verdict } from '../../backup/restore-keys/key-plan.ts';
+import { printableKey } from '../../backup/restore-keys/selector.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import { countOf } from '../output/amounts.ts';
+import type { KeySource } from './key-source.ts';
+
+export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings'>;
+
+const maxListedKeys = 20;
+
+const skipTexts: Readonly<Record<SkipReason, string>> = {
+  unchanged: 'the cluster has the same value',
+  recreated: 'Kubernetes recreates or expires these objects',
+  reserved: 'e2d never restores its own keys',
+  terminating: 'already marked for deletion at the restore point',
+  exists: 'the cluster has a different value (to replace it, pass --overwrite)',
+  'lease-expired': 'the lease has expired (to restore without a lease, pass --include-expired)',
+};
+
+export function renderPreview(
+  source: KeySource,
+  rows: readonly KeyRow[],
+  { listsAll }: { readonly listsAll: boolean },
+): string {
+  const limit = listsAll ? Infinity : maxListedKeys;
+  const withAction = (action: Verdict['action']) =>
+    rows.filter(({ verdict }) => verdict.action === action);
+  const skipped = Object.entries(skipTexts).map(([reason, text]) => {
+    const keys = rows.filter(
+      ({ verdict }) => verdict.action === 'skip' && verdict.reason === reason,
+    );
+    return section('will skip', `: ${text}`, keys, limit);
+  });
+  const warned = groupByMessage(rows, ({ verdict, warnings }) =>
+    verdict.action === 'refuse' ? [] : warnings,
+  );
+  return [
+    renderSource(source),
+    section('will create', '', withAction('create'), limit),
+    section('will overwrite', '', withAction('overwrite'), limit),
+    skipped.join(''),
+    [...warned].map(([text, keys]) => section('warning', `. ${text}`, keys, limit)).join(''),
+    renderRefusals(rows, 'cannot restore'),
+  ].join('');
+}
+
+/** Lists every refused key under its reason. */
+export function renderRefusals(rows: readonly KeyRow[], label: string): string {
+  const refused = groupByMessage(rows, ({ verdict }) =>
+    verdict.action === 'refuse' ? [verdict.message] : [],
+  );
+  return [...refused].map(([text, keys]) => section(label, `. ${text}`, keys, Infinity)).join('');
+}
+
+function renderSource({ revision, plan: { entry }, deletion }: KeySource): string {
+  const lineage = entry.kind === 'e2d' ? ` of lineage ${entry.record.lineage}` : '';
+  const point = `revision ${revision}${lineage}`;
+  if (deletion === undefined) return line('restore point', point);
+  const { start, previous } = deletion;
+  const describe = ({ seenMs, revision, key }: KeyChange) =>
+    `${new Date(seenMs).toISOString()} (revision ${revision}, ${printableKey(key)})`;
+  return [
+    line('restore point', `${point}, just before the most recent deletion`),
+    line('deletion began', describe(start)),
+    previous === undefined
+      ? ''
+      : line('deleted earlier', `${describe(previous)}; to include it, pass an earlier --at`),
+  ].join('');
+}
+
+function groupByMessage(rows: readonly KeyRow[], messagesOf: (row: KeyRow) => readonly string[]) {
+  const groups = new Map<string, KeyRow[]>();
+  for (const row of rows) {
+    for (const message of messagesOf(row)) {
+      if (!groups.has(message)) groups.set(message, []);
+      groups.get(message)?.push(row);
+    }
+  }
+  return groups;
+}
+
+function section(label: string, text: string, rows: readonly KeyRow[], limit: number): string {
+  if (rows.length === 0) return '';
+  const keys = rows.slice(0, limit).map(({ key }) => `  ${printableKey(key)}\n`);
+  const more =
+    rows.length > limit ? `  and ${rows.length - limit} more; --dry-run lists all\n` : '';
+  return `${line(label, `${countOf(rows.length, 'key')}${text}`)}${keys.join('')}${more}`;
+}
+
+function line(label: string, text: string): string {
+  return `${label.padEnd(16)} ${sanitize(text)}\n`;
+}
+
+/** As in `log` and `diff`, `key` is in base64, because keys can be arbitrary bytes. */
+export function keysAsJson(
+  { revision, plan: { entry }, deletion }: KeySource,
+  rows: readonly KeyRow[],
+  dryRun: boolean,
+) {
+  const keys = rows.map(({ key, verdict, warnings }) => {
+    const bytes = Buffer.from(key, 'latin1');
+    return { key: bytes.toString('base64'), name: bytes.toString(), ...verdict, warnings };
+  });
+  return {
+    revision,
+    lineage: entry.kind === 'e2d' ? entry.record.lineage : null,
+    deletionBeganAt: deletion === undefined ? null : new Date(deletion.start.seenMs).toISOString(),
+    dryRun,
+    keys,
+  };
+}

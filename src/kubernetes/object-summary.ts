@@ -1,0 +1,64 @@
+import { z } from 'zod';
+import { decodeKubernetesValue } from './decode.ts';
+
+/** Custom resources reuse these field names with other types, which must not fail the parse. */
+function lenient<T extends z.ZodType>(schema: T) {
+  return schema.optional().catch(undefined);
+}
+
+const text = lenient(z.string());
+
+const ownerSchema = z.object({
+  kind: z.string(),
+  name: z.string(),
+  uid: z.string(),
+  controller: lenient(z.boolean()),
+});
+
+const summarySchema = z.object({
+  metadata: z.object({
+    uid: text,
+    deletionTimestamp: text,
+    labels: lenient(z.record(z.string(), z.string())),
+    ownerReferences: lenient(z.array(ownerSchema)),
+  }),
+  spec: lenient(
+    z.object({
+      // Service
+      selector: z.unknown().optional(),
+      clusterIP: text,
+      clusterIPs: lenient(z.array(z.string())),
+      ports: lenient(z.array(z.object({ nodePort: lenient(z.number()) }))),
+      healthCheckNodePort: lenient(z.number()),
+      type: text,
+      // PersistentVolumeClaim
+      volumeName: text,
+      // PersistentVolume
+      claimRef: lenient(z.object({ namespace: text, name: text, uid: text })),
+      persistentVolumeReclaimPolicy: text,
+    }),
+  ),
+  status: lenient(z.object({ phase: text })),
+});
+
+/** The fields that decide whether and when an object can be restored. */
+export type ObjectSummary = z.infer<typeof summarySchema>;
+
+export interface InspectedValue {
+  /** Set if the value is a Kubernetes object that is not encrypted. */
+  readonly object?: ObjectSummary;
+  /** Set if the API server encrypted the value: its provider and key, such as `aescbc:key1`. */
+  readonly encryptionKey?: string;
+}
+
+export async function inspectValue(value: Uint8Array): Promise<InspectedValue> {
+  const decoded = await decodeKubernetesValue(value);
+  if (decoded.kind === 'other') return {};
+  if (decoded.kind === 'object') return { object: summarySchema.parse(decoded.object) };
+  return { encryptionKey: `${decoded.provider}:${decoded.keyName}` };
+}
+
+/** Kubernetes deletes an object with a `deletionTimestamp` as soon as its finalizers allow. */
+export function isMarkedForDeletion(value: InspectedValue | undefined): boolean {
+  return value?.object?.metadata.deletionTimestamp !== undefined;
+}

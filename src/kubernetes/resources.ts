@@ -1,0 +1,37 @@
+/** The directories in etcd of the resources that need special handling. */
+export const resources = {
+  claims: 'persistentvolumeclaims',
+  definitions: 'apiextensions.k8s.io/customresourcedefinitions',
+  endpoints: 'services/endpoints',
+  services: 'services/specs',
+  volumes: 'persistentvolumes',
+} as const;
+
+const shortLived: ReadonlySet<string> = new Set([
+  ...['events', 'leases', 'pods', 'jobs', 'replicasets', 'controllerrevisions'],
+  ...['endpointslices', 'csistoragecapacities', resources.endpoints],
+]);
+
+/** Tells whether controllers delete objects of this resource during normal operation. */
+export function isShortLived(resource: string): boolean {
+  return shortLived.has(resource);
+}
+
+/**
+ * Policies come before the workloads that they restrict, and so does everything that pods mount. A
+ * claim comes before its volume, because a volume without its claim is released and may be deleted.
+ */
+const restoreOrder: readonly string[] = [
+  ...[resources.definitions, 'namespaces', 'serviceaccounts'],
+  ...['resourcequotas', 'limitranges', 'networkpolicies', 'roles', 'rolebindings'],
+  ...['secrets', 'configmaps', resources.claims, resources.volumes],
+  ...[resources.services, resources.endpoints, 'endpointslices'],
+  // Custom resources come next, because they often own workloads.
+  '*',
+  ...['deployments', 'statefulsets', 'daemonsets', 'cronjobs', 'controllers'],
+  ...['replicasets', 'controllerrevisions', 'jobs', 'pods'],
+];
+
+export function restoreRank(resource: string): number {
+  return restoreOrder.indexOf(restoreOrder.includes(resource) ? resource : '*');
+}
