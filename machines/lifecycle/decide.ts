@@ -189,9 +189,9 @@ function decideWithReachableCluster(facts: LifecycleFacts, answer: ReachableAnsw
   return {
     ...decision,
     reason:
-      `${decision.reason}. This node was last a member of cluster ${lost}, and writes made ` +
-      `only there are not in cluster ${answer.clusterId}. Run "e2d snapshot list" to see its ` +
-      'remaining backups',
+      `${decision.reason}. This node was last a member of cluster ${lost}. Cluster ` +
+      `${answer.clusterId} may not have all writes of that old cluster. To see the backups of ` +
+      'the old cluster, run "e2d snapshot list"',
   };
 }
 
@@ -257,7 +257,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   if (holders.length === 0) return null;
   const damaged = decideOnDamage(facts, 'this node has no data');
   if (damaged !== null) return damaged;
-  const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data of a cluster`;
+  const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data from a cluster`;
   const wait = {
     kind: 'wait',
     rule: 'S2',
@@ -273,7 +273,7 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   }
   const absent = holders.filter(({ liveness }) => liveness !== 'alive');
   const start = takeAction('start-members', `Start ${namesOf(absent)}.`);
-  const reason = `${has} that has not responded yet. Waiting for that cluster`;
+  const reason = `${has} that already exists. Waiting for that cluster to respond`;
   return { ...wait, reason, ...(absent.length > 0 && { remedies: [start] }) };
 }
 

@@ -220,7 +220,7 @@ function whySourceIsUnusable(
     return 'its revision and lineage are unknown until it is restored';
   if (snapshot.lineage !== lineage)
     return (
-      'it belongs to ' +
+      'this snapshot is from ' +
       `${snapshot.lineage === null ? 'an unknown lineage' : `lineage ${snapshot.lineage}`}`
     );
   return snapshot.proof === 'failed' ? 'its last restore test failed' : null;

@@ -78,5 +78,5 @@ test('a total loss is told on every node, and what was restored for it', async (
 
 test('a name stays as it is at the start of a sentence', async () => {
   const lines = (await logOf('lost-disk')).map(({ line }) => line);
-  expect(matching(lines, / info n\d, n\d have data of a cluster/)).toHaveLength(1);
+  expect(matching(lines, / info n\d, n\d have data from a cluster/)).toHaveLength(1);
 });

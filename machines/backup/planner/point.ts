@@ -69,7 +69,8 @@ function planInView(
 function refuseBeforeFirstSnapshot(point: Point, view: View): Refusal {
   return refusal(
     'noSnapshot',
-    `Cannot restore ${describePointInTime(point)}: the backup store has no snapshot from before it.`,
+    `Cannot restore ${describePointInTime(point)}: the backup store has no snapshot from before ` +
+      'that point.',
     nearestPoints(view, { atMost: 0, atLeast: 1 }),
   );
 }

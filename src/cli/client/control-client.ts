@@ -184,8 +184,8 @@ function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError
   switch (cause.code) {
     case 'ENOENT':
       return new E2dError(
-        `e2d is not running with this state directory: the control socket ${socketPath} does ` +
-          'not exist.',
+        'e2d is not running, or uses another state directory: the control socket ' +
+          `${socketPath} does not exist.`,
         {
           code: 'E2D_NOT_RUNNING',
           remedy:

@@ -37,7 +37,7 @@ function render({ cacheDir, found, problems, installable }: EtcdListing): string
   if (rows.length > 0) lines.push('', '* marks the binary that "e2d run" would use.');
   lines.push(`Cache directory: ${cacheDir}`);
   if (installable.length > 0) lines.push(`Available to install: ${ranges(installable)}`);
-  lines.push(...warnings, ...problems);
+  lines.push(...warnings, ...problems.map((problem) => `Note: ${problem}`));
   return `${lines.join('\n')}\n`;
 }
 

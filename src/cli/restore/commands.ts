@@ -7,7 +7,7 @@ import { pointInTimeFlags } from '../snapshot/point-in-time-flags.ts';
 
 const requestFlags = {
   yes: option(toggle, { help: 'skip the confirmation; requires --lineage' }),
-  lineage: option(text, { help: 'current lineage ID, as shown by --dry-run; confirms --yes' }),
+  lineage: option(text, { help: 'current lineage ID, as shown by --dry-run; required with --yes' }),
   'dry-run': option(toggle, { help: 'run all checks, show the plan and change nothing' }),
   timeout,
   wait: option(duration(1000), {

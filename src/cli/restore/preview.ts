@@ -67,7 +67,7 @@ export function renderRollback(parts: PreviewParts): string {
     keptLine(parts),
     discardedLine(parts),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
-    'Warning: writes made after the safety snapshot may be in no backup. Stop all writers first.',
+    'Warning: writes made after the safety snapshot may not be backed up. Stop all writers first.',
     'Downtime: the cluster does not serve clients during the rollback.',
     'Also rolled back: users, roles, whether authentication is enabled, and the etcd settings',
     '  made with "e2d cluster set", including their change history.',
@@ -166,7 +166,6 @@ function sideBySide(parts: PreviewParts): string[] {
     lineage: cluster.lineage ?? '?',
     revision: String(position?.revision ?? '?'),
     members: namesOf(members),
-    taken: 'now',
     size: sizeNow(report),
   };
   const rows = snapshotFacts(parts).map(([name, fact]) => [name, now[name] ?? '', fact]);
@@ -198,10 +197,10 @@ function snapshotFacts({
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],
     ['members', record === null ? '?' : namesOf(record.members)],
-    ['taken', agoOf(entry.takenAt)],
+    ['snapshot', agoOf(entry.takenAt)],
     ...(changedAtMs === undefined
       ? []
-      : [['last change', agoOf(utcSeconds(changedAtMs))] as const]),
+      : [['restore point', agoOf(utcSeconds(changedAtMs))] as const]),
     ['size', formatSize(record?.content.sizeBytes ?? entry.storedBytes)],
     // Only a restore test counts the keys.
     ...(proof?.keys == null ? [] : [['keys', String(proof.keys)] as const]),
@@ -236,5 +235,8 @@ function describeRollbackLoss(parts: PreviewParts): string {
 
 function namesOf(members: readonly { readonly name: string; readonly id: string }[]): string {
   if (members.length === 0) return '?';
-  return members.map(({ name, id }) => (name === '' ? id : name)).join(', ');
+  return members
+    .map(({ name, id }) => (name === '' ? id : name))
+    .toSorted()
+    .join(', ');
 }

@@ -9,7 +9,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const rows: readonly Row[] = [
     ['kept', `${source.name}${revisionNote}`],
     ['discarded', describeDiscarded(receipt)],
-    ['', describeSafetySnapshot(receipt)],
+    ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
     ['old lineage', before.lineage ?? 'unknown'],
     ['new lineage', `${after.lineage}, cluster ${after.clusterId ?? 'unknown'}`],
     ['moved aside', movedAside.length === 0 ? `nothing on ${node}` : movedAside.join(', ')],
@@ -20,13 +20,14 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   return linesOf(rows);
 }
 
-function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): string {
-  if (copy !== undefined) return 'no writes were lost';
-  const rest = 'later writes are only in the data that was moved aside';
-  if (freshSnapshot !== null) return `saved in snapshot ${freshSnapshot}; ${rest}`;
+function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): string[] {
+  if (copy !== undefined) return ['no writes were lost'];
+  const rest = 'any writes after that snapshot are only in the data that was moved aside';
+  if (freshSnapshot !== null)
+    return [`the discarded data is saved in snapshot ${freshSnapshot}`, rest];
   return kind === 'goBack'
-    ? `saved in the old lineage's newest snapshot (see "e2d snapshot list"); ${rest}`
-    : 'no snapshot was taken before the restore';
+    ? [`the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`, rest]
+    : ['no safety snapshot was taken'];
 }
 
 /**
@@ -39,7 +40,7 @@ function describeDiscarded({ source, before, leftBehind, copy }: RestoreReceipt)
   const isOtherLineage = source.lineage !== null && source.lineage !== before.lineage;
   return isOtherLineage && before.lineage !== null
     ? `all data of lineage ${before.lineage}`
-    : 'later writes, if there were any';
+    : 'any writes that are not in the kept data';
 }
 
 /** Formats a range such as `revisions 891 to 900 (10 in total)`. */

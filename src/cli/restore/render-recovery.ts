@@ -51,8 +51,8 @@ export function renderRecoverySources(view: RecoveryView): string {
     ...(movedAside.length === 0
       ? []
       : [
-          'Not compared: data that was moved aside on this node, which may be older or newer: ' +
-            `${movedAside.join(', ')}`,
+          `Not compared: ${movedAside.join(', ')}`,
+          '  That data was moved aside earlier. It may be older or newer than the sources above.',
         ]),
     '',
     ...(unreachable.length === 0 ? [] : [...partitionWarning(unreachable), '']),
@@ -93,13 +93,22 @@ function isAlive({ liveness }: StatusReport['peers'][number]): boolean {
   return liveness === 'alive';
 }
 
-/** Names the members whose data is missing from the comparison. */
 function unreachableMembers(report: StatusReport): readonly string[] {
+  return membersOtherThan(report.peers.filter(isAlive), report);
+}
+
+/** Names the members whose data is missing from the comparison: unreachable or empty. */
+function uncomparedMembers(report: StatusReport): readonly string[] {
+  const holders = report.peers.filter((peer) => isAlive(peer) && peer.data !== 'none');
+  return membersOtherThan(holders, report);
+}
+
+function membersOtherThan(peers: StatusReport['peers'], report: StatusReport): readonly string[] {
   const members = report.etcd.membersInData ?? report.members;
   if (allMembersAccountedFor(report, members)) return [];
-  const alive = [report.node, ...report.peers.filter(isAlive)].map(({ name }) => name);
+  const present = [report.node, ...peers].map(({ name }) => name);
   const names = members
-    .filter(({ name }) => !alive.includes(name))
+    .filter(({ name }) => !present.includes(name))
     .map(({ name, id }) => name || id);
   return names.length === 0 ? ['the missing members'] : names;
 }
@@ -107,7 +116,8 @@ function unreachableMembers(report: StatusReport): readonly string[] {
 function partitionWarning(unreachable: readonly string[]): readonly string[] {
   return [
     `Warning: ${joinWithAnd(unreachable)} may still be serving clients behind a network partition.`,
-    '  Recovery would then create a second writable cluster. Check with "e2d status" there first.',
+    '  Recovery would then create a second writable cluster. First run "e2d status" on each ' +
+      'machine.',
     '  If a member can come back with its disk, bring it back instead: then nothing is lost.',
   ];
 }
@@ -117,7 +127,9 @@ function describeLoss(
   { lineage, unfathomed, sources }: RankedSources,
 ): string {
   const { source, lost, unfit } = ranked;
-  if (unfit !== null) return `${isFromOtherLineage(source, lineage) ? 'ALL data' : '?'} (${unfit})`;
+  if (unfit !== null) {
+    return `${isFromOtherLineage(source, lineage) ? 'ALL current data' : '?'} (${unfit})`;
+  }
   if (isFromOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
@@ -213,7 +225,7 @@ function describeDiscarded(
   const unread = ranked.unfathomed
     .map(({ name }) => name)
     .filter((name) => source.kind === 'snapshot' || source.survivor.name !== name);
-  const holders = [...new Set([...unread, ...unreachableMembers(report)])];
+  const holders = [...new Set([...unread, ...uncomparedMembers(report)])];
   const losses = lost === null ? [] : [formatRevisionRange(lost)];
   if (holders.length > 0) {
     const extent = unread.length > 0 ? 'ALL' : 'any';

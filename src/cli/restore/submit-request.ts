@@ -70,7 +70,7 @@ export async function confirmLineage(
   lineage: string,
   invocation: Invocation,
   { signal }: Session,
-  sentence = "This replaces the cluster's current data and discards any newer writes.",
+  sentence = "This replaces the cluster's current data as described above.",
 ): Promise<void> {
   const named = ownFlag('lineage', invocation);
   if (typeof named === 'string') refuseOtherLineage(named, lineage);

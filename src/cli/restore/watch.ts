@@ -45,6 +45,11 @@ const ownDataSteps: Readonly<Record<string, string>> = {
     'Moving the original data aside and installing the recovered data.',
 };
 
+/** The second snapshot of a rollback would otherwise look like a retry of the first. */
+const stagedSteps: Readonly<Record<string, string>> = {
+  'restoringFromSnapshot.securing': 'Taking another snapshot, to save the latest writes.',
+};
+
 /** A new etcd has no quorum at first, so a remedy suggested in other states may be unnecessary. */
 const operatorStates = /awaitingOperator|awaitingDisk|etcd\.obstructed|faltering/;
 
@@ -56,6 +61,7 @@ export class RestoreWatch {
   #hasStarted = false;
   /** True once a different e2d process answers. It has dropped the request. */
   #isRestarted = false;
+  #isStaged = false;
   /** True after the step in which the node accepted the request. */
   #isAccepted = false;
   #lastError: string | null = null;
@@ -110,8 +116,13 @@ export class RestoreWatch {
   #noteStep(step: InspectedStep): readonly string[] {
     const { event, from, to, summary } = step;
     if (isRestoring(to)) this.#hasStarted = true;
-    const own = this.#request.isFromOwnData ? ownDataSteps : {};
-    const lines = enteredStates(from, to)
+    const entered = enteredStates(from, to);
+    if (entered.includes('restoringFromSnapshot.staging')) this.#isStaged = true;
+    const own = {
+      ...(this.#isStaged ? stagedSteps : {}),
+      ...(this.#request.isFromOwnData ? ownDataSteps : {}),
+    };
+    const lines = entered
       .flatMap((state) => own[state] ?? describeRestoreSteps([state]))
       .filter((line) => line !== this.#step);
     this.#step = lines.at(-1) ?? this.#step;

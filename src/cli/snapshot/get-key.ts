@@ -176,14 +176,14 @@ async function restoreKey(
       },
     );
   }
-  invocation.terminal.err(`Restored the key ${sanitize(name)} at revision ${revision}.\n`);
+  invocation.terminal.err(`Restored the key ${sanitize(name)}. Its new revision is ${revision}.\n`);
 }
 
 function keyNotFoundError(name: string, at: PointInTime | null): E2dError {
   const when =
     at === null ? 'in the newest snapshot or in the change log' : 'at that point in time';
   const log =
-    'Run "e2d snapshot log" to see when it existed, and pass that point in time with --at.';
+    'Run "e2d snapshot log" to see when the key existed, and pass that time or revision to --at.';
   const hint =
     at?.kind === 'revision'
       ? `If revision ${at.revision} deleted the key, use --at ${at.revision - 1}.`

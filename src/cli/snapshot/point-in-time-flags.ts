@@ -32,7 +32,7 @@ export const pointInTime: Kind<GivenTime | { readonly revision: number }> = {
 /** Flags that select a point in time. */
 export const pointInTimeFlags = {
   'to-revision': option(integer(1, Number.MAX_SAFE_INTEGER), {
-    help: 'point in time to restore: an etcd revision, which is included',
+    help: 'restore all writes up to and including this etcd revision',
   }),
   'to-time': option(time, {
     help: "point in time to restore: a timestamp by the nodes' clocks, or an age such as 10m",

@@ -61,7 +61,7 @@ function describeHealth(health: BackupHealthReport): string {
  * older change logs and snapshots.
  */
 export function describeEarliestPoint(time: string | null): string | null {
-  return time === null ? null : `${time} or earlier ("e2d snapshot list --ranges")`;
+  return time === null ? null : `${time} onward (for all ranges, run "e2d snapshot list --ranges")`;
 }
 
 /**

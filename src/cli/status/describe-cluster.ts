@@ -23,7 +23,10 @@ export function headline(
   const [first = '', ...rest] = describeCluster(report);
   const status = report.cluster.id === null ? '' : ` — ${describeStatus(report)}`;
   const { length } = report.warnings;
-  const warnings = length === 0 ? '' : `, ${countOf(length, 'warning')}`;
+  const count = countOf(length, 'warning');
+  // Without a cluster the headline is a sentence, which a comma would seem to continue.
+  const suffix = report.cluster.id === null ? ` (${count})` : `, ${count}`;
+  const warnings = length === 0 ? '' : suffix;
   return `${first.toUpperCase()}${rest.join('')}${status}${describeResize(report)}${describePause(report)}${warnings}`;
 }
 

@@ -88,7 +88,7 @@ function describeLastSnapshot(snapshots: SnapshotReport): string | null {
   }
   if (newestAgeMs === undefined) return null;
   const age = newestAgeMs === null ? 'none yet' : `${formatAge(newestAgeMs)} ago`;
-  return storeReadMs < 1_000 ? age : `${age} (checked ${formatAge(storeReadMs)} ago)`;
+  return storeReadMs < 1_000 ? age : `${age} (backup store listed ${formatAge(storeReadMs)} ago)`;
 }
 
 const testOutcomes = { proven: 'passed', inconclusive: 'inconclusive', failed: 'FAILED' } as const;

@@ -130,12 +130,13 @@ function noMajorityWait(context: NodeContext): WaitReport {
     return { rule: 'S10', sentence, command: null };
   }
   const wiped = wipedVoters(voters, context);
+  const present = describeReachable(reachable);
+  const shortage = `quorum is lost. It needs ${needed} of ${voters.length} voters, but ${present}`;
   if (voters.length - wiped.length < needed) {
-    const count = `${reachable.length} of ${voters.length} voters reachable`;
     return {
       rule: 'S10',
       sentence:
-        `quorum is lost: ${count}, ${needed} needed. It will not return automatically, because ` +
+        `${shortage}. Quorum will not return automatically, because ` +
         `${namesOf(wiped)} came back without data`,
       command: null,
       ...(mayRebuild(context) && advise(runCommand(['recover']))),
@@ -143,7 +144,6 @@ function noMajorityWait(context: NodeContext): WaitReport {
   }
   const supervised = unreachable.filter((voter) => isSupervised(voter, context));
   const missing = needed - reachable.length;
-  const reachableNames = reachable.length === 0 ? '' : ` (${namesOf(reachable)})`;
   const down = unreachable.filter((voter) => !wiped.includes(voter));
   const awaited = awaitedVoters(missing, down);
   const seen =
@@ -152,12 +152,15 @@ function noMajorityWait(context: NodeContext): WaitReport {
       : `. e2d is running on ${namesOf(supervised)}, and is handling etcd there`;
   return {
     rule: 'S10',
-    sentence:
-      `quorum is lost: ${reachable.length} of ${voters.length} voters reachable${reachableNames}, ` +
-      `${needed} needed. Quorum returns automatically when ${awaited} back${seen}`,
+    sentence: `${shortage}. Quorum returns automatically when ${awaited} back${seen}`,
     command: null,
     ...recoveryAdvice(context, reachable.length + supervised.length, voters.length),
   };
+}
+
+function describeReachable(voters: readonly MemberReport[]): string {
+  if (voters.length === 0) return 'none is reachable';
+  return `only ${namesOf(voters)} ${voters.length === 1 ? 'is' : 'are'} reachable`;
 }
 
 /** Returns `b is`, `b or c is`, `b and c are` or `2 of b, c and d are`. */
@@ -180,8 +183,8 @@ function unknownMembersWait(context: NodeContext): WaitReport {
   return {
     rule: 'S10',
     sentence:
-      'etcd cannot serve until it has loaded its data and a majority of the voters is ' +
-      `up${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
+      'etcd is loading its data, or waiting for a majority of the ' +
+      `voters${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
     command: null,
     ...(advice !== null && isFull
       ? advise(

@@ -150,10 +150,10 @@ function membershipOutlook({ context }: NodeSnapshot, { members }: OutlookInputs
   const left = (timeoutMs: number) =>
     formatWholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `start ${name} again. If it is still down in ${left(healthCheckTimeoutMs)}, a new node ` +
-        'can replace it (rule S11)'
-    : `wait for the learner ${name} to catch up, then promote it. It has ` +
-        `${left(learnerTimeoutMs)} left (rule S13)`;
+    ? `wait for ${name} to return. If it is still down in ${left(healthCheckTimeoutMs)}, ` +
+        'a new node can replace it (rule S11)'
+    : `wait for the learner ${name} to catch up (at most ${left(learnerTimeoutMs)} more). ` +
+        'e2d then promotes it (rule S13)';
 }
 
 function stuckPeersOutlook({ context }: NodeSnapshot): string | null {

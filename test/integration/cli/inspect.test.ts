@@ -138,7 +138,7 @@ describe('e2d inspect reports a clear error for', () => {
     const { exit, out, err } = await e2d();
     expect({ exit, out }).toEqual({ exit: 1, out: '' });
     expect(err).toMatch(
-      /^e2d: e2d is not running with this state directory: .*e2d\.sock does not exist\.\nStart it with/,
+      /^e2d: e2d is not running, or uses another state directory: .*e2d\.sock does not exist\.\nStart it with/,
     );
   });
 

@@ -83,7 +83,7 @@ describe('exit codes and streams', () => {
     const found = await e2d({ args: ['status'] });
     expect(found).toMatchObject({ exit: 1, out: '' });
     expect(found.err).toBe(
-      'e2d: e2d is not running with this state directory: the control socket ' +
+      'e2d: e2d is not running, or uses another state directory: the control socket ' +
         `${directory}/data/e2d/e2d.sock does not exist.\nStart it with "systemctl start e2d" ` +
         '(or its previous command line, if it is not a service). If e2d is running, pass its ' +
         '--config or --data-dir to this command. If it is still starting, check its log.\n',

@@ -256,7 +256,7 @@ describe('e2d restore', () => {
     const result = await e2d('restore', 'latest', await createStore());
     expect(result).toMatchObject({ exit: 0 });
     expect(node.orders).toEqual([{ kind: 'approve', snapshotId: record.id, lineage: 'l-1' }]);
-    expect(result.out).toContain('no snapshot was taken before the restore');
+    expect(result.out).toContain('no safety snapshot was taken');
   });
 
   test('requires --lineage if an unreachable machine may still have data', async () => {
@@ -447,7 +447,7 @@ describe('e2d metrics', () => {
     const result = await e2d('metrics', '--state-dir=nowhere');
     expect(result).toMatchObject({ exit: 0 });
     expect(result.out).toContain('\ne2d_up 0\n');
-    expect(result.err).toContain('e2d is not running with this state directory');
+    expect(result.err).toContain('e2d is not running, or uses another state directory');
   });
 
   test('fails if the output file cannot be written', async () => {

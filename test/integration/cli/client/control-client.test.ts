@@ -94,7 +94,7 @@ test('reports a missing socket', async () => {
   const error = await expectFailure(requestStatus(join(directory, 'e2d.sock')));
   expect(error.code).toBe('E2D_NOT_RUNNING');
   expect(error.message).toMatch(
-    /^e2d is not running with this state directory: .*e2d\.sock does not exist\.$/,
+    /^e2d is not running, or uses another state directory: .*e2d\.sock does not exist\.$/,
   );
 });
 

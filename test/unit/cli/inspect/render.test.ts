@@ -46,7 +46,7 @@ Decision   act: this node has data, and restarts from it
            rule S9: Nodes that have data restart from it, without a bootstrap or a restore.
            facts: ownData = readable, clusterAnswers = false, memberId = ma, peersAlive = 0,
              requiredSize = 3, store = none
-Next       start c again. If it is still down in 1m, a new node can replace it (rule S11)
+Next       wait for c to return. If it is still down in 1m, a new node can replace it (rule S11)
 Recent     1h  → member.etcd.up.starting  launchEtcd finished
            1h  → member.etcd.up.healthy, member.quorum.held, member.standing.voting, member.pulse.b…
            1h  → member.succession.established  timer establishment expired

@@ -47,8 +47,8 @@ describe('the rollback preview', () => {
       '              CLUSTER NOW  SNAPSHOT 2026-11-21T07:00:00Z-000000004650-a1b2c3',
       'lineage       l-1          l-1',
       'revision      4711         4650',
-      'members       m1, m2, abc  m1, m2',
-      'taken         now          3h ago (2026-11-21T07:00:00Z)',
+      'members       abc, m1, m2  m1, m2',
+      'snapshot                   3h ago (2026-11-21T07:00:00Z)',
       'size          25.0 MiB     25.0 MiB',
       'keys                       120',
       'restore test               passed, 2h ago',
@@ -198,11 +198,11 @@ SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  
 data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes
 data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11 in total)
 2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61 in total)
-other                                     3     5000   4650      7 B       3h   never   ALL data (it belongs to lineage l-9)
+other                                     3     5000   4650      7 B       3h   never   ALL current data (this snapshot is from lineage l-9)
 and 4 more snapshots in the backup store
 
 Warning: m3 may still be serving clients behind a network partition.
-  Recovery would then create a second writable cluster. Check with "e2d status" there first.
+  Recovery would then create a second writable cluster. First run "e2d status" on each machine.
   If a member can come back with its disk, bring it back instead: then nothing is lost.
 
 `,
@@ -241,7 +241,7 @@ Warning: m3 may still be serving clients behind a network partition.
     const of = { ...left, ranked: rankSources({ survivors: [], snapshots, ...known }) };
     const text = renderRecoverySources({ ...of, movedAside: ['/data/member.x.superseded'] });
     expect(text).toContain('all data of lineage l-2');
-    expect(text).toContain('older or newer: /data/member.x.superseded');
+    expect(text).toContain('Not compared: /data/member.x.superseded');
     const best = of.ranked.best;
     if (best === null) throw new Error('the snapshot is proposed');
     expect(renderIntent(best, of)).toContain(
@@ -282,6 +282,12 @@ Warning: m3 may still be serving clients behind a network partition.
     expect(text).toContain('rebuilt from data of m1 (this node), with m1 as its first member');
     expect(text).toContain('all writes up to revision 4711, copied into the new cluster.');
     expect(text).toContain('Will be discarded: any writes that reached only m3 (number unknown).');
+    const emptied = {
+      ...view.report,
+      members: [...view.report.members, { ...view.report.members[0], name: 'm4', id: 'd4' }],
+      peers: [...view.report.peers, { ...view.report.peers[0], name: 'm4', data: 'none' }],
+    } as typeof view.report;
+    expect(renderIntent(first, { ...view, report: emptied })).toContain('only m3 and m4 (number');
     const whole = { ...running, members: running.members.slice(0, 2) };
     expect(renderIntent(first, { ...view, report: whole })).toContain(
       'discarded: no known writes.',
@@ -322,13 +328,14 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   const text = renderReceipt(receipt, '/state/receipts/l1.json');
   expect(text).toContain('kept         s-1 (revision 800)\n');
   expect(text).toContain('discarded    revisions 801 to 900 (100 in total)\n');
-  expect(text).toContain('saved in snapshot s-9; later writes are only in the data that was moved');
+  expect(text).toContain('saved in snapshot s-9\n');
+  expect(text).toContain('any writes after that snapshot are only in the data that was moved');
   expect(text).toContain('new lineage  l1, cluster c1\n');
   expect(text).toContain('/data/member.20261121T100000Z.restored');
   expect(text).toContain('receipt      /state/receipts/l1.json on m1\n');
   const bare = { ...receipt, leftBehind: null, freshSnapshot: null, movedAside: [] };
   expect(renderReceipt({ ...bare, kind: 'approve' }, 'x')).toMatch(
-    /later writes, if there were any\n.*no snapshot was taken before the restore/,
+    /any writes that are not in the kept data\n.*no safety snapshot was taken/,
   );
   expect(renderReceipt(bare, 'x')).toContain("in the old lineage's newest snapshot");
   const foreign = { ...bare, source: { ...bare.source, lineage: 'l7' } };

@@ -119,7 +119,7 @@ describe('a rollback', () => {
       'Taking a snapshot of the current data.',
       'Downloading and verifying the backup.',
       'Restoring into a staging directory.',
-      'Taking a snapshot of the current data.',
+      'Taking another snapshot, to save the latest writes.',
       'Stopping etcd.',
       'Moving the current data aside and installing the restored data.',
       'Starting etcd.',

@@ -61,7 +61,7 @@ const oneDown: StatusReport = {
   ),
   membersAgeMs: 12_000,
   peers: withN3({ liveness: 'failed' }),
-  next: 'start n3 again. If it is still down in 1m, a new node can replace it (rule S11)',
+  next: 'wait for n3 to return. If it is still down in 1m, a new node can replace it (rule S11)',
   safeToStopOne: { safe: false, reason: '2 of 3 voters are healthy, and quorum needs all of them' },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };
@@ -78,7 +78,7 @@ n3      follower  healthy  0    4711      25.0 MiB  https://10.0.0.3:2379
 
 Quorum: held for 1m1s (leader: n1)
 Backup: up to date (revision 4711)
-Restorable from: 2026-11-14T00:00:00Z or earlier ("e2d snapshot list --ranges")
+Restorable from: 2026-11-14T00:00:00Z onward (for all ranges, run "e2d snapshot list --ranges")
 Last snapshot: 42s ago (revision 4700)
 Last restore test: passed 6h ago
 Certificates: valid for 300d (server, the first to expire)
@@ -120,7 +120,7 @@ test.each<readonly [Partial<StatusReport>, string]>([
   ],
   [
     { snapshots: { ...snapshots, state: 'idle', newestAgeMs: 900_000, storeReadMs: 600_000 } },
-    'Last snapshot: 15m ago (checked 10m ago)',
+    'Last snapshot: 15m ago (backup store listed 10m ago)',
   ],
   [
     { etcd: { ...healthy.etcd, room: { sizeBytes: 600, inUseBytes: 500, quotaBytes: 1_000 } } },

@@ -165,7 +165,9 @@ describe('the best recovery source', () => {
     expect(ranked.sources[1]?.unfit).toBe('it has no data yet');
     expect(ranked.sources[2]?.unfit).toContain('it is a learner');
     const withVoter = rankSources({ survivors: [survivor('c')], snapshots: [older], ...known });
-    expect(withVoter.sources[1]?.unfit, 'a voter has it all').toBe('it belongs to lineage l1');
+    expect(withVoter.sources[1]?.unfit, 'a voter has it all').toBe(
+      'this snapshot is from lineage l1',
+    );
     const own = snapshot('own', { lineage: 'l2', revision: 3 });
     const saved = rankSources({ survivors: joining, snapshots: [older, own], ...known });
     expect(saved.best?.source).toMatchObject({ snapshot: { id: 'own' } });
@@ -187,7 +189,7 @@ describe('the best recovery source', () => {
     expect(ranked.sources.slice(1).map(({ source, unfit }) => [nameOf(source), unfit])).toEqual([
       ['b', 'it belongs to cluster c9'],
       ['c', 'no answer (deadline)'],
-      ['other', 'it belongs to lineage l9'],
+      ['other', 'this snapshot is from lineage l9'],
       ['unreadable', 'It is encrypted.'],
       ['failed', 'its last restore test failed'],
       ['foreign', 'its revision and lineage are unknown until it is restored'],

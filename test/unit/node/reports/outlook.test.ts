@@ -71,12 +71,12 @@ describe('the next action in the status', () => {
     [
       'a member that is down',
       { answering: ['a', 'b'], peers: [peer('b', { ...serving, unreachable: ['mc'] })] },
-      /start c again\. If it is still down in 1m, a new node can replace it \(rule S11\)/,
+      /wait for c to return\. If it is still down in 1m, a new node can replace it \(rule S11\)/,
     ],
     [
       'a new member',
       { members: [member('a'), member('b'), member('c', { learner: true })] },
-      /wait for the learner c to catch up, then promote it\. It has 2m left/,
+      /wait for the learner c to catch up \(at most 2m more\)\. e2d then promotes it/,
     ],
     [
       'a missing member',

@@ -96,14 +96,14 @@ describe('a waiting node reports the reason and the rule', () => {
         .done('launchEtcd', { pid: 7 })
         .send(probed({ status: timeoutError, linearizable: timeoutError }));
       const sentence = expect.stringMatching(
-        /^etcd cannot serve until .*; no contact with the members at http:.*b:2380 and http:.*c:2380$/,
+        /^etcd is loading its data, .*; no contact with the members at http:.*b:2380 and http:.*c:2380$/,
       );
       expect(waitingFor(run.snapshot)).toMatchObject({ rule: 'S10', sentence, command: recover });
       run.send(
         gossip(peer('b', startingWithData), peer('c', { ...startingWithData, liveness: 'failed' })),
       );
       expect(waitingFor(run.snapshot)).toMatchObject({
-        sentence: expect.stringMatching(/is up; b is up with data; c is unreachable$/),
+        sentence: expect.stringMatching(/voters; b is up with data; c is unreachable$/),
         command: null,
       });
       run.send(gossip(peer('b'), peer('c', { data: 'lost' }), peer('d')));
@@ -140,7 +140,7 @@ describe('a waiting node reports the reason and the rule', () => {
       expect(waitingFor(lost('a').snapshot)).toEqual({
         rule: 'S10',
         sentence:
-          'quorum is lost: 1 of 3 voters reachable (a), 2 needed. Quorum returns ' +
+          'quorum is lost. It needs 2 of 3 voters, but only a is reachable. Quorum returns ' +
           'automatically when b or c is back',
         command:
           'Start the machines that are down, or fix the network to them. Only if they are permanently lost, run "e2d recover".',
@@ -156,8 +156,8 @@ describe('a waiting node reports the reason and the rule', () => {
       expect(waitingFor(lost('a').send(gossip(...emptied)).snapshot)).toEqual({
         rule: 'S10',
         sentence:
-          'quorum is lost: 1 of 3 voters reachable, 2 needed. It will not return ' +
-          'automatically, because b and c came back without data',
+          'quorum is lost. It needs 2 of 3 voters, but only a is reachable. Quorum will not ' +
+          'return automatically, because b and c came back without data',
         command: 'e2d recover',
         remedies: [{ kind: 'command', args: ['recover'], text: 'Run "e2d recover".' }],
       });
