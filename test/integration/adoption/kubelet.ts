@@ -8,7 +8,7 @@ while sleep 0.2; do
   for file in *.yaml; do
     [ -e "$file" ] || continue
     if [ -n "\${pids[$file]:-}" ] && kill -0 "\${pids[$file]}"; then continue; fi
-    mapfile -t command < <(sed -n 's/^    - //p' "$file")
+    mapfile -t command < <(sed -n '/ command:/,/ image:/s/^    - //p' "$file")
     "\${command[@]}" &
     pids[$file]=$!
   done

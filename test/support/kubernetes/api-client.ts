@@ -8,7 +8,7 @@ import { waitUntil } from '../wait-until.ts';
 
 const labelsSchema = z.record(z.string(), z.string()).optional();
 
-export const objectSchema = z.looseObject({
+const objectSchema = z.looseObject({
   metadata: z.looseObject({
     name: z.string(),
     namespace: z.string().optional(),
@@ -39,12 +39,18 @@ const resourcesSchema = z.object({
   resources: z.array(z.object({ name: z.string(), kind: z.string(), namespaced: z.boolean() })),
 });
 
+const applyQuery = 'fieldManager=test&force=true&fieldValidation=Strict';
+const applyType = 'application/apply-patch+yaml';
+
 export interface ApiResponse {
   readonly status: number;
   readonly text: string;
+  /** The `Warning` header, such as a notice that a field is deprecated. */
+  readonly warning: string | null;
 }
 
 export interface RequestOptions {
+  /** A string is sent as it is, and anything else as JSON. */
   readonly body?: unknown;
   readonly contentType?: string;
 }
@@ -80,9 +86,10 @@ export class ApiClient {
       signal: AbortSignal.timeout(underLoad(30_000)),
     });
     // An error after the response has begun also rejects the read of its body.
-    sent.on('error', () => undefined).end(body === undefined ? undefined : JSON.stringify(body));
+    sent.on('error', () => undefined).end(typeof body === 'string' ? body : JSON.stringify(body));
     const [response] = (await once(sent, 'response')) as [IncomingMessage];
-    return { status: response.statusCode ?? 0, text: await text(response) };
+    const { statusCode: status = 0, headers } = response;
+    return { status, text: await text(response), warning: headers.warning ?? null };
   }
 
   /** Repeats a request until the server accepts or rejects it. The request must be idempotent. */
@@ -90,8 +97,7 @@ export class ApiClient {
     return waitUntil(
       async () => {
         const response = await this.request(method, path, options);
-        // A conflict means that a controller, or an earlier attempt, wrote at the same time.
-        if (response.status < 500 && ![409, 429].includes(response.status)) return response;
+        if (!isTemporary(response)) return response;
         throw new Error(`${response.status} ${response.text}`);
       },
       { what: `the API server answers ${method} ${path}`, withinMs: 90_000 },
@@ -110,14 +116,16 @@ export class ApiClient {
   }
 
   /** Creates or updates an object with server-side apply. Unknown fields are an error. */
-  async apply(
-    manifest: Manifest,
-    { dryRun = false, subresource = '' }: { dryRun?: boolean; subresource?: '' | '/status' } = {},
-  ): Promise<KubernetesObject> {
-    const query = `fieldManager=test&force=true&fieldValidation=Strict${dryRun ? '&dryRun=All' : ''}`;
-    const path = `${await this.pathOf(manifest)}${subresource}?${query}`;
-    const options = { body: manifest, contentType: 'application/apply-patch+yaml' };
-    return parseResponse(await this.send('PATCH', path, options), objectSchema);
+  async apply(manifest: Manifest, subresource: '' | '/status' = ''): Promise<KubernetesObject> {
+    const path = `${await this.pathOf(manifest)}${subresource}?${applyQuery}`;
+    const response = await this.send('PATCH', path, { body: manifest, contentType: applyType });
+    return parseResponse(response, objectSchema);
+  }
+
+  /** Like `kubectl apply --server-side --dry-run=server`. The server parses the YAML itself. */
+  async validate(target: Reference, yaml: string): Promise<ApiResponse> {
+    const path = `${await this.pathOf(target)}?${applyQuery}&dryRun=All`;
+    return this.send('PATCH', path, { body: yaml, contentType: applyType });
   }
 
   /** Starts the deletion of an object, if it exists. Finalizers may keep it for a while. */
@@ -145,6 +153,13 @@ export class ApiClient {
   close(): void {
     this.#agent.destroy();
   }
+}
+
+function isTemporary({ status, text }: ApiResponse): boolean {
+  // Server-side apply reports an unknown field with status 500.
+  if (text.includes('failed to create typed patch object')) return false;
+  // A conflict means that a controller, or an earlier attempt, wrote at the same time.
+  return status >= 500 || status === 409 || status === 429;
 }
 
 /** Parses the body of a successful response. Otherwise it throws the server's message. */

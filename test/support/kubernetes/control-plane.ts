@@ -18,6 +18,7 @@ const controllers = [
   'garbage-collector-controller',
   'serviceaccount-controller',
   'root-ca-certificate-publisher-controller',
+  'daemonset-controller',
   'deployment-controller',
   'replicaset-controller',
   'endpointslice-controller',
@@ -27,8 +28,6 @@ const controllers = [
 ];
 
 export interface ControlPlaneOptions {
-  /** Returns more flags for every e2d node. It is called before any process starts. */
-  readonly nodeFlags?: (plane: ControlPlane) => readonly string[];
   /** Returns more flags for the API server. Later flags win. */
   readonly apiServerFlags?: (plane: ControlPlane) => readonly string[];
 }
@@ -49,26 +48,25 @@ export class ControlPlane {
   readonly api: ApiClient;
   readonly apiServer: Component;
   readonly controllerManager: Component;
+  /** The flags of every node, apart from its addresses and certificates. */
+  readonly nodeFlags: readonly string[];
   /** The flags with which an e2d command reads the backup store. */
   readonly storeFlags: readonly string[];
   /** The flags with which an e2d command connects to the first node's etcd. */
   readonly etcdFlags: readonly string[];
 
   /** Starts nothing. Call `start`, and `destroy` even if that fails. */
-  constructor({ nodeFlags, apiServerFlags }: ControlPlaneOptions = {}) {
+  constructor({ apiServerFlags }: ControlPlaneOptions = {}) {
     const admin = this.authority.issue('admin', [], { organizations: ['system:masters'] });
     this.api = new ApiClient(this.url, this.authority.certificate, admin);
     const store = join(this.directory, 'backups');
     mkdirSync(store);
     const storeUrl = ['--snapshot-backup-url', `file://${store}`];
-    const flags = [
+    this.nodeFlags = [
       ...[...storeUrl, '--snapshot-encryption', '--backup-delay', '1s'],
       ...['--snapshot-verify-interval', 'off', stableLeader],
-      // kubeadm sets this too. It keeps the API server's caches current.
-      '--etcd-extra-args=--experimental-watch-progress-notify-interval=5s',
-      ...(nodeFlags?.(this) ?? []),
     ];
-    this.cluster = new TestCluster({ size: 3, tls: {}, flags });
+    this.cluster = new TestCluster({ size: 3, tls: {}, flags: this.nodeFlags });
     const tls = this.cluster.tls as ClusterTls;
     const { host, endpoint } = this.cluster.node(0);
     this.storeFlags = [...storeUrl, '--snapshot-decryption-key-file', tls.caKeyFile];
@@ -157,7 +155,7 @@ export class ControlPlane {
   }
 
   /** Writes a kubeconfig for this API server, and returns its path. */
-  kubeconfig(name: string, credentials: Credentials): string {
+  kubeconfig(name: string, credentials: Credentials, namespace = 'default'): string {
     const base64 = (pem: string) => Buffer.from(pem).toString('base64');
     const user =
       'token' in credentials
@@ -171,7 +169,7 @@ export class ControlPlane {
       apiVersion: 'v1',
       kind: 'Config',
       'current-context': name,
-      contexts: [{ name, context: { cluster: name, user: name } }],
+      contexts: [{ name, context: { cluster: name, user: name, namespace } }],
       clusters: [{ name, cluster: { server: this.url, 'certificate-authority-data': ca } }],
       users: [{ name, user }],
     };
