@@ -15,6 +15,7 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/debugging/playground.md: Scripted scenarios':
     'test/integration/playground runs the scenarios',
   'docs/development/simulation.md: Simulation': 'takes minutes; npm run test:long runs 450 seeds',
+  'docs/development/testing.md: Kubernetes': 'runs the tests',
   'docs/development/testing.md: Testing': 'runs the tests',
   'docs/install.md: Debian and Ubuntu':
     'test/integration/packaging installs the package under its own systemd',

@@ -65,6 +65,8 @@ export class ControlPlane {
     this.nodeFlags = [
       ...[...storeUrl, '--snapshot-encryption', '--backup-delay', '1s'],
       ...['--snapshot-verify-interval', 'off', stableLeader],
+      // With the short timeouts of other tests, e2d takes a slow etcd on a busy machine for hung.
+      ...['--health-check-timeout', '5m', '--health-check-interval', '5s'],
     ];
     this.cluster = new TestCluster({ size: 3, tls: {}, flags: this.nodeFlags });
     const tls = this.cluster.tls as ClusterTls;
