@@ -176,8 +176,9 @@ function restorePoint(namespace: string): Promise<string> {
     const account = { namespace, name: `after-${Date.now()}` };
     await plane.api.apply({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: account });
     await plane.isBackedUp();
-    const { exit, err } = await restore('--to-time', time, '--dry-run');
-    if (exit !== 0) throw new Error(err);
+    const { exit, out, err } = await restore('--to-time', time, '--dry-run');
+    expect(exit, err).toBe(0);
+    expect(out).toContain('Kubernetes uses this etcd.');
     return time;
   });
 }
@@ -352,8 +353,8 @@ describe.skipIf(!hasKubernetes)('discovery', () => {
 });
 
 /**
- * Exports these members once, and retries after an error as the daemon does. Kubernetes rejects
- * loopback endpoints, so the test's own nodes cannot be exported. Nothing connects to the members.
+ * Exports these members once. Kubernetes rejects loopback endpoints, so the test's own nodes cannot
+ * be exported. Nothing connects to the members.
  */
 async function exportOnce(place: KubernetesEnvironment, endpoints: readonly ClientEndpoint[]) {
   const request = {
@@ -361,18 +362,13 @@ async function exportOnce(place: KubernetesEnvironment, endpoints: readonly Clie
     ...{ endpoints, lineage: 'l1', ancestors: [] },
     reason: { rule: 'S24', sentence: 'it is a test' },
   } as const;
-  await plane.waitUntil('the endpoints are exported', async () => {
-    const synced = new AbortController();
-    // The only timer on this clock is the pause after a complete pass.
-    const clock = {
-      ...systemClock,
-      setTimeout: () => queueMicrotask(() => synced.abort()),
-    };
-    await keepService(request, { place, clock }, synced.signal).catch((error: unknown) => {
-      if (!synced.signal.aborted) throw error;
-    });
-    return true;
+  const synced = new AbortController();
+  // The only timer on this clock is the pause after a complete pass.
+  const clock = { ...systemClock, setTimeout: () => queueMicrotask(() => synced.abort()) };
+  await keepService(request, { place, clock }, synced.signal).catch((error: unknown) => {
+    if (!synced.signal.aborted) throw error;
   });
+  return true;
 }
 
 describe.skipIf(!hasKubernetes)('endpoint export', () => {
@@ -393,7 +389,7 @@ describe.skipIf(!hasKubernetes)('endpoint export', () => {
     await api.apply(roleBinding('kube-system', 'e2d-endpoints', 'etcd'));
     const place = await podEnvironment('etcd');
 
-    await exportOnce(place, [n1, n2]);
+    await plane.waitUntil('the endpoints are exported', () => exportOnce(place, [n1, n2]));
     expect(await api.get({ apiVersion: 'v1', kind: 'Service', metadata })).toMatchObject({
       spec: { clusterIP: 'None', ports: [{ name: 'client', port: 2379 }] },
     });
@@ -407,12 +403,19 @@ describe.skipIf(!hasKubernetes)('endpoint export', () => {
 
     const legacy = { apiVersion: 'v1', kind: 'Endpoints', metadata };
     await api.apply(legacy);
-    await exportOnce(place, [{ ...n1, isReady: false }]);
+    await plane.waitUntil('the endpoints are exported', () =>
+      exportOnce(place, [{ ...n1, isReady: false }]),
+    );
     expect(await api.list(ownSlices)).toMatchObject([
       { addressType: 'IPv4', endpoints: [{ conditions: { ready: false } }] },
     ]);
     expect(await api.get(legacy)).toMatchObject({
       subsets: [{ notReadyAddresses: [{ ip: '192.0.2.101' }], ports: [{ port: 2379 }] }],
     });
+
+    const loopback = { ...n1, clientUrl: `https://${plane.cluster.node(0).endpoint}` };
+    await expect
+      .poll(() => exportOnce(place, [loopback]).catch(String))
+      .toMatch(/HTTP 422 for PUT \S+\/etcd-ipv4-2379: .*may not be in the loopback range/);
   });
 });

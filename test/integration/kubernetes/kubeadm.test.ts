@@ -58,6 +58,14 @@ async function readyMembers(machine: AdoptingMachine): Promise<string> {
   return machine.run(`${etcdctl} member list`);
 }
 
+/** Splits each flag that has a list as its value into one flag for each item. */
+function settingsOf(flags: readonly string[]): string[] {
+  return flags.flatMap((flag) => {
+    const [, name, list = ''] = /^([^=]*)=?(.*)$/.exec(flag) ?? [];
+    return list.split(',').map((item) => `${name}=${item}`);
+  });
+}
+
 test.skipIf(!hasKubernetes || bootBlocker() !== null)(
   'e2d adopts the etcd that the real kubeadm configured, and releases it again',
   async () => {
@@ -77,15 +85,11 @@ test.skipIf(!hasKubernetes || bootBlocker() !== null)(
     await machine.run(`test ! -e ${manifestPath}; ${etcdctl} put /registry/during 2`);
     expect(await machine.run('e2d status --wait')).toContain('healthy');
     const running = await machine.run("tr '\\0' '\\n' < /proc/$(pgrep --exact etcd)/cmdline");
-    const flags = running.split('\n');
-    // e2d writes its own form of the flags for addresses and membership.
+    // e2d writes its own form of the listen addresses and the member list, and adds feature gates.
     const kept = command
       .slice(1)
       .filter((flag) => !/^--(initial|listen-(client|peer))-/.test(flag));
-    expect(
-      kept.filter((flag) => !flags.includes(flag)),
-      running,
-    ).toEqual([]);
+    expect(settingsOf(running.split('\n'))).toEqual(expect.arrayContaining(settingsOf(kept)));
 
     await machine.run(`e2d release --yes --manifest ${manifestPath}`);
     expect(await machine.run(`cat ${manifestPath}`)).toBe(manifest);
