@@ -29,7 +29,7 @@ const podSchema = z.object({
 async function runKubeadm(machine: AdoptingMachine): Promise<void> {
   const kubeadm = kubernetesBinary('kubeadm');
   await machine.run(`ip address add ${host}/32 dev lo
-    cat > /root/kubeadm.yaml <<CONFIG
+    cat > /run/kubeadm.yaml <<CONFIG
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
 localAPIEndpoint: { advertiseAddress: ${host} }
@@ -40,9 +40,9 @@ kind: ClusterConfiguration
 kubernetesVersion: $(${kubeadm} version --output short)
 CONFIG
     for name in etcd-ca etcd-server etcd-peer apiserver-etcd-client; do
-      ${kubeadm} init phase certs $name --config /root/kubeadm.yaml
+      ${kubeadm} init phase certs $name --config /run/kubeadm.yaml
     done
-    ${kubeadm} init phase etcd local --config /root/kubeadm.yaml`);
+    ${kubeadm} init phase etcd local --config /run/kubeadm.yaml`);
 }
 
 /** Waits until etcd passes kubeadm's readiness probe, and returns its member list. */
