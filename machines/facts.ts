@@ -88,7 +88,7 @@ export interface Peer {
    */
   readonly parentLineage?: string;
   /**
-   * The `ancestorMark` of each lineage before the parent. Absent if none is announced.
+   * The `ancestorHash` of each lineage before the parent. Absent if none is announced.
    */
   readonly kin?: readonly string[];
   /** An operator discarded another lineage in favour of this peer's lineage (S15). */
@@ -235,7 +235,7 @@ export interface PinnedSnapshot {
   readonly isOrdered?: true;
   /** An operator restored it manually on each node, without agreement from other nodes. */
   readonly isByHand?: true;
-  /** The mark of the lineage's newest snapshot when this one was chosen, if that is another one. */
+  /** The id suffix of the newest snapshot when this one was chosen. See `discardedByRestore`. */
   readonly leftBehind?: string;
   /** How many revision jumps every node applies. Absent means 1, and 0 means etcd cannot do it. */
   readonly jumps?: number;

@@ -43,7 +43,7 @@ export function initialContext(settings: NodeSettings): NodeContext {
  * Builds the context of one chart from these facts and the initial values of its private fields.
  */
 export function chartContext(name: ChartName, facts: NodeContext): object {
-  const { reads, keeps } = contexts[name];
+  const { reads, privateFields } = contexts[name];
   const visible = [...publishedBy(name), ...reads].map((key) => [key, facts[key]]);
-  return { ...Object.fromEntries(visible), ...keeps, error: null };
+  return { ...Object.fromEntries(visible), ...privateFields, error: null };
 }

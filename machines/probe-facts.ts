@@ -8,6 +8,7 @@ export interface OwnProbe {
   readonly status: MemberStatus | ErrorInfo;
   readonly linearizable: 'ok' | ErrorInfo;
   readonly serializable: 'ok' | ErrorInfo;
+  /** The active alarms. `shut-out` is the one that e2d raises to block writes during a restore. */
   readonly alarms: readonly string[];
   /** Absent if the cluster is not paused, or if the linearizable read failed. */
   readonly pause?: SeenPause;

@@ -53,5 +53,6 @@ export type RuleId = keyof typeof rules;
 /** A refusal, with the rule that forbids the action, a message, and any remedy. */
 export interface Refusal extends Partial<Advice> {
   readonly rule: RuleId;
+  /** The message for the operator. */
   readonly sentence: string;
 }

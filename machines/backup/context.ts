@@ -4,7 +4,7 @@ import { noBackup } from './facts.ts';
 
 export const backupContext = defineContext({
   publishes: { backup: noBackup, changes: undefined },
-  keeps: {},
+  privateFields: {},
   reads: [...clusterView, 'observedAtMs', 'path'],
 });
 

@@ -5,7 +5,7 @@ import type { CertificateFacts, CertificateReading, RotationWork } from './facts
 
 export const certificatesContext = defineContext({
   publishes: { certificates: { reading: null, fault: null, activity: 'idle' } },
-  keeps: {},
+  privateFields: {},
   reads: ['restart'],
 });
 

@@ -10,7 +10,7 @@ import { nextControlStep, nothingToDo } from './next-step.ts';
 
 export const controlContext = defineContext({
   publishes: { control: undefined },
-  keeps: {},
+  privateFields: {},
   reads: requestView,
 });
 

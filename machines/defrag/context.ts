@@ -3,7 +3,7 @@ import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-c
 
 export const defragContext = defineContext({
   publishes: { space: null, defragmentation: undefined },
-  keeps: {
+  privateFields: {
     /** The number of attempts in a row after which etcd still refused writes. */
     failedSpaceAttempts: 0,
   },

@@ -9,7 +9,7 @@ import type { ClientEndpoint } from './facts.ts';
 
 export const endpointsContext = defineContext({
   publishes: { endpoints: null },
-  keeps: {},
+  privateFields: {},
   reads: clusterView,
 });
 

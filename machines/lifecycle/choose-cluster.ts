@@ -123,6 +123,7 @@ export function waitForOwnCluster(
       }),
       takeAction('fix-cause', `To join the other cluster instead, remove ${lost.rememberedIn}.`),
     ],
+    // `mates` names the peers from this node's own cluster. Event logs record the key.
     facts: cite(facts, { mates: names }),
   };
 }

@@ -28,7 +28,7 @@ export type IdentityAtStart =
       readonly kind: 'new';
       /** Null if the node needs a new id. */
       readonly nodeId: string | null;
-      readonly keeps: Partial<Identity>;
+      readonly keptFields: Partial<Identity>;
     }
   | RefusedStart;
 
@@ -67,8 +67,8 @@ export function identityAtStart(
   const isBound = remembered?.memberId || remembered?.plan || data.kind !== 'none';
   const { peerUrl, requiredSize } = started;
   if (remembered === null || !isBound) {
-    const keeps = { ...keptByNewIdentity(remembered), ...movedWithoutIdentity(data, peerUrl) };
-    return { kind: 'new', nodeId: null, keeps };
+    const keptFields = { ...keptByNewIdentity(remembered), ...movedWithoutIdentity(data, peerUrl) };
+    return { kind: 'new', nodeId: null, keptFields };
   }
   const name = started.name ?? remembered.name;
   const size = hasReachedSize(remembered) ? remembered : { requiredSize };
@@ -76,7 +76,7 @@ export function identityAtStart(
   if (isSame(remembered, wanted)) return { kind: 'known', identity: remembered };
   if (remembered.memberId === null && data.kind === 'none') {
     const nodeId = coordinatesPlan(remembered) ? remembered.nodeId : null;
-    return { kind: 'new', nodeId, keeps: keptByNewIdentity(remembered) };
+    return { kind: 'new', nodeId, keptFields: keptByNewIdentity(remembered) };
   }
   return (
     refuseStart(remembered, wanted, { data, dataDir: started.dataDir }) ?? {
@@ -142,7 +142,7 @@ function keptByNewIdentity(before: Identity | null): Partial<Identity> {
 export function newIdentity(
   { name, peerUrl, requiredSize }: ConfiguredNode,
   nodeId: string,
-  keeps: Partial<Identity>,
+  keptFields: Partial<Identity>,
 ): Identity {
   return {
     nodeId,
@@ -153,7 +153,7 @@ export function newIdentity(
     clusterId: null,
     lineage: null,
     plan: null,
-    ...keeps,
+    ...keptFields,
   };
 }
 

@@ -57,6 +57,7 @@ export function waitForOwnPeers(
       `cluster ${clusterId} is reachable, but this node belonged to cluster ${own}, where ` +
       `${namesOf(clusterPeers)} had quorum at the same time. Waiting for an operator to ` +
       'choose one of the two clusters',
+    // `mates` names the peers from this node's own cluster. Event logs record the key.
     facts: cite(facts, { mates: namesOf(clusterPeers) }),
   };
 }

@@ -16,7 +16,7 @@ interface Private {
   readonly failedSettles: number;
 }
 
-const keeps: Private = {
+const privateFields: Private = {
   steadySinceMs: null,
   muteSinceMs: null,
   orphanedSinceMs: null,
@@ -43,7 +43,7 @@ export const memberContext = defineContext({
     settingsBlocker: null,
     fallback: null,
   },
-  keeps,
+  privateFields,
   reads: [
     'settings',
     'identity',

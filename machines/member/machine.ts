@@ -29,6 +29,7 @@ const active = memberSetup.createStateConfig({
   states: {
     etcd: etcdRegion,
     quorum: quorumRegion,
+    // The member's role: learner or voter.
     standing: memberRoleRegion,
     pulse: hangDetectionRegion,
     succession: splitBrainRegion,

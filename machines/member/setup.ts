@@ -176,6 +176,7 @@ export const memberSetup = chartSetup({
     handOverDeadline: handOverDeadlineMs,
     hangTimeout: hangTimeoutMs,
     promotionRetry: (context) => backoffMs(context.failedChanges, [200, 5_000], context),
+    // The back-off before another attempt to record this node's identity.
     settleRetry: (context) => backoffMs(context.failedSettles, [1_000, 30_000], context),
     refusalRetry: refusalRetryMs,
     establishment: 10_000,

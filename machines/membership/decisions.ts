@@ -14,7 +14,7 @@ import { leaderIsToLeave } from './size.ts';
 
 export const membershipContext = defineContext({
   publishes: {},
-  keeps: noFailedChanges,
+  privateFields: noFailedChanges,
   reads: [...clusterView, 'suspicions', 'lastChange', 'pid', 'startedWith'],
 });
 

@@ -81,7 +81,7 @@ export interface ClusterEvidence {
   /** The voters that were removed automatically in the last hour, as recorded in the cluster. */
   readonly removedLastHour: readonly MemberId[];
   /** For a replacement (S12): how often the same disk was lost in the last hour. */
-  readonly lostBefore?: RecentDiskLosses;
+  readonly recentDiskLosses?: RecentDiskLosses;
   /** The peer URLs of the learners that were added in the last hour and have not become voters. */
   readonly unfinishedAdditions: readonly string[];
   /** Set while an operator has paused the cluster. */

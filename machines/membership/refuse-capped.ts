@@ -10,13 +10,14 @@ import type { ClusterEvidence, MembershipPolicy, RecentDiskLosses } from './evid
  */
 export function refuseCapped(
   { id }: Member,
-  { removedLastHour, lostBefore }: ClusterEvidence,
+  { removedLastHour, recentDiskLosses }: ClusterEvidence,
   { maxRemovalsPerHour }: MembershipPolicy,
 ): Refusal | null {
   const removals = removedLastHour.filter(
-    (removed) => removed !== id && !lostBefore?.memberIds.includes(removed),
+    (removed) => removed !== id && !recentDiskLosses?.memberIds.includes(removed),
   ).length;
-  if (removals < maxRemovalsPerHour) return refuseRepeatedDiskLoss(lostBefore, maxRemovalsPerHour);
+  if (removals < maxRemovalsPerHour)
+    return refuseRepeatedDiskLoss(recentDiskLosses, maxRemovalsPerHour);
   return {
     rule: 'S14',
     sentence:

@@ -13,11 +13,11 @@ export interface TrustReport {
   /** Set if the restarted etcd could not connect to some members. */
   readonly refusal: Refusal | null;
   /** The members that the running etcd rejects, but the restarted one would accept. */
-  readonly trustedAnew: readonly MemberId[];
+  readonly newlyTrusted: readonly MemberId[];
 }
 
 /** For a restart that does not change which CAs etcd trusts. */
-const unchangedTrust: TrustReport = { refusal: null, trustedAnew: [] };
+const unchangedTrust: TrustReport = { refusal: null, newlyTrusted: [] };
 
 /**
  * Returns the rule that forbids restarting a healthy member now, or null if all rules allow it. The
@@ -82,11 +82,11 @@ function refuseChangeUnderWay({ members }: ClusterEvidence): Refusal | null {
 
 function refuseWhileVoterIsUnhealthy(
   { members, statuses }: ClusterEvidence,
-  { trustedAnew }: TrustReport,
+  { newlyTrusted }: TrustReport,
 ): Refusal | null {
   const healthy = healthyVoters(members, statuses);
   const unhealthy = votersOf(members).find(
-    (voter) => !healthy.includes(voter) && !trustedAnew.includes(voter.id),
+    (voter) => !healthy.includes(voter) && !newlyTrusted.includes(voter.id),
   );
   if (unhealthy === undefined) return null;
   return {

@@ -53,7 +53,7 @@ export const supervisorContext = defineContext({
     lastChange: null,
     fault: null,
   },
-  keeps: { failedPreparations: 0 },
+  privateFields: { failedPreparations: 0 },
   reads: ['probe', 'observation', 'hasServed', 'failedStarts', 'vouchedPlan'],
 });
 

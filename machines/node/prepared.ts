@@ -23,6 +23,7 @@ export interface Prepared {
   readonly startedWith?: string;
   /** Present if the adopted etcd was started as a fallback. */
   readonly fallback?: FailedSettings;
+  /** The members' URLs as last saved during a migration to TLS. */
   readonly tlsListing?: TlsListing;
   readonly store: StoreFact;
   /** Pending for a member that has a backup store (S29). */

@@ -209,6 +209,7 @@ const baseSetup = chartSetup({
   delays: {
     restartBackoff: (context) => backoffMs(context.failedPreparations, restartBoundsMs, context),
     bootstrapTimeout: ({ settings }) => settings.bootstrapTimeoutMs,
+    // The pause before another attempt to write the identity file.
     settleRetry: (context) => backoffMs(0, [1_000, 1_000], context),
     // A proxy could wrongly tell all nodes that they were removed, so each starts etcd again.
     removalDoubt: (context) => backoffMs(context.failedStarts, [5_000, 60_000], context),

@@ -9,7 +9,7 @@ import { rollbackProposer } from './claims.ts';
 
 export const requestsContext = defineContext({
   publishes: { refusedClaims: [] },
-  keeps: {},
+  privateFields: {},
   reads: [...clusterView, 'order', 'vouchedPlan', 'failedRestores'],
 });
 

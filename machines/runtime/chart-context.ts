@@ -11,7 +11,7 @@ export interface ContextDefinition<
   /** The initial values of the facts that only this chart writes, and that others may read. */
   readonly publishes: Pick<NodeContext, Published>;
   /** The initial values of the fields that no other chart sees. */
-  readonly keeps: Private;
+  readonly privateFields: Private;
   /** The facts of other charts. The runtime refreshes them before every event. */
   readonly reads: readonly Read[];
 }
@@ -28,12 +28,12 @@ export function defineContext<
 
 export interface AnyContextDefinition {
   readonly publishes: object;
-  readonly keeps: object;
+  readonly privateFields: object;
   readonly reads: readonly (keyof NodeContext)[];
 }
 
 type Owned<Definition extends AnyContextDefinition> = Definition['publishes'] &
-  Readonly<Definition['keeps']> & {
+  Readonly<Definition['privateFields']> & {
     /** The last failure of one of this chart's effects. The runtime sets it. */
     readonly error: ErrorInfo | null;
   };

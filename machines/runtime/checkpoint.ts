@@ -36,7 +36,7 @@ export function checkpointOf(snapshot: NodeSnapshot): Checkpoint {
     children: ids.filter((id) => !isChartName(id)),
     actors: mapValues(snapshot.charts, ({ value, context }, name) => ({
       value,
-      context: pick(context, [...Object.keys(contexts[name as ChartName].keeps), 'error']),
+      context: pick(context, [...Object.keys(contexts[name as ChartName].privateFields), 'error']),
     })),
   };
 }
@@ -53,7 +53,7 @@ export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnaps
   const unclaimed = new Set(checkpoint.children);
   const restore = (name: ChartName): AnyMachineSnapshot => {
     const own = checkpoint.actors?.[name];
-    const kept = own?.context ?? pick(recorded, Object.keys(contexts[name].keeps));
+    const kept = own?.context ?? pick(recorded, Object.keys(contexts[name].privateFields));
     const snapshot: AnyMachineSnapshot = machines[name].resolveState({
       value: own?.value ?? chartState(name, checkpoint.value),
       context: { ...chartContext(name, context), ...kept },
@@ -68,6 +68,7 @@ export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnaps
   return nodeSnapshot(Object.fromEntries(restored), context);
 }
 
+/** `vainTurns` is the name of `deniedRestarts` in format 1. */
 type CertificatesOfFormat1 = NodeContext['certificates'] &
   Partial<Pick<NodeContext['restart'], 'turn' | 'lastTurn'> & { readonly vainTurns: number }>;
 

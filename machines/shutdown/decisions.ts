@@ -11,7 +11,7 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 export const shutdownContext = defineContext({
   publishes: {},
-  keeps: {},
+  privateFields: {},
   reads: [
     ...clusterView,
     'pid',

@@ -8,7 +8,7 @@ import { isListedWithOtherSchemes, listingOf, type TlsListing } from './listing.
 
 export const migrationContext = defineContext({
   publishes: { tlsListing: null },
-  keeps: noFailedChanges,
+  privateFields: noFailedChanges,
   reads: [...clusterView, 'outdatedFlags'],
 });
 

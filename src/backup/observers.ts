@@ -4,7 +4,7 @@ import type { NodeEvent } from '../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { Observers } from '../runtime/driver.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-error-data.ts';
+import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { withCleanShutdown } from '../shutdown/take-over.ts';
 
 const storeReadEveryMs = 2_000;
@@ -31,7 +31,9 @@ function observeStore(
     abortable$(async (signal) =>
       withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal),
     ).pipe(
-      catchError((error) => of({ fact: 'unreadable', sentence: toFault(error).message } as const)),
+      catchError((error) =>
+        of({ fact: 'unreadable', sentence: toErrorInfo(error).message } as const),
+      ),
     );
   return repeatProbe$({ everyMs$: of(storeReadEveryMs), scheduler }, read).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),

@@ -28,7 +28,7 @@ import type { CertificateWatch } from './watch.ts';
 export interface CertificateManagerDeps {
   readonly tls: TlsFiles;
   readonly caKeyFile: string | null;
-  readonly watch: Pick<CertificateWatch, 'looks$' | 'warnings'>;
+  readonly watch: Pick<CertificateWatch, 'checks$' | 'warnings'>;
   readonly follower: Pick<RotationFollower, 'demand$' | 'run' | 'follow'>;
   readonly clock: Clock;
   /** Null if e2d presents no client certificate, so that no CN identifies it as an etcd user. */
@@ -72,7 +72,7 @@ export class FileCertificateManager implements CertificateManager {
   readings$(): Observable<CertificateReading> {
     const { watch, follower } = this.#parts;
     const demand$ = follower.demand$.pipe(distinctUntilChanged<RotationDemand>(isDeepStrictEqual));
-    return combineLatest([watch.looks$, demand$]).pipe(
+    return combineLatest([watch.checks$, demand$]).pipe(
       // A reading takes seconds while a member is unreachable, so stale demands must not queue up.
       exhaustMapThenLatest(([, rotation]) =>
         from(Promise.all([this.#renewals, this.#read(rotation)])),

@@ -63,7 +63,7 @@ export async function examineTrust(
   const first = results.find(isRefusal);
   return {
     refusal: first === undefined ? null : { rule: 'S14', sentence: rejectionMessage(first) },
-    trustedAnew: results.filter(isNew).map(({ id }) => id),
+    newlyTrusted: results.filter(isNew).map(({ id }) => id),
   };
 }
 

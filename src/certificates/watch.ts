@@ -96,7 +96,7 @@ export class CertificateWatch {
   }
 
   /** Emits after every check, and immediately to a late subscriber. */
-  get looks$(): Observable<void> {
+  get checks$(): Observable<void> {
     return this.#checks;
   }
 

@@ -92,7 +92,7 @@ function misleadingText(option: OptionName, text: string): string | null {
   if (kind.parse(text) === undefined) return null;
   if (text.includes('\uFFFD')) return 'is not valid UTF-8. Save the file as UTF-8.';
   if (/^[“„‘].*[”“’]$/.test(text)) return 'has typographic quotes. Use " or no quotes.';
-  if (kind.completes === undefined) return null;
+  if (kind.pathType === undefined) return null;
   if (/^(~|null)$/i.test(text)) {
     return `would be a path named "${text}". Remove the line to unset it, or write ./${text}.`;
   }

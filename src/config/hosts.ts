@@ -21,7 +21,7 @@ export interface ListenerRequest {
 
 /** A host as it is advertised (a name is not resolved), and its IP address. */
 export interface Host {
-  readonly told: string;
+  readonly advertised: string;
   readonly ip: string;
 }
 
@@ -43,10 +43,10 @@ export async function chooseHost(
     tls === null &&
     configuredHosts.every((host) => host === null)
   ) {
-    return { told: '127.0.0.1', ip: '127.0.0.1' };
+    return { advertised: '127.0.0.1', ip: '127.0.0.1' };
   }
   const detected = firstReachableAddress(environment.networkInterfaces(), seedHosts(values));
-  if (detected !== undefined) return { told: detected, ip: detected };
+  if (detected !== undefined) return { advertised: detected, ip: detected };
   const [client] = configuredHosts;
   if (client && configuredHosts.every((host) => host !== null && !isUnspecified(host))) {
     return resolve(optionLabel('client-addr', origins), client, { ...request, findings });
@@ -83,7 +83,7 @@ export async function resolve(
   host: string,
   { values, environment, findings }: ResolveContext,
 ): Promise<Host | undefined> {
-  if (isIP(host) !== 0) return { told: host, ip: host };
+  if (isIP(host) !== 0) return { advertised: host, ip: host };
   let ip: string;
   try {
     ip = await environment.resolveHost(host);
@@ -99,7 +99,7 @@ export async function resolve(
     );
     return undefined;
   }
-  return { told: host, ip };
+  return { advertised: host, ip };
 }
 
 /**

@@ -20,8 +20,8 @@ export interface Kind<T> {
   readonly joinedBy?: string;
   /** The allowed values, for shell completion. */
   readonly choices?: readonly string[];
-  /** Whether shell completion offers files or directories. */
-  readonly completes?: 'files' | 'directories';
+  /** Set if the value is a path. Shell completion offers paths of this type. */
+  readonly pathType?: 'files' | 'directories';
 }
 
 /** Completes a message about text that `kind` refuses: "must be ...", and any hint. */
@@ -44,7 +44,7 @@ export const file: Kind<string> = {
   ...text,
   allowed: 'a file path',
   placeholder: 'FILE',
-  completes: 'files',
+  pathType: 'files',
 };
 
 export const files: Kind<readonly string[]> = {
@@ -55,14 +55,14 @@ export const files: Kind<readonly string[]> = {
     return paths.length > 0 && noControlCharacters.test(given) ? paths : undefined;
   },
   joinedBy: ',',
-  completes: 'files',
+  pathType: 'files',
 };
 
 export const directory: Kind<string> = {
   ...text,
   allowed: 'a directory path',
   placeholder: 'DIR',
-  completes: 'directories',
+  pathType: 'directories',
 };
 
 export function matching(pattern: RegExp, allowed: string, placeholder: string): Kind<string> {

@@ -42,14 +42,14 @@ export async function decideListeners(
   reportLoopbackOnly(all, request, findings);
   const schemes = schemesOf(request.tls);
   return {
-    host: host.told,
+    host: host.advertised,
     urls: {
       clientListen: withLoopback(client.bind).flatMap((ip) =>
         schemes.served.map((scheme) => formatUrl(scheme, ip, client.port)),
       ),
-      clientAdvertise: formatUrl(schemes.told, client.advertise.told, client.port),
-      peerListen: [formatUrl(schemes.told, peer.bind, peer.port)],
-      peerAdvertise: formatUrl(schemes.told, peer.advertise.told, peer.port),
+      clientAdvertise: formatUrl(schemes.advertised, client.advertise.advertised, client.port),
+      peerListen: [formatUrl(schemes.advertised, peer.bind, peer.port)],
+      peerAdvertise: formatUrl(schemes.advertised, peer.advertise.advertised, peer.port),
     },
     gossip: {
       host: gossip.bind,
@@ -61,14 +61,14 @@ export async function decideListeners(
 
 /** Returns the URL schemes that etcd serves to clients, and the one that it advertises. */
 export function schemesOf(tls: ListenerRequest['tls']) {
-  if (tls === null) return { served: ['http'], told: 'http' } as const;
+  if (tls === null) return { served: ['http'], advertised: 'http' } as const;
   switch (tls.migration) {
     case 'prepare':
-      return { served: ['http', 'https'], told: 'http' } as const;
+      return { served: ['http', 'https'], advertised: 'http' } as const;
     case 'switch':
-      return { served: ['http', 'https'], told: 'https' } as const;
+      return { served: ['http', 'https'], advertised: 'https' } as const;
     case null:
-      return { served: ['https'], told: 'https' } as const;
+      return { served: ['https'], advertised: 'https' } as const;
   }
 }
 

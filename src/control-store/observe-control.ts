@@ -10,7 +10,7 @@ import { readAgreedSpec } from '../etcd/membership/agreed-spec.ts';
 import { readClusterRequests } from '../etcd/membership/cluster-requests.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-error-data.ts';
+import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { readControl } from './files/read-control.ts';
 
 /** An operator should see within a minute that a command has been picked up. */
@@ -29,7 +29,7 @@ export function observeControl(
   const everyMs = Math.min(config.snapshots?.intervalMs ?? maxReadIntervalMs, maxReadIntervalMs);
   const read = () =>
     abortable$((signal) => readControlAndCluster(resources, lineage, signal)).pipe(
-      catchError((error) => of(toFault(error))),
+      catchError((error) => of(toErrorInfo(error))),
     );
   return repeatProbe$({ everyMs$: of(everyMs), scheduler }, read).pipe(
     distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),

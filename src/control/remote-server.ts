@@ -92,7 +92,7 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
   server.on('secureConnection', (socket) => {
     const caller = authenticate(socket);
     const isAuthenticated = !('error' in caller);
-    if (isAuthenticated) tracker.know(socket, caller.serialNumber);
+    if (isAuthenticated) tracker.markAuthenticated(socket, caller.serialNumber);
     else onRejected(`${socket.remoteAddress ?? 'A client'}: ${caller.error.message}.`);
     const answer = async (line: string) =>
       'error' in caller ? caller : serveLine(line, caller, { service, gate: () => null });
@@ -164,7 +164,7 @@ class ConnectionTracker {
     this.#unauthenticated.take(socket, socket.remoteAddress ?? '');
   }
 
-  know(secured: TLSSocket, certificate: string): void {
+  markAuthenticated(secured: TLSSocket, certificate: string): void {
     const socket = this.#tcpSockets.get(peerAddressOf(secured));
     if (socket === undefined) return;
     this.#unauthenticated.leave(socket);

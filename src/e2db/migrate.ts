@@ -92,7 +92,7 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
     try {
       await copy({ catalogue, from, to, next, isOurs: () => ownsMigration(catalogue, name, by) });
       // The sequence may not cover the old keys, or the migration may have changed them.
-      await new Counter(catalogue, `table/${name}`).pass(highest);
+      await new Counter(catalogue, `table/${name}`).advancePast(highest);
     } catch (error) {
       if (ownsMigration(catalogue, name, by)) await catalogue.callOff(name);
       throw error;

@@ -50,7 +50,7 @@ export class Counter implements Sequence {
   }
 
   /** Advances the sequence past a number that the caller has chosen. */
-  pass(number: number): Promise<void> {
+  advancePast(number: number): Promise<void> {
     const advanced = this.#queue.then(async () => {
       if (number > this.#last.value) await this.#reserve(0, number);
       else if (number >= this.#reserved.next && number < this.#reserved.end)

@@ -135,7 +135,9 @@ export class TableHandle<C extends Columns> {
       ({ isCounted }) => columns[key]?.traits.counted && !isCounted,
     );
     if (explicitKeyRows.length > 0)
-      await this.#sequence.pass(Math.max(...explicitKeyRows.map(({ row }) => Number(row[key]))));
+      await this.#sequence.advancePast(
+        Math.max(...explicitKeyRows.map(({ row }) => Number(row[key]))),
+      );
     return whole;
   }
 

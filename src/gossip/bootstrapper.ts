@@ -46,7 +46,7 @@ interface Attempt {
    * The live nodes that the responder knows, including itself. Null if nothing answered. Empty if
    * no request was needed because a live peer is already known there.
    */
-  readonly told: RemoteAliveNodes;
+  readonly remoteNodes: RemoteAliveNodes;
 }
 
 /**
@@ -138,8 +138,8 @@ export class Bootstrapper {
     contact.isOwn = found.length > 0 && found.every((address) => this.#isOwn(address));
     const attempts = await Promise.all(
       found.map(async (address) => {
-        const told = this.#isMissing(address) ? await this.#join(address) : [];
-        return { address, told };
+        const remoteNodes = this.#isMissing(address) ? await this.#join(address) : [];
+        return { address, remoteNodes };
       }),
     );
     contact.attempts = found.length === 0 ? null : attempts;
@@ -175,10 +175,10 @@ export class Bootstrapper {
    * Returns true if a live peer or this node is at the address. A peer may be known by another
    * address, as with NAT. It then counts if all nodes that it reported are known peers.
    */
-  #hasLivePeer({ address, told }: Attempt): boolean {
+  #hasLivePeer({ address, remoteNodes }: Attempt): boolean {
     const { table } = this.#deps;
     if (this.#isOwn(address) || table.othersAlive().some((one) => isAt(address, one))) return true;
-    return told?.every((node) => isKnown(node, table.get(node.name))) ?? false;
+    return remoteNodes?.every((node) => isKnown(node, table.get(node.name))) ?? false;
   }
 
   #isOwn(address: SocketAddress): boolean {
@@ -222,8 +222,8 @@ function newContact(text: string): Contact {
   return { text, ...untried };
 }
 
-function hasAnswer({ told }: Attempt): boolean {
-  return told !== null;
+function hasAnswer({ remoteNodes }: Attempt): boolean {
+  return remoteNodes !== null;
 }
 
 function isKnown(node: PushPullNode, known: MemberRecord | undefined): boolean {

@@ -41,7 +41,7 @@ export class FloodGuard {
   }
 
   /** Gives a source its own budget, after it sent a readable packet or was named as a member. */
-  know(source: SocketAddress): void {
+  markKnown(source: SocketAddress): void {
     const key = formatAddress(source);
     if (this.#known.get(key) !== undefined) return;
     this.#known.set(key, new TokenBucket(this.#deps.clock, UNREADABLE_BUDGET));

@@ -161,7 +161,7 @@ class GossipNode {
 
   #changed(event: GossipEvent): void {
     const { detector, bootstrapper, guard } = this.#parts;
-    guard.know(event.member);
+    guard.markKnown(event.member);
     if (event.type === 'joined' && event.previous === null) detector.added(event.member.name);
     if (event.type === 'failed' || event.type === 'left') {
       if (!event.member.isSelf) bootstrapper.memberLost();

@@ -76,7 +76,7 @@ export class PacketPort {
     if (messages.length === 0) {
       guard.unreadable(from, bytes.length);
     } else {
-      guard.know(from);
+      guard.markKnown(from);
       problems.clearIfQuiet('wrongKey', from.addr);
     }
     return messages;

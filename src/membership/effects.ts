@@ -11,7 +11,7 @@ import { writeRestoredRecord } from '../etcd/membership/restored-record.ts';
 import { cancelRestoredDowngrade } from '../rolling-restart/downgrade.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-error-data.ts';
+import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { leaveCluster } from './leave-cluster.ts';
 import { type LockRequest, lockDeps, lockHolderName } from './lock-deps.ts';
 import { keepRecord, recordCluster } from './maintain-cluster-record.ts';
@@ -63,7 +63,7 @@ function addSelf(
       const refusal = await refuseVersion(resources, deps.endpoint, signal);
       if (refusal !== null) return { kind: 'refused', refusal };
     } catch (problem) {
-      return { kind: 'failed', fault: toFault(problem) };
+      return { kind: 'failed', fault: toErrorInfo(problem) };
     }
     return change(deps);
   });

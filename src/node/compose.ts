@@ -45,7 +45,7 @@ export interface NodeParts<HostType extends ReadOnlyHost = Host>
   readonly actors: (
     resources: NodeResources<HostType>,
   ) => Pick<DriverOptions, 'effects' | 'observers'>;
-  readonly toFault: DriverOptions['toFault'];
+  readonly toErrorInfo: DriverOptions['toErrorInfo'];
   readonly record: DriverOptions['record'];
 }
 
@@ -60,7 +60,7 @@ export interface ComposedNode<HostType extends ReadOnlyHost = Host> {
 export function composeNode<HostType extends ReadOnlyHost>(
   parts: NodeParts<HostType>,
 ): ComposedNode<HostType> {
-  const { config, settings, clock, toFault, record, host } = parts;
+  const { config, settings, clock, toErrorInfo, record, host } = parts;
   const endpoints = withOwnEtcd(parts.endpoints, {
     clientUrl: config.urls.clientAdvertise,
     owner: () => ownerOf(resources.etcd),
@@ -97,7 +97,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
     settings,
     ...parts.actors(resources),
     clock,
-    toFault,
+    toErrorInfo,
     record,
     settled: (snapshot) => {
       resources.belonging = affiliationOf(snapshot.context);

@@ -227,7 +227,7 @@ async function openHttp(
   const { serveHttp } = await import('./http-server.ts');
   // Follows etcd's client URLs: TLS is used as soon as they advertise it.
   const tlsOptions =
-    tls === null || schemesOf(tls).told === 'http'
+    tls === null || schemesOf(tls).advertised === 'http'
       ? null
       : {
           files: { caCertFile: tls.caCertFile, ...tls.server },

@@ -74,7 +74,7 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
   const { data, occupied } = await host.surveyData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
-  const tlsListing = await host.readListing();
+  const tlsListing = await host.readTlsListing();
   return {
     identity,
     data:
@@ -169,7 +169,7 @@ function identify(
     case 'known':
       return found.identity;
     case 'new':
-      return newIdentity(started, found.nodeId ?? host.newNodeId(), found.keeps);
+      return newIdentity(started, found.nodeId ?? host.newNodeId(), found.keptFields);
     case 'refused': {
       const { sentence, code, remedy } = found;
       throw new E2dError(sentence, { code, remedy });

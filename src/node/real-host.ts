@@ -20,7 +20,7 @@ import { unheardFile } from '../peers/peerless-etcds-file.ts';
 import type { Host } from '../runtime/host.ts';
 import { throttledLogger } from '../runtime/throttled-logger.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
-import { readListing, writeListing } from '../tls-migration/listing-file.ts';
+import { readTlsListing, writeTlsListing } from '../tls-migration/listing-file.ts';
 
 export interface RealHostParts {
   readonly clock: Clock;
@@ -73,8 +73,8 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
       ? realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
       : undefined,
     unheard: unheardFile(stateDir),
-    readListing: () => readListing(stateDir),
-    writeListing: (listing) => writeListing(stateDir, listing),
+    readTlsListing: () => readTlsListing(stateDir),
+    writeTlsListing: (listing) => writeTlsListing(stateDir, listing),
     newNodeId: () => randomBytes(6).toString('hex'),
   } satisfies Host;
   return {

@@ -29,7 +29,7 @@ import type { Driver, DriverEntry } from '../runtime/driver.ts';
 import { knownClientUrls } from '../runtime/probe-intervals.ts';
 import { ResourceStack } from '../runtime/resource-stack.ts';
 import type { NodeResources } from '../runtime/resources.ts';
-import { toFault } from '../runtime/to-error-data.ts';
+import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { checkMigrationStep } from '../tls-migration/check-migration-step.ts';
 import { activeNodeActors } from './actors.ts';
 import type { BackupParts } from './backup-service.ts';
@@ -170,9 +170,9 @@ async function runChart(
     endpoints: reach.endpoints,
     meetPeers: (identity) => meetPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
     ...cloudOperations(log, machine),
-    toFault: (thrown) => {
+    toErrorInfo: (thrown) => {
       lastThrown = thrown;
-      return toFault(thrown);
+      return toErrorInfo(thrown);
     },
     record,
   });

@@ -15,7 +15,7 @@ function observeGossip(resources: ReadOnlyNodeResources): Observable<NodeEvent> 
     switchMap((gossip) =>
       gossip === null
         ? NEVER
-        : merge(gossip.peers$(), gossip.looks$, probePeerlessEtcds$(resources), NEVER),
+        : merge(gossip.peers$(), gossip.discoveryPolls$, probePeerlessEtcds$(resources), NEVER),
     ),
     map(() => currentGossipState(resources)),
     distinctUntilChanged((before, after) => isDeepStrictEqual(before, after)),

@@ -92,7 +92,7 @@ export class PeerGossip {
   #discovery: DiscoveryWatch | null = null;
   readonly #discoveryPolls = new Subject<void>();
   /** Emits whenever a source of `--peer-discovery` has answered, or has failed to. */
-  readonly looks$: Observable<void> = this.#discoveryPolls.asObservable();
+  readonly discoveryPolls$: Observable<void> = this.#discoveryPolls.asObservable();
   /** A status warning while this node's announcement is too long to send. */
   #tooLongWarning: string | null = null;
   #hasLeft = false;

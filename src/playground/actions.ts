@@ -57,9 +57,11 @@ function actionBlocker(
     case 'wipe':
       return null;
     case 'cut':
-      return playground.obstacle ?? (node.isCut ? `${name} is already disconnected` : null);
+      return (
+        playground.obstacle ?? (node.isDisconnected ? `${name} is already disconnected` : null)
+      );
     case 'heal':
-      return node.isCut ? null : `${name} is already connected`;
+      return node.isDisconnected ? null : `${name} is already connected`;
   }
 }
 

@@ -2,7 +2,7 @@
 export type Key =
   | { readonly kind: 'select'; readonly index: number }
   | { readonly kind: 'move'; readonly by: 1 | -1 }
-  | { readonly kind: 'hurt'; readonly action: Action }
+  | { readonly kind: 'action'; readonly action: Action }
   | { readonly kind: 'help' }
   | { readonly kind: 'quit' }
   | { readonly kind: 'other' };
@@ -54,7 +54,7 @@ function sequenceLength(text: string): number {
 
 function parseKey(text: string): Key {
   const action = actions.get(text);
-  if (action !== undefined) return { kind: 'hurt', action };
+  if (action !== undefined) return { kind: 'action', action };
   if (/^[1-9]$/.test(text)) return { kind: 'select', index: Number(text) - 1 };
   if (text === '?') return { kind: 'help' };
   if (text === 'q' || text === controlC || text === controlD) return { kind: 'quit' };

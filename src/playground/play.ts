@@ -114,7 +114,7 @@ class InteractiveSession {
       nodes: nodes.map((node) => ({
         name: node.name,
         processes: node.processes(),
-        isCut: node.isCut,
+        isDisconnected: node.isDisconnected,
         report: this.#playground.reportOf(node),
       })),
       writes: writer.figures(),
@@ -148,7 +148,7 @@ class InteractiveSession {
       this.#selected = (this.#selected + key.by + nodes.length) % nodes.length;
     }
     const node = nodes[this.#selected];
-    if (key.kind !== 'hurt' || node === undefined) return;
+    if (key.kind !== 'action' || node === undefined) return;
     // Run actions in sequence, because a wipe must finish before the same node is started.
     this.#actions = this.#actions.then(() => performAction(this.#playground, node, key.action));
   }

@@ -42,7 +42,7 @@ export class PlaygroundNode {
   /** The last lines that e2d logged, for the report of a failed story. */
   readonly lastLines: string[] = [];
   /** True while the node is partitioned from the network. */
-  isCut = false;
+  isDisconnected = false;
   readonly #options: NodeOptions;
   #e2d: ChildProcess | null = null;
   #paused = false;

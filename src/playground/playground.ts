@@ -144,12 +144,12 @@ export class Playground {
   /** Partitions a node from the network. Works only if `obstacle` is null. */
   cut(node: PlaygroundNode): void {
     this.#network?.cut(node.host);
-    node.isCut = this.#network !== null;
+    node.isDisconnected = this.#network !== null;
   }
 
   heal(node: PlaygroundNode): void {
     this.#network?.heal(node.host);
-    node.isCut = false;
+    node.isDisconnected = false;
   }
 
   /** Adds a line from `who` to the feed. */
@@ -212,7 +212,7 @@ export class Playground {
   /** Returns the address of a member that is believed to accept writes. */
   #servingMember(): string {
     const serving = this.nodes.find((node) => {
-      const isReachable = !node.isCut && !node.processes().paused;
+      const isReachable = !node.isDisconnected && !node.processes().paused;
       return isReachable && this.reportOf(node)?.quorum.state === 'held';
     });
     return new URL((serving ?? this.nodes[0])?.url ?? '').host;

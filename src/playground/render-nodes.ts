@@ -25,7 +25,7 @@ export function selectedNodeLines({ nodes, selected }: PlaygroundView, columns: 
   const { name, own } = node;
   if (own === null) return [[span(`${name} is not responding.`, 'faint')], [], []];
   const state = wrap(`${name} is in state ${own.state}`, columns).slice(0, 2);
-  const lines = [...state, ...wrap(`next: ${own.outlook}`, columns)];
+  const lines = [...state, ...wrap(`next: ${own.nextStep}`, columns)];
   // Always use the same number of lines, so that the content below does not jump.
   return Array.from({ length: 3 }, (_, index): Line => [span(lines[index] ?? '', 'faint')]);
 }
@@ -48,10 +48,10 @@ const fields: readonly Field[] = [
   { title: 'PATH', width: 24, from: 92, of: ({ own }) => span(own?.path ?? '', 'faint') },
 ];
 
-function processesOf({ processes, isCut }: NodeView): TextSpan {
+function processesOf({ processes, isDisconnected }: NodeView): TextSpan {
   const { e2d, etcd, paused } = processes;
   if (paused) return span('paused', 'warn');
-  const cut = isCut ? span('cut off', 'warn') : null;
+  const cut = isDisconnected ? span('cut off', 'warn') : null;
   if (e2d && etcd) return cut ?? span('e2d, etcd', 'good');
   if (!e2d && !etcd) return span('off', 'bad');
   return span(e2d ? 'e2d only' : 'etcd only', 'warn');

@@ -7,7 +7,7 @@ export interface Observed extends Omit<PlaygroundView, 'nodes' | 'quorum' | 'lea
   readonly nodes: readonly ObservedNode[];
 }
 
-export interface ObservedNode extends Pick<NodeView, 'name' | 'processes' | 'isCut'> {
+export interface ObservedNode extends Pick<NodeView, 'name' | 'processes' | 'isDisconnected'> {
   /** Null while it does not answer. */
   readonly report: StatusReport | null;
 }
@@ -25,7 +25,9 @@ export function viewOf(observed: Observed): PlaygroundView {
 
 /** Picks the report to trust: the leader's, else that of a node with quorum, else any. */
 function pickTrustedReport(nodes: readonly ObservedNode[]): StatusReport | null {
-  const reachable = nodes.filter(({ isCut, processes }) => !isCut && !processes.paused);
+  const reachable = nodes.filter(
+    ({ isDisconnected, processes }) => !isDisconnected && !processes.paused,
+  );
   const reports = reachable.map(({ report }) => report).filter((report) => report !== null);
   const withQuorum = reports.filter(({ quorum }) => quorum.state === 'held');
   return (
@@ -37,7 +39,7 @@ function pickTrustedReport(nodes: readonly ObservedNode[]): StatusReport | null 
 }
 
 function nodeView(
-  { report, name, processes, isCut }: ObservedNode,
+  { report, name, processes, isDisconnected }: ObservedNode,
   trustedReport: StatusReport | null,
 ): NodeView {
   const member = trustedReport?.members.find((one) => one.name === name);
@@ -45,14 +47,14 @@ function nodeView(
   return {
     name,
     processes,
-    isCut,
+    isDisconnected,
     role: member === undefined ? (knowsMembers ? 'no member' : 'unknown') : roleOf(member),
     health: member?.health ?? 'unknown',
     own: report && {
       state: report.node.state,
       path: pathText(report.node),
       sinceMs: report.node.sinceMs,
-      outlook: report.next,
+      nextStep: report.next,
     },
   };
 }

@@ -24,7 +24,7 @@ export interface PlaygroundView {
 export interface NodeView {
   readonly name: string;
   readonly processes: Processes;
-  readonly isCut: boolean;
+  readonly isDisconnected: boolean;
   /** Its role, as the members of the cluster see it. */
   readonly role: 'leader' | 'follower' | 'learner' | 'no member' | 'unknown';
   readonly health: MemberReport['health'];
@@ -38,5 +38,5 @@ export interface SelfReport {
   readonly path: string | null;
   readonly sinceMs: number;
   /** The next thing that it waits for or would do, with the rule. */
-  readonly outlook: string;
+  readonly nextStep: string;
 }

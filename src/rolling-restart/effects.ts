@@ -49,6 +49,6 @@ async function takeRestartLock(
   const { certificates } = resources.host;
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
   const examineTrust: CertificateManager['examineTrust'] = async (members, until) =>
-    certificates?.examineTrust(members, until) ?? { refusal: null, trustedAnew: [] };
+    certificates?.examineTrust(members, until) ?? { refusal: null, newlyTrusted: [] };
   return takeTurn({ ...deps, examineTrust });
 }

@@ -49,7 +49,7 @@ export interface DriverOptions {
   readonly observers: Observers;
   readonly clock: Clock;
   /** Converts what an effect threw to plain data, because an `Error` cannot be recorded. */
-  readonly toFault: (thrown: unknown) => ErrorInfo;
+  readonly toErrorInfo: (thrown: unknown) => ErrorInfo;
   /** Called with every step before any of its effects begins. Must not throw. */
   readonly record: (entry: DriverEntry) => void;
   /** Called after every step, once its effects have begun. */
@@ -182,7 +182,7 @@ export class Driver {
       (thrown) => {
         // An error from a cancelled effect is not a failure.
         if (controller.signal.aborted) return;
-        deliver({ type: `xstate.error.actor.${id}`, error: this.#options.toFault(thrown) });
+        deliver({ type: `xstate.error.actor.${id}`, error: this.#options.toErrorInfo(thrown) });
       },
     );
   }
@@ -191,7 +191,7 @@ export class Driver {
     return events.subscribe({
       next: (event) => this.#enqueue(event),
       error: (thrown) => {
-        const error = this.#options.toFault(thrown);
+        const error = this.#options.toErrorInfo(thrown);
         this.#enqueue({ type: `xstate.error.actor.${id}`, error, actorId: id });
       },
     });

@@ -198,8 +198,8 @@ export interface Host {
   /** Durable when it returns. */
   writeIdentity(identity: Identity): Promise<void>;
   /** Reads the progress of the migration to TLS from the state dir; null when there is none. */
-  readListing(): Promise<TlsListing | null>;
-  writeListing(listing: TlsListing | null): Promise<void>;
+  readTlsListing(): Promise<TlsListing | null>;
+  writeTlsListing(listing: TlsListing | null): Promise<void>;
   readonly unheard: UngossipedEtcdStore;
   /** Absent on a host that never compares data. */
   readonly dispute?: DisputeStore;

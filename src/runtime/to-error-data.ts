@@ -6,7 +6,7 @@ import { EtcdFault } from '../etcd/client/etcd-error.ts';
  * Converts anything that an effect throws to plain data. The code `unexpected` marks a bug: an
  * error that is neither an `E2dError` nor an `EtcdFault`.
  */
-export function toFault(thrown: unknown): ErrorInfo {
+export function toErrorInfo(thrown: unknown): ErrorInfo {
   if (thrown instanceof EtcdFault) return thrown.fault();
   if (thrown instanceof E2dError) {
     return { code: thrown.code, message: textWithRemedy(thrown) };

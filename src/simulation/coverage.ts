@@ -53,7 +53,7 @@ export function increment(counts: Counts, key: string, by = 1): void {
   counts.set(key, (counts.get(key) ?? 0) + by);
 }
 
-/** The action that a marked chart adds to each transition, to report that it was taken. */
+/** The action that an instrumented chart adds to each transition, to report that it was taken. */
 const transitionCounterAction = 'simulation.mark';
 
 /**
@@ -108,7 +108,7 @@ function guardNameOf(guard: unknown): string {
   return typeof guard === 'string' ? guard : (guard as { readonly type: string }).type;
 }
 
-/** Returns a watcher that counts the transitions of marked charts. */
+/** Returns a watcher that counts the transitions of instrumented charts. */
 export function transitionCounter(coverage: Coverage): ActionWatcher {
   return ({ type, params }) => {
     if (type !== transitionCounterAction) return;

@@ -12,7 +12,7 @@ import { type ComposedNode, composeNode } from '../node/compose.ts';
 import { settingsOf } from '../node/node-settings.ts';
 import { PeerGossip, poolConfig } from '../peers/peer-gossip.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
-import { toFault } from '../runtime/to-error-data.ts';
+import { toErrorInfo } from '../runtime/to-error-data.ts';
 import type { SimulatedTransport } from './gossip-network.ts';
 import type { E2dProcess, Machine } from './machine.ts';
 import { ProcessTime } from './process-time.ts';
@@ -72,7 +72,7 @@ export class SimulatedE2dProcess implements E2dProcess {
       // Simulated machines are not cloud instances.
       awaitMachinesGone: never,
       isTerminated: async () => false,
-      toFault,
+      toErrorInfo,
       record: (entry) => {
         this.entries.push(entry);
         if (machine.resultsTwice) this.#duplicateResult(entry);

@@ -84,11 +84,11 @@ export class SimulatedHost implements Host {
     return this.#read(({ identity }) => identity);
   }
 
-  readListing(): Promise<TlsListing | null> {
+  readTlsListing(): Promise<TlsListing | null> {
     return this.#read(({ tlsListing }) => tlsListing);
   }
 
-  writeListing(listing: TlsListing | null): Promise<void> {
+  writeTlsListing(listing: TlsListing | null): Promise<void> {
     return this.#write((machine) => {
       machine.tlsListing = listing;
     });

@@ -2,7 +2,7 @@ import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { readListing } from './listing-file.ts';
+import { readTlsListing } from './listing-file.ts';
 import { refuseMismatchedCas } from './refuse-mismatched-cas.ts';
 
 /**
@@ -11,7 +11,7 @@ import { refuseMismatchedCas } from './refuse-mismatched-cas.ts';
  */
 export async function checkMigrationStep(config: NodeConfig): Promise<void> {
   const { stateDir, urls, tls } = config;
-  const [identity, listing] = await Promise.all([readIdentity(stateDir), readListing(stateDir)]);
+  const [identity, listing] = await Promise.all([readIdentity(stateDir), readTlsListing(stateDir)]);
   const step = { peerUrl: urls.peerAdvertise, hasTls: tls !== null };
   const refusal = refuseStep(step, identity, listing);
   if (refusal === null) return listing === null ? undefined : refuseMismatchedCas(config, listing);

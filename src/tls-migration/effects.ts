@@ -4,7 +4,7 @@ import type { NodeResources } from '../runtime/resources.ts';
 export function tlsMigrationEffects({ host }: NodeResources) {
   return {
     rememberListing: async ({ tlsListing }) => {
-      await host.writeListing(tlsListing);
+      await host.writeTlsListing(tlsListing);
       return { tlsListing };
     },
   } satisfies Partial<Effects>;

@@ -21,7 +21,7 @@ const listingSchema = z.object({
  * Reads the migration's progress. Returns null if the file is missing or unreadable, and the node
  * must then be prepared again.
  */
-export async function readListing(stateDir: string): Promise<TlsListing | null> {
+export async function readTlsListing(stateDir: string): Promise<TlsListing | null> {
   try {
     const text = await readSmallFile(pathIn(stateDir));
     return listingSchema.parse(JSON.parse(text));
@@ -30,7 +30,7 @@ export async function readListing(stateDir: string): Promise<TlsListing | null> 
   }
 }
 
-export async function writeListing(stateDir: string, listing: TlsListing | null): Promise<void> {
+export async function writeTlsListing(stateDir: string, listing: TlsListing | null): Promise<void> {
   const path = pathIn(stateDir);
   if (listing === null) await rm(path, { force: true });
   else await writeFileAtomically(path, `${JSON.stringify(listing)}\n`);

@@ -13,7 +13,7 @@ import { because, type EffectInput, reasonFromDecision } from '../../runtime/eff
 /** Each of the three paths that request a membership change has a context of this shape. */
 export const admissionContext = defineContext({
   publishes: {},
-  keeps: { ...noFailedChanges, lastOutcome: null as ChangeOutcome | null },
+  privateFields: { ...noFailedChanges, lastOutcome: null as ChangeOutcome | null },
   reads: [...clusterView, 'data', 'decision', 'lastChange', 'pid', 'adoptedPid'],
 });
 

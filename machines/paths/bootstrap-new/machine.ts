@@ -15,7 +15,7 @@ import {
 
 const bootstrapContext = defineContext({
   publishes: {},
-  keeps: { planStep: null as PlanStep | null },
+  privateFields: { planStep: null as PlanStep | null },
   reads: [...planView, 'vouchedPlan'],
 });
 

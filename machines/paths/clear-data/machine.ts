@@ -10,7 +10,7 @@ import { withError } from '../../runtime/params.ts';
 
 const clearDataContext = defineContext({
   publishes: {},
-  keeps: { failedMoves: 0 },
+  privateFields: { failedMoves: 0 },
   reads: ['settings', 'identity', 'decision', 'pid', 'adoptedPid'],
 });
 

@@ -3,7 +3,11 @@ import { message } from '../../messages.ts';
 import { type ContextOf, defineContext } from '../../runtime/chart-context.ts';
 import { type Chart, chartSetup, supervised } from '../../runtime/chart-setup.ts';
 
-const restartExistingContext = defineContext({ publishes: {}, keeps: {}, reads: ['identity'] });
+const restartExistingContext = defineContext({
+  publishes: {},
+  privateFields: {},
+  reads: ['identity'],
+});
 
 /** etcd reads the members from its data, so the flags only have to name this member. */
 function launchFromData({ identity }: ContextOf<typeof restartExistingContext>) {

@@ -24,7 +24,7 @@ export const nothingPrepared: Private = {
 
 export const restoreContext = defineContext({
   publishes: { choice: null, fit: null, vouchedPlan: null, failedRestores: 0 },
-  keeps: nothingPrepared,
+  privateFields: nothingPrepared,
   reads: [...planView, 'data', 'pid', 'adoptedPid', 'hasServed', 'fetchedEtcd'],
 });
 

@@ -5,7 +5,7 @@ import { withError, withOutput } from '../../runtime/params.ts';
 
 const undoContext = defineContext({
   publishes: { wayBackIsGone: false },
-  keeps: {},
+  privateFields: {},
   reads: ['settings'],
 });
 

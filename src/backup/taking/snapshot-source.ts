@@ -42,7 +42,7 @@ export interface SaveProgress {
 
 export type OnProgress = (progress: SaveProgress) => void;
 
-/** Passes `chunks` on, and calls `tell` with the number of bytes so far. */
+/** Passes `chunks` on, and calls `onBytes` with the number of bytes so far. */
 export async function* withProgress(
   chunks: AsyncIterable<Uint8Array>,
   onBytes: (doneBytes: number) => void,

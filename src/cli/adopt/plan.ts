@@ -175,7 +175,7 @@ function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOpti
       findOption(option) === option && ![...nodeSelectorOptions, 'verbose'].includes(option),
   );
   // Paths must be absolute, because the service has another working directory.
-  const isPath = (option: string) => optionOf(option as OptionName).kind.completes !== undefined;
+  const isPath = (option: string) => optionOf(option as OptionName).kind.pathType !== undefined;
   return Object.fromEntries(
     nodeFlags.map(({ option, text }) => [option, isPath(option) ? resolve(cwd, text) : text]),
   );

@@ -43,8 +43,8 @@ function unknownFlags({ file, options }: AdoptionPlan): string {
 /** Redacts an option's value if it may be secret. The names of etcd flags stay visible. */
 function redactedValue(name: string, values: readonly string[]): string {
   const isSecret = name in known && optionOf(name as OptionName).secret === true;
-  const told = isSecret ? values.map((one) => one.replace(/(^[^=]*=|^).*$/s, '$1...')) : values;
-  return told.join(' ');
+  const redacted = isSecret ? values.map((one) => one.replace(/(^[^=]*=|^).*$/s, '$1...')) : values;
+  return redacted.join(' ');
 }
 
 function describeSupervisor({ supervisor }: AdoptionPlan): string {
@@ -60,8 +60,9 @@ function describeSupervisor({ supervisor }: AdoptionPlan): string {
 
 function describeCluster({ members, statuses }: ClusterObservation): string {
   const away = members.filter(({ id }) => !statuses[id]).map(memberName);
-  const told = away.length === 0 ? 'all are reachable' : `${joinWithAnd(away)} cannot be reached`;
-  return `Its cluster has ${countOf(members.length, 'member')}, and ${told}.`;
+  const reachability =
+    away.length === 0 ? 'all are reachable' : `${joinWithAnd(away)} cannot be reached`;
+  return `Its cluster has ${countOf(members.length, 'member')}, and ${reachability}.`;
 }
 
 function stepsOf(plan: AdoptionPlan): readonly string[] {

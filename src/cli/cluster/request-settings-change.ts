@@ -26,7 +26,7 @@ import {
 
 export interface Change extends Pick<SettingsRequest, 'what' | 'changed' | 'since'> {
   /** Lines that describe the change. They are printed before the list of restarts. */
-  readonly told?: readonly string[];
+  readonly summaryLines?: readonly string[];
   /** The values to wait for, used to detect a conflicting request. Absent for a plain restart. */
   readonly awaited?: Omit<AwaitedRequest, 'edition'>;
   /** The confirmation prompt, or null if the change is harmless. */
@@ -38,7 +38,12 @@ export interface Change extends Pick<SettingsRequest, 'what' | 'changed' | 'sinc
  * sends the request, and waits if `--wait` is given.
  */
 export async function requestSettingsChange(
-  { told = [], awaited = {}, question = 'etcd will restart on every member.', ...change }: Change,
+  {
+    summaryLines = [],
+    awaited = {},
+    question = 'etcd will restart on every member.',
+    ...change
+  }: Change,
   call: ClusterCall,
 ): Promise<void> {
   const { etcd, bounds, known, invocation, session } = call;
@@ -64,7 +69,7 @@ export async function requestSettingsChange(
       ? [`The change to etcd ${version} continues as part of this request.`]
       : []),
   ];
-  terminal.out(`${[...before, ...told, ...steps].map(sanitize).join('\n')}\n`);
+  terminal.out(`${[...before, ...summaryLines, ...steps].map(sanitize).join('\n')}\n`);
   const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   const onNode = (plan: LaunchPlan) => checkNode(plan, call, terminal);
   enforcePreflight(await checkRestarts({ before: record, after }, parts, onNode), terminal.err);

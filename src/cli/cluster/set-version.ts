@@ -22,7 +22,7 @@ export async function setVersion(
     return moveKeys(plan, call);
   }
   const { from, to, via, isKnown } = plan;
-  const told = [
+  const summaryLines = [
     from === to
       ? `The version stays at etcd ${to}.`
       : `etcd will change from ${from} to ` +
@@ -37,7 +37,7 @@ export async function setVersion(
     what: flags?.what.replace(/^etcd/, `etcd ${to}`) ?? `etcd ${to}`,
     changed: (before, edition) => changeToVersion(plan)(flags?.changed(before, edition) ?? before),
     since: from,
-    told,
+    summaryLines,
     awaited: { ...flags?.awaited, version: to },
   };
   await requestSettingsChange(change, call);

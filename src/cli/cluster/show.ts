@@ -24,8 +24,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const { flags: etcd, version } = lastRequestedSettings(desired.record);
     const restarts = known.report?.cluster.restarts ?? null;
     const sizes = { requiredSize, wantedSize };
-    const told = { etcd, etcdVersion: version ?? null, restarts, orders: desired.orders };
-    const report = { ...sizes, members: names, ...told };
+    const settingsReport = { etcd, etcdVersion: version ?? null, restarts, orders: desired.orders };
+    const report = { ...sizes, members: names, ...settingsReport };
     const text = isOn('json', invocation)
       ? JSON.stringify(report, null, 2)
       : [
@@ -59,9 +59,9 @@ export function describeSize(
   const steps =
     missing > 0 ? ` (${missing} to join)` : missing < 0 ? ` (${-missing} to leave)` : '';
   const leaving = (record.leaving ?? []).filter(({ id }) => members.some((one) => one.id === id));
-  const told =
+  const leavingNote =
     leaving.length === 0 ? '' : ` Leaving: ${leaving.map(({ name }) => name).join(', ')}.`;
-  return [`${progress}, and has ${names.length}: ${names.join(', ')}${steps}.${told}`];
+  return [`${progress}, and has ${names.length}: ${names.join(', ')}${steps}.${leavingNote}`];
 }
 
 function describeSettings({

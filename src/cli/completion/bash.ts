@@ -55,9 +55,9 @@ function valueCase([name, option]: [string, Option]): string[] {
   const generate =
     kind.choices !== undefined
       ? `-W '${kind.choices.join(' ')}'`
-      : kind.completes === 'files'
+      : kind.pathType === 'files'
         ? '-f'
-        : kind.completes === 'directories'
+        : kind.pathType === 'directories'
           ? '-d'
           : undefined;
   const action = generate === undefined ? ':' : `COMPREPLY=($(compgen ${generate} -- "$current"))`;

@@ -34,11 +34,11 @@ function flagWords(name: string, { short, kind, help }: Option): string {
   const words = [`-l ${name}`];
   if (short !== undefined) words.push(`-s ${short}`);
   // -x means that the flag requires a value that is not a file.
-  if (kind.placeholder !== null) words.push(kind.completes === 'files' ? '-r -F' : '-x');
+  if (kind.placeholder !== null) words.push(kind.pathType === 'files' ? '-r -F' : '-x');
   if (kind.placeholder !== null && kind.choices !== undefined) {
     words.push(`-a ${quote(kind.choices.join(' '))}`);
   }
-  if (kind.completes === 'directories') words.push("-a '(__fish_complete_directories)'");
+  if (kind.pathType === 'directories') words.push("-a '(__fish_complete_directories)'");
   return `${words.join(' ')} -d ${quote(help)}`;
 }
 

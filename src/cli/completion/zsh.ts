@@ -72,8 +72,8 @@ function flagSpecs(name: string, option: Option): string[] {
 
 function values({ kind }: Option): string {
   if (kind.choices !== undefined) return `(${kind.choices.join(' ')})`;
-  if (kind.completes === 'files') return '_files';
-  return kind.completes === 'directories' ? '_files -/' : ' ';
+  if (kind.pathType === 'files') return '_files';
+  return kind.pathType === 'directories' ? '_files -/' : ' ';
 }
 
 function described(word: string, summary: string): string {

@@ -105,8 +105,11 @@ export interface WrittenCertificate extends PairFiles {
  * default lifetime, it warns only if the CA expires within a year, because by default a new CA and
  * its certificates expire together.
  */
-export function reportWrittenCertificates(all: readonly WrittenCertificate[], told: Invocation) {
-  const { terminal, flags } = told;
+export function reportWrittenCertificates(
+  all: readonly WrittenCertificate[],
+  invocation: Invocation,
+) {
+  const { terminal, flags } = invocation;
   const isLifetimeGiven = flags.given.some(({ option }) => option === 'lifetime');
   const end = all.find(({ isCutShort }) => isCutShort)?.notAfter;
   if (end !== undefined && (isLifetimeGiven || end.getTime() - Date.now() < expiryWarningMs)) {
@@ -115,7 +118,7 @@ export function reportWrittenCertificates(all: readonly WrittenCertificate[], to
         `${end.toISOString()}.\n`,
     );
   }
-  if (isOn('json', told)) {
+  if (isOn('json', invocation)) {
     const certificates = all.map(({ certFile, keyFile, notAfter: until, isCutShort }) => ({
       certFile,
       keyFile,

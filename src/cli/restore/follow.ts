@@ -7,7 +7,7 @@ import type { RestoreWatch } from './watch.ts';
 export interface FollowOptions {
   readonly watch: RestoreWatch;
   readonly ask: (since: number) => Promise<InspectReport>;
-  readonly tell: (line: string) => void;
+  readonly print: (line: string) => void;
   readonly signal: AbortSignal;
   /** How long to follow the restore. The restore itself continues after that. */
   readonly waitMs: number;
@@ -26,7 +26,7 @@ const unknownOutcomeGraceMs = 30_000;
  * Throws `E2D_RESTORE_FAILED`, or `E2D_RESTORE_UNFINISHED` if `waitMs` runs out.
  */
 export async function followRestore(options: FollowOptions): Promise<InspectReport> {
-  const { watch, tell, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
+  const { watch, print, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
   const endMs = nowMs() + waitMs;
   let lastResponseMs = nowMs();
   let isUnresponsive = false;
@@ -44,7 +44,7 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
     const sinceResponseMs = nowMs() - lastResponseMs;
     if (report === null && sinceResponseMs >= unresponsiveAfterMs && !isUnresponsive) {
       isUnresponsive = true;
-      tell(
+      print(
         'The e2d that accepted the request is not responding. It may have exited or be restarting.',
       );
     }
@@ -54,12 +54,12 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
       lastResponseMs = nowMs();
       isUnresponsive = false;
       const { lines, verdict } = watch.note(report);
-      for (const line of lines) tell(line);
+      for (const line of lines) print(line);
       if (verdict.kind === 'done') return report;
-      if (verdict.kind === 'failed') throw failedError(verdict.sentence);
-      if (verdict.kind === 'blocked') throw blockedError(verdict.sentence, verdict.command);
-      if (verdict.kind === 'overtaken') throw supersededError(verdict.by);
-      unknownReason = verdict.kind === 'unsure' ? verdict.sentence : null;
+      if (verdict.kind === 'failed') throw failedError(verdict.message);
+      if (verdict.kind === 'blocked') throw blockedError(verdict.message, verdict.command);
+      if (verdict.kind === 'superseded') throw supersededError(verdict.by);
+      unknownReason = verdict.kind === 'outcomeUnknown' ? verdict.message : null;
       if (unknownReason === null) lastCertainMs = lastResponseMs;
       else if (lastResponseMs - lastCertainMs >= unknownOutcomeGraceMs)
         throw unknownOutcomeError(unknownReason);
@@ -80,8 +80,8 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
   }
 }
 
-function failedError(sentence: string): E2dError {
-  return new E2dError(`The restore failed: ${sentence}.`, {
+function failedError(message: string): E2dError {
+  return new E2dError(`The restore failed: ${message}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:
       'The existing data is unchanged. Run "e2d status", fix the cause, and try again. If the ' +
@@ -89,15 +89,15 @@ function failedError(sentence: string): E2dError {
   });
 }
 
-function blockedError(sentence: string, command: string): E2dError {
-  return new E2dError(`The restore cannot continue: ${sentence.replace(/\.$/, '')}.`, {
+function blockedError(message: string, command: string): E2dError {
+  return new E2dError(`The restore cannot continue: ${message.replace(/\.$/, '')}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: command,
   });
 }
 
-function unknownOutcomeError(sentence: string): E2dError {
-  return new E2dError(`The outcome of the restore is unknown: ${sentence}.`, {
+function unknownOutcomeError(message: string): E2dError {
+  return new E2dError(`The outcome of the restore is unknown: ${message}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: 'Do not repeat the request until "e2d status" on the other nodes shows the outcome.',
   });

@@ -32,7 +32,7 @@ export interface RecoveryFindings {
 
 interface RecoveryInputs {
   /** The daemon's report, without the command's own check of the data. */
-  readonly told: StatusReport;
+  readonly daemonReport: StatusReport;
   readonly view: RecoveryView;
   readonly stored: StoredSources;
 }
@@ -58,12 +58,12 @@ export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings)
 
 /** Prints the sources and what the chosen one loses. Throws `E2D_RESTORE_REFUSED`. */
 export function planRecovery(
-  { told, view, stored }: RecoveryInputs,
+  { daemonReport, view, stored }: RecoveryInputs,
   invocation: Invocation,
 ): RecoveryPlan {
   const { terminal } = invocation;
   const { report } = view;
-  const lineage = recoverableLineage(told);
+  const lineage = recoverableLineage(daemonReport);
   terminal.out(renderRecoverySources(view));
   const named = ownFlag('source', invocation);
   const ownDataCommand = commandLineWith('--source this-node', invocation);
@@ -77,7 +77,9 @@ export function planRecovery(
   const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
   const successor = latest === lineage ? {} : { successor: latest };
   const seen =
-    report.etcd.data === 'unreadable' ? damagedDataRevision(told) : ownRevisionIn(view.ranked);
+    report.etcd.data === 'unreadable'
+      ? damagedDataRevision(daemonReport)
+      : ownRevisionIn(view.ranked);
   const shown = snapshotId === null ? {} : seen;
   return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown }, chosen };
 }

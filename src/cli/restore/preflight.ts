@@ -37,7 +37,7 @@ export async function preflightRestore(
     () => fetchRestoreBlocker(order, invocation, session),
     report,
     {
-      tell: invocation.terminal.err,
+      print: invocation.terminal.err,
       signal: session.signal,
     },
   );

@@ -33,13 +33,13 @@ export async function run(invocation: Invocation): Promise<number> {
     const { dataDir, stateDir } = resolvePaths(session.values, session.environment);
     const timeoutMs = Number(ownFlag('timeout', invocation));
     const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
-    const told = await settledReport(ask, invocation, session);
-    recoverableLineage(told);
-    const report = await withLocalDataCheck(told, dataDir, session.signal);
+    const daemonReport = await settledReport(ask, invocation, session);
+    recoverableLineage(daemonReport);
+    const report = await withLocalDataCheck(daemonReport, dataDir, session.signal);
     const findings = await findRecoverySources(report, invocation, session);
     const view = recoveryViewOf(report, findings);
     const { stored } = findings;
-    const { order, chosen } = planRecovery({ told, view, stored }, invocation);
+    const { order, chosen } = planRecovery({ daemonReport, view, stored }, invocation);
     const { snapshotId } = order;
     const backup = snapshotId === null ? null : stored.sourceOf(snapshotId);
     await preflightRestore({ order, report, source: backup }, invocation, session);

@@ -13,7 +13,7 @@ const pollIntervalMs = 250;
 export async function settledRestoreBlocker(
   ask: () => Promise<string | null>,
   { peers, cluster }: StatusReport,
-  { tell, signal }: { readonly tell: (text: string) => void; readonly signal: AbortSignal },
+  { print, signal }: { readonly print: (text: string) => void; readonly signal: AbortSignal },
 ): Promise<string | null> {
   const present = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
   const endMs = systemClock.nowMs() + (present < cluster.requiredSize ? 0 : settleTimeoutMs);
@@ -21,7 +21,7 @@ export async function settledRestoreBlocker(
     const blocker = await ask();
     if (blocker === null || !isTransientAfterStart(blocker)) return blocker;
     if (systemClock.nowMs() >= endMs) return blocker;
-    if (isFirst) tell(`Waiting up to ${settleTimeoutMs / 1_000} s for all nodes to be ready.\n`);
+    if (isFirst) print(`Waiting up to ${settleTimeoutMs / 1_000} s for all nodes to be ready.\n`);
     await pause(pollIntervalMs, undefined, { signal });
   }
 }

@@ -102,14 +102,14 @@ export async function executeRestore(
   const node = await nodeOf(invocation, session);
   const { timeoutMs, waitMs } = limitsIn(invocation);
   const before = await askInspection(node, { timeoutMs, signal });
-  const tell = (line: string) => terminal.err(`${sanitize(line)}\n`);
+  const print = (line: string) => terminal.err(`${sanitize(line)}\n`);
   await askNode(
     controlAddressOf(node),
     { method: 'restore', order, leftBehind },
     { timeoutMs, signal },
   );
   const what = invocation.command.words[0] === 'recover' ? 'recovery' : 'restore';
-  tell(`The node accepted the request. The ${what} continues even if you stop this command.`);
+  print(`The node accepted the request. The ${what} continues even if you stop this command.`);
   const watch = new RestoreWatch({
     kind: order.kind,
     isFromOwnData: order.kind === 'rebuild' && order.snapshotId === null,
@@ -121,7 +121,7 @@ export async function executeRestore(
   await followRestore({
     watch,
     ask: (since) => askInspection(node, { since, timeoutMs, signal }),
-    tell,
+    print,
     signal,
     waitMs,
   });

@@ -19,22 +19,22 @@ export interface WatchedRequest {
 }
 
 export type Verdict =
-  | { readonly kind: 'goesOn' }
+  | { readonly kind: 'inProgress' }
   | { readonly kind: 'done'; readonly lineage: string }
   /** The cluster was rebuilt by a request to one of these other nodes. */
-  | { readonly kind: 'overtaken'; readonly by: readonly string[] }
+  | { readonly kind: 'superseded'; readonly by: readonly string[] }
   /** This node has left the restore, but the others may still complete it. */
-  | { readonly kind: 'unsure'; readonly sentence: string }
+  | { readonly kind: 'outcomeUnknown'; readonly message: string }
   /** The restore cannot continue until an operator acts. */
-  | { readonly kind: 'blocked'; readonly sentence: string; readonly command: string }
-  | { readonly kind: 'failed'; readonly sentence: string };
+  | { readonly kind: 'blocked'; readonly message: string; readonly command: string }
+  | { readonly kind: 'failed'; readonly message: string };
 
 export interface RestoreWatchUpdate {
   readonly lines: readonly string[];
   readonly verdict: Verdict;
 }
 
-const goesOn: Verdict = { kind: 'goesOn' };
+const inProgress: Verdict = { kind: 'inProgress' };
 
 /** The steps that read differently when no backup is involved. */
 const ownDataSteps: Readonly<Record<string, string>> = {
@@ -159,32 +159,32 @@ export class RestoreWatch {
     const isNew = cluster.lineage !== null && cluster.lineage !== lineage;
     if (isNew && cluster.lineage !== null && isSettled && quorum.state === 'held') {
       return kind === 'rebuild' && hasJoined(node)
-        ? { kind: 'overtaken', by: this.#rebuilders }
+        ? { kind: 'superseded', by: this.#rebuilders }
         : { kind: 'done', lineage: cluster.lineage };
     }
     if (node.state === 'failed' || node.state === 'stopped') {
-      const sentence = `e2d has exited (${this.#lastError ?? node.state})`;
-      return { kind: this.#hasStarted ? 'unsure' : 'failed', sentence };
+      const message = `e2d has exited (${this.#lastError ?? node.state})`;
+      return { kind: this.#hasStarted ? 'outcomeUnknown' : 'failed', message };
     }
     const stuck = this.#blockedVerdict(report);
     if (stuck !== null) return stuck;
     // A cluster that lost its data retries the restore automatically, so keep waiting.
-    if (kind === 'approve' || !this.#hasStarted || isNew) return goesOn;
+    if (kind === 'approve' || !this.#hasStarted || isNew) return inProgress;
     const isBack =
       node.path !== 'restore-from-snapshot' &&
       leavesOf(node.state).some((leaf) => leaf.startsWith('active.running.')) &&
       (kind === 'rebuild' || (isSettled && quorum.state === 'held'));
-    if (!isBack) return goesOn;
+    if (!isBack) return inProgress;
     if (kind === 'rebuild' && this.#rebuilders.length > 0) {
-      return { kind: 'overtaken', by: this.#rebuilders };
+      return { kind: 'superseded', by: this.#rebuilders };
     }
     if (kind === 'goBack' && this.#isRestarted && !allServeOldCluster(report)) {
-      const sentence =
+      const message =
         `${node.name} is running the old cluster again, but not all other nodes confirm that ` +
         'they are';
-      return { kind: 'unsure', sentence };
+      return { kind: 'outcomeUnknown', message };
     }
-    return { kind: 'failed', sentence: this.#lastError ?? 'the request was cancelled' };
+    return { kind: 'failed', message: this.#lastError ?? 'the request was cancelled' };
   }
 
   /** Ends the watch if the node has stopped working on the request, and waits for an operator. */
@@ -195,14 +195,14 @@ export class RestoreWatch {
     const waitsAgain = node.state.startsWith('active.deciding.') && decision?.kind !== 'act';
     const isDropped = kind === 'rebuild' && cluster.lineage === lineage && decision?.rule !== 'S1';
     if (waitsAgain && isDropped && decision !== null && this.#lastError !== null) {
-      return { kind: 'failed', sentence: this.#lastError };
+      return { kind: 'failed', message: this.#lastError };
     }
     if (!waitingFor?.command || !operatorStates.test(node.state)) return null;
     const cause =
       this.#lastError === null || waitingFor.sentence.includes(this.#lastError)
         ? ''
         : `${this.#lastError}; `;
-    return { kind: 'blocked', sentence: cause + waitingFor.sentence, command: waitingFor.command };
+    return { kind: 'blocked', message: cause + waitingFor.sentence, command: waitingFor.command };
   }
 }
 
@@ -244,6 +244,6 @@ function isRestoring(state: string): boolean {
 function ignoredVerdict({ to }: InspectedStep): Verdict {
   return {
     kind: 'failed',
-    sentence: `the node could not accept the request in its current state (${to})`,
+    message: `the node could not accept the request in its current state (${to})`,
   };
 }

@@ -78,7 +78,7 @@ async function applyChange(change: MembershipChange, work: LockedWork): Promise<
   const evidence = {
     ...observed.evidence,
     ...(await checkTermination(change, observed.evidence, work)),
-    ...(await lostBefore(change, work)),
+    ...(await recentDiskLosses(change, work)),
   };
   const refusal = refuseChange(change, evidence, work.deps.policy);
   const paused = evidence.pause && ({ isPaused: true } as const);
@@ -129,10 +129,10 @@ async function checkTermination(
 }
 
 /** S14: looks up how often a member lost its disk in the last hour, and when it last did. */
-async function lostBefore(
+async function recentDiskLosses(
   change: MembershipChange,
   { deps, lock, bounds }: LockedWork,
-): Promise<Pick<ClusterEvidence, 'lostBefore'>> {
+): Promise<Pick<ClusterEvidence, 'recentDiskLosses'>> {
   if (change.kind !== 'remove' || change.ground.kind !== 'sameAddress') return {};
   const { peerUrl } = change.ground;
   const before = lock.replacements.filter(
@@ -142,7 +142,7 @@ async function lostBefore(
   if (last === undefined) return {};
   const remainingSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
   const sinceMs = (hourSeconds - (remainingSeconds ?? 0)) * 1_000;
-  return { lostBefore: { memberIds: before.map(({ memberId }) => memberId), sinceMs } };
+  return { recentDiskLosses: { memberIds: before.map(({ memberId }) => memberId), sinceMs } };
 }
 
 interface Observed {

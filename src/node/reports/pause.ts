@@ -14,8 +14,8 @@ export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusRep
   const pause = observedPause(context);
   if (pause === undefined) return {};
   if (pause === null) return { pause };
-  const { untilMs, ...told } = pause;
-  return { pause: { ...told, leftMs: untilMs === null ? null : Math.max(0, untilMs - nowMs) } };
+  const { untilMs, ...details } = pause;
+  return { pause: { ...details, leftMs: untilMs === null ? null : Math.max(0, untilMs - nowMs) } };
 }
 
 /** Operators need a reminder, because no dead member is replaced while the cluster is paused. */
@@ -25,19 +25,19 @@ const remindEveryMs = 3_600_000;
 export function pauseEvents(): (
   step: Pick<DriverEntry, 'atMs' | 'snapshot'>,
 ) => readonly LogEvent[] {
-  let told: { readonly words: string; readonly atMs: number } | null = null;
+  let lastLogged: { readonly words: string; readonly atMs: number } | null = null;
   return ({ atMs, snapshot: { context } }) => {
     const { pause } = pauseReport(context, atMs);
     // If the pause state cannot be read, assume that it is unchanged.
-    if (pause === undefined || (pause === null && told === null)) return [];
+    if (pause === undefined || (pause === null && lastLogged === null)) return [];
     if (pause === null) {
-      told = null;
+      lastLogged = null;
       const sentence = 'the maintenance pause has ended, and e2d manages the cluster again';
       return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence }];
     }
     const words = describePauseAuthor(pause);
-    if (told?.words === words && atMs - told.atMs < remindEveryMs) return [];
-    told = { words, atMs };
+    if (lastLogged?.words === words && atMs - lastLogged.atMs < remindEveryMs) return [];
+    lastLogged = { words, atMs };
     const paused = `the cluster is paused${describePauseDuration(pause, formatWholeSeconds)} ${words}`;
     const until = pause.isEndless ? 'until' : 'until the pause expires or';
     const sentence =

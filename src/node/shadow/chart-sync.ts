@@ -23,7 +23,7 @@ export function isOutOfSync(snapshot: NodeSnapshot, neighbour: ObservedEtcd): bo
 /** State that survives restarts of the chart, and determines how long to wait for it. */
 export interface SyncState {
   /** The number of consecutive chart runs that did not catch up with the local etcd. */
-  vainLives: number;
+  failedSyncs: number;
 }
 
 /** Calls `onLost` once if the chart stays out of sync for too long. */
@@ -41,7 +41,7 @@ export function watchChartSync(
     readonly clock: Clock;
   },
 ): { readonly stop: () => void } {
-  const timeoutMs = Math.min(syncTimeout.firstMs * 2 ** syncState.vainLives, syncTimeout.mostMs);
+  const timeoutMs = Math.min(syncTimeout.firstMs * 2 ** syncState.failedSyncs, syncTimeout.mostMs);
   let sinceMs: number | null = null;
   const check = async () => {
     const now = await neighbour();
@@ -49,12 +49,12 @@ export function watchChartSync(
     if (isOutOfSync(snapshot(), now)) {
       sinceMs ??= nowMs;
       if (nowMs - sinceMs < timeoutMs) return pollIntervalMs;
-      syncState.vainLives += 1;
+      syncState.failedSyncs += 1;
       onLost();
       return syncTimeout.mostMs;
     }
     sinceMs = null;
-    if (now.kind === 'answers') syncState.vainLives = 0;
+    if (now.kind === 'answers') syncState.failedSyncs = 0;
     return pollIntervalMs;
   };
   return startPolling(check, { clock, firstAfterMs: pollIntervalMs });

@@ -134,11 +134,11 @@ function observedMemberEffects(
     request: Request,
     {
       look,
-      tell,
+      reportProposal,
       signal,
     }: {
       readonly look: () => Promise<ChangeOutcome | undefined>;
-      readonly tell: () => void;
+      readonly reportProposal: () => void;
       readonly signal: AbortSignal;
     },
   ): Promise<ChangeOutcome> => {
@@ -149,7 +149,7 @@ function observedMemberEffects(
       const verdict = await evaluateChange(change, request, { resources, signal });
       if (verdict.kind === 'refused' || verdict.kind === 'failed') return verdict;
       isAllowed = verdict.kind === 'allowed';
-      if (isAllowed) tell();
+      if (isAllowed) reportProposal();
       return undefined;
     };
     return awaitObservedEffect(evaluate, { clock, signal });
@@ -158,7 +158,7 @@ function observedMemberEffects(
     addLearner: (request, signal) =>
       proposeChange({ kind: 'addLearner', peerUrl: request.peerUrl }, request, {
         look: () => localMembership(resources, signal),
-        tell: () => onProposed('addLearner', request),
+        reportProposal: () => onProposed('addLearner', request),
         signal,
       }),
     replaceMember: (request, signal) => {
@@ -166,14 +166,14 @@ function observedMemberEffects(
       const ground = { kind: 'sameAddress', peerUrl } as const;
       return proposeChange({ kind: 'remove', memberId, ground }, request, {
         look: () => localMembership(resources, signal),
-        tell: () => onProposed('replaceMember', request),
+        reportProposal: () => onProposed('replaceMember', request),
         signal,
       });
     },
     changeMembership: (request, signal) =>
       proposeChange(request.change, request, {
         look: () => observedChangeOutcome(resources, request, signal),
-        tell: () => onProposed('changeMembership', request),
+        reportProposal: () => onProposed('changeMembership', request),
         signal,
       }),
   };

@@ -17,7 +17,7 @@ import type { DriverEntry } from '../../runtime/driver.ts';
 import { knownClientUrls } from '../../runtime/probe-intervals.ts';
 import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { throttledLogger } from '../../runtime/throttled-logger.ts';
-import { toFault } from '../../runtime/to-error-data.ts';
+import { toErrorInfo } from '../../runtime/to-error-data.ts';
 import { type ComposedNode, composeNode } from '../compose.ts';
 import { standsNow } from '../etcd-condition.ts';
 import { failureOf } from '../failure.ts';
@@ -58,10 +58,12 @@ export async function runShadow(
     log.info(
       `${observeModeMessage}. The actions that it would take are recorded in ${config.stateDir}.`,
     );
-    const touch: SyncState = { vainLives: 0 };
+    const syncState: SyncState = { failedSyncs: 0 };
     while (!stop.orderly.aborted) {
       const owned = new ResourceStack();
-      await runChart(config, { log, stop, control, owned, touch }).finally(() => owned.release());
+      await runChart(config, { log, stop, control, owned, syncState }).finally(() =>
+        owned.release(),
+      );
     }
     await control.recordExit(null);
     return 0;
@@ -87,12 +89,12 @@ async function refuseActiveStateDir({ stateDir }: NodeConfig): Promise<void> {
 interface RunContext extends ShadowParts {
   readonly log: Log;
   readonly owned: ResourceStack;
-  readonly touch: SyncState;
+  readonly syncState: SyncState;
 }
 
 /** One run of the chart. A new run starts if the chart gets out of sync with reality. */
 async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
-  const { log, stop, control, owned, touch } = parts;
+  const { log, stop, control, owned, syncState } = parts;
   let lastThrown: unknown = null;
   const settings = settingsOf(config, randomStartValues());
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
@@ -120,9 +122,9 @@ async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
     publishEndpoints: () => new Promise(() => undefined),
     awaitMachinesGone: () => new Promise(() => undefined),
     isTerminated: async () => false,
-    toFault: (thrown) => {
+    toErrorInfo: (thrown) => {
       lastThrown = thrown;
-      return toFault(thrown);
+      return toErrorInfo(thrown);
     },
     record: (entry: DriverEntry) => {
       journal.record(entry);
@@ -150,7 +152,7 @@ async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
     requestStop();
   };
   const watched = { snapshot: () => driver.snapshot, neighbour: () => host.neighbour(), onLost };
-  owned.add(watchChartSync(touch, { ...watched, clock: systemClock }), (one) => one.stop());
+  owned.add(watchChartSync(syncState, { ...watched, clock: systemClock }), (one) => one.stop());
   driver.start();
   const last = await driver.ended;
   if (last.matches('failed')) throw failureOf(last, lastThrown);

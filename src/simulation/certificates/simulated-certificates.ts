@@ -107,7 +107,7 @@ export class SimulatedCertificates implements CertificateManager {
       }),
     );
     const sentence = `the certificate of member ${untrustedMember?.id} would be rejected`;
-    return { refusal: untrustedMember ? { rule: 'S14', sentence } : null, trustedAnew: [] };
+    return { refusal: untrustedMember ? { rule: 'S14', sentence } : null, newlyTrusted: [] };
   }
 
   #reading(): CertificateReading {

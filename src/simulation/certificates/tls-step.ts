@@ -8,16 +8,16 @@ export type TlsStep = 'plain' | 'prepare' | 'switch' | 'done';
 export function configAt(step: TlsStep, plain: NodeConfig): NodeConfig {
   if (step === 'plain') return plain;
   const tls = filesOf(step === 'done' ? null : step);
-  const { served, told } = schemesOf(tls);
+  const { served, advertised } = schemesOf(tls);
   const withScheme = (scheme: string, url: string) => url.replace(/^http:/, `${scheme}:`);
   const { clientAdvertise, peerAdvertise } = plain.urls;
-  const peer = withScheme(told, peerAdvertise);
+  const peer = withScheme(advertised, peerAdvertise);
   return {
     ...plain,
     tls,
     urls: {
       clientListen: served.map((scheme) => withScheme(scheme, clientAdvertise)),
-      clientAdvertise: withScheme(told, clientAdvertise),
+      clientAdvertise: withScheme(advertised, clientAdvertise),
       peerListen: [peer],
       peerAdvertise: peer,
     },

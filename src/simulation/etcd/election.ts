@@ -14,19 +14,19 @@ export function checkElection(net: RaftNetwork, member: RaftMember): void {
   } else if (member.electionAtMs === Number.POSITIVE_INFINITY) {
     // The previous heartbeat arrived, or the timer would already have started then.
     if (member.leaderId !== null) member.lastHeardMs = nowMs - heartbeatMs;
-    member.electionAtMs = nowMs - heartbeatMs + patienceMs(net);
+    member.electionAtMs = nowMs - heartbeatMs + randomElectionTimeoutMs(net);
   } else if (nowMs >= member.electionAtMs && member.isVoter) {
     startPreVote(net, member);
   }
 }
 
 /** Returns a random time between one and two election timeouts. */
-export function patienceMs(net: RaftNetwork): number {
+export function randomElectionTimeoutMs(net: RaftNetwork): number {
   return Math.ceil(electionTimeoutMs * (1 + net.world.random.next()));
 }
 
 function startPreVote(net: RaftNetwork, member: RaftMember): void {
-  member.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
+  member.electionAtMs = net.world.clock.nowMs() + randomElectionTimeoutMs(net);
   member.become('candidate', null);
   if (collectVotes(net, member, (voter) => grantsPreVote(net, voter, member)))
     campaign(net, member);
@@ -39,7 +39,7 @@ export function campaign(net: RaftNetwork, member: RaftMember): void {
   if (!member.enterTerm(member.data.term + 1)) return;
   member.data.votedFor = member.id;
   member.become('candidate', null);
-  member.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
+  member.electionAtMs = net.world.clock.nowMs() + randomElectionTimeoutMs(net);
   if (collectVotes(net, member, (voter) => vote(net, voter, member))) becomeLeader(net, member);
 }
 
@@ -82,7 +82,7 @@ function vote(net: RaftNetwork, voter: RaftMember, candidate: RaftMember): boole
   if (!canVote || voter.isLeader || compareLogs(candidate.data, voter.data) < 0) return false;
   if (!voter.write()) return false;
   voter.data.votedFor = candidate.id;
-  voter.electionAtMs = net.world.clock.nowMs() + patienceMs(net);
+  voter.electionAtMs = net.world.clock.nowMs() + randomElectionTimeoutMs(net);
   net.wake();
   return true;
 }

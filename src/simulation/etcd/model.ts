@@ -4,7 +4,7 @@ import type { EtcdEndpoint, LeaseId } from '../../etcd/client/endpoint.ts';
 import { Caller, type Listener } from './caller.ts';
 import type { DataDir, EtcdDisk } from './disk.ts';
 import { allLogsOf, electableLog, latestMembers, logsOf, replayLog } from './durability.ts';
-import { patienceMs, transferTo } from './election.ts';
+import { randomElectionTimeoutMs, transferTo } from './election.ts';
 import { createSimulatedEndpoint } from './endpoint.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './events.ts';
 import { RaftGroup } from './group.ts';
@@ -196,7 +196,7 @@ export class EtcdModel {
     process.later(readyTimeoutMs, () => process.serve());
     // A single voter does not wait for an election timeout.
     const isSoleVoter = member.isVoter && member.config.voters.length === 1;
-    const electionDelayMs = isSoleVoter ? heartbeatMs : patienceMs(group);
+    const electionDelayMs = isSoleVoter ? heartbeatMs : randomElectionTimeoutMs(group);
     member.electionAtMs = this.#world.clock.nowMs() + electionDelayMs;
     group.join(member);
   }

@@ -83,7 +83,7 @@ async function recover({ machine, report }: Node, invocation: Invocation): Promi
   const survivorQuery = askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs });
   const survivors = await survivorQuery.finally(() => pool.close());
   const view = recoveryViewOf(report, { survivors, stored, parentLineage, movedAside: [] });
-  const { order, chosen } = planRecovery({ told: report, view, stored }, invocation);
+  const { order, chosen } = planRecovery({ daemonReport: report, view, stored }, invocation);
   const otherSources = view.ranked.sources
     .filter(({ unfit }) => unfit === null)
     .flatMap(sourceArgument)

@@ -42,8 +42,8 @@ function etcdWithValue(key: string, value: string): EtcdEndpoint {
 }
 
 /** Checks that a value is safe to show to operators and send to other nodes. */
-function assertDisplayable(told: unknown): void {
-  for (const text of JSON.stringify(told).match(/"(?:[^"\\]|\\.)*"/g) ?? []) {
+function assertDisplayable(report: unknown): void {
+  for (const text of JSON.stringify(report).match(/"(?:[^"\\]|\\.)*"/g) ?? []) {
     const decoded = String(JSON.parse(text));
     if (decoded.length > 256)
       throw new Error(`a text of ${decoded.length} characters was believed`);

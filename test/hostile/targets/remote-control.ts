@@ -49,7 +49,7 @@ let credentials: ReturnType<typeof createCredentials> | null = null;
 
 /** A remote control server, with everything that it logs about its clients. */
 class TestServer {
-  readonly told: string[] = [];
+  readonly loggedMessages: string[] = [];
   readonly orders: RequestRecord[] = [];
   readonly #directory: string;
   readonly #server: RemoteControl;
@@ -57,10 +57,15 @@ class TestServer {
   private constructor(
     directory: string,
     server: RemoteControl,
-    told: string[],
+    loggedMessages: string[],
     orders: RequestRecord[],
   ) {
-    [this.#directory, this.#server, this.told, this.orders] = [directory, server, told, orders];
+    [this.#directory, this.#server, this.loggedMessages, this.orders] = [
+      directory,
+      server,
+      loggedMessages,
+      orders,
+    ];
   }
 
   static async open(): Promise<TestServer> {
@@ -73,7 +78,7 @@ class TestServer {
     await writeFile(files.caCertFile, credentials.authority.certificate);
     await writeFile(files.certFile, credentials.server.certificate);
     await writeFile(files.keyFile, credentials.server.key);
-    const told: string[] = [];
+    const loggedMessages: string[] = [];
     const orders: RequestRecord[] = [];
     const server = await serveRemoteControl({
       host,
@@ -84,10 +89,10 @@ class TestServer {
         methods: { status: () => 'known', inspect: ({ since }) => since ?? null, restore: () => 1 },
         onAsked: (record) => orders.push(record),
       },
-      onRejected: (sentence) => told.push(sentence),
-      onTrouble: (sentence) => told.push(sentence),
+      onRejected: (sentence) => loggedMessages.push(sentence),
+      onTrouble: (sentence) => loggedMessages.push(sentence),
     });
-    return new TestServer(directory, server, told, orders);
+    return new TestServer(directory, server, loggedMessages, orders);
   }
 
   get port(): number {
@@ -132,9 +137,9 @@ function remoteTarget(
     expected: (error) => error === noResponse,
     async feed(input, random) {
       testServer ??= TestServer.open();
-      const { port, told, orders } = await testServer;
+      const { port, loggedMessages, orders } = await testServer;
       const response = await sendInput(port, input, random);
-      const messages = [...told, ...orders.map(({ refusal }) => refusal ?? '')];
+      const messages = [...loggedMessages, ...orders.map(({ refusal }) => refusal ?? '')];
       for (const sentence of messages) {
         if (sentence.length > 1000) throw new Error(`it tells ${sentence.length} characters`);
         if (/[\p{Cc}\p{Cf}]/u.test(sentence)) throw new Error('control characters reach the log');
@@ -144,7 +149,7 @@ function remoteTarget(
           isOrder && refusal === null && (caller.kind === 'local' || caller.role !== 'operator'),
       );
       if (forbidden !== undefined) throw new Error('an order of nobody was followed');
-      told.length = 0;
+      loggedMessages.length = 0;
       orders.length = 0;
       if (response === '') throw noResponse;
     },

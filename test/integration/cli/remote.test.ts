@@ -52,8 +52,8 @@ function issueKeyPair(name: string, options: LeafOptions, hosts: readonly string
 }
 
 async function e2d(...args: string[]) {
-  const { exit: code, ...told } = await callE2d(...args);
-  return { code, ...told };
+  const { exit: code, ...outputs } = await callE2d(...args);
+  return { code, ...outputs };
 }
 
 interface ConnectionOverrides {
@@ -128,15 +128,15 @@ test('recognizes a server that is not e2d', async () => {
   const shown = { cert: readFileSync(server.cert), key: readFileSync(server.key) };
   const respond = (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n');
   const others = [createServer(respond), createTlsServer(shown, respond)];
-  const told: string[] = [];
+  const outputs: string[] = [];
   for (const one of others) {
     await new Promise<void>((resolve) => one.listen(0, host, resolve));
     cleanups.push(() => one.close());
     const { port } = one.address() as AddressInfo;
-    told.push((await e2d('status', ...flags({ endpoint: `${host}:${port}` }))).err);
+    outputs.push((await e2d('status', ...flags({ endpoint: `${host}:${port}` }))).err);
   }
-  expect(told[0]).toMatch(/does not use TLS\.\n.* --control-addr, not an etcd port/);
-  expect(told[1]).toMatch(
+  expect(outputs[0]).toMatch(/does not use TLS\.\n.* --control-addr, not an etcd port/);
+  expect(outputs[1]).toMatch(
     /Cannot parse the response from .*\.\n.* --control-addr .*not an etcd port/,
   );
 });

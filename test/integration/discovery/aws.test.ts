@@ -181,8 +181,8 @@ test('reports an instance that is in no group or lacks permission', async () => 
 
 /** Runs peer discovery as a node does, but with short delays, and collects the log messages. */
 function startDiscovery(name: 'ec2-tags' | 'aws-autoscaling-group') {
-  const told: string[] = [];
-  const record = (sentence: string) => void told.push(sentence);
+  const messages: string[] = [];
+  const record = (sentence: string) => void messages.push(sentence);
   const watch = followDiscovery({
     methods: [{ name, argument: name === 'ec2-tags' ? 'role=etcd' : '' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
@@ -197,7 +197,7 @@ function startDiscovery(name: 'ec2-tags' | 'aws-autoscaling-group') {
     log: { info: record, warn: record },
   });
   onTestFinished(watch.stop);
-  return { told, watch };
+  return { messages, watch };
 }
 
 /** Error responses of EC2 and Auto Scaling, in their documented formats. */
@@ -262,12 +262,12 @@ describe('a group with a warm pool', () => {
 
 describe('discovery logs a clear error and retries after', () => {
   const expectErrorThenRecovery = async (
-    { told, watch }: ReturnType<typeof startDiscovery>,
+    { messages, watch }: ReturnType<typeof startDiscovery>,
     sentence: RegExp,
   ) => {
-    await expect.poll(() => told.length).toBeGreaterThan(0);
-    expect(told[0]).toMatch(sentence);
-    await expect.poll(() => told.at(-1)).toMatch(/found 10\.0\.0\.1:7980/);
+    await expect.poll(() => messages.length).toBeGreaterThan(0);
+    expect(messages[0]).toMatch(sentence);
+    await expect.poll(() => messages.at(-1)).toMatch(/found 10\.0\.0\.1:7980/);
     expect(watch.warnings()).toEqual([]);
   };
 
@@ -308,7 +308,7 @@ describe('discovery logs a clear error and retries after', () => {
     const answers = { DescribeInstances: () => ({ body: instances(['10.0.0.1']) }) };
     await serveAws(answers, { hasMetadata: () => isOn });
     const discovery = startDiscovery('ec2-tags');
-    await expect.poll(() => discovery.told.length).toBe(1);
+    await expect.poll(() => discovery.messages.length).toBe(1);
     isOn = true;
     await expectErrorThenRecovery(
       discovery,

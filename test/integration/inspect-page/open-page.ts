@@ -25,7 +25,7 @@ export interface PageServer {
   readonly url: string;
   /** The single-use login URL. */
   readonly entrance: string;
-  readonly told: () => string;
+  readonly printed: () => string;
   /** Stops the server as Ctrl-C does, and returns the exit code. */
   end(): Promise<number>;
 }
@@ -36,15 +36,15 @@ export async function serve(
   sources: Pick<Inspection, 'askCertificates' | 'readRanges'> = {},
 ): Promise<PageServer> {
   const interrupted = new AbortController();
-  let told = '';
+  let printed = '';
   let exit: Promise<number> = Promise.resolve(-1);
   const entrance = await new Promise<string>((resolve, reject) => {
     const out = (text: string) => {
-      told += text;
+      printed += text;
       resolve(text.trim());
     };
     const err = (text: string) => {
-      told += text;
+      printed += text;
     };
     const terminal = { out, err, errIsTerminal: false };
     exit = serveInspection({
@@ -59,7 +59,7 @@ export async function serve(
   return {
     url: `${new URL(entrance).origin}/`,
     entrance,
-    told: () => told,
+    printed: () => printed,
     end: () => {
       interrupted.abort();
       return exit;

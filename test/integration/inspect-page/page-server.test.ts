@@ -64,9 +64,9 @@ function get(
 
 describe('the page server', () => {
   test('prints its URL and listens only on 127.0.0.1', async () => {
-    const { entrance, url, told } = await start();
+    const { entrance, url, printed } = await start();
     expect(entrance).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/enter\/[\w-]{32}$/);
-    expect(told()).toContain('Ctrl-C');
+    expect(printed()).toContain('Ctrl-C');
     const port = new URL(url).port;
     await expect(get(`http://127.0.0.2:${port}/`)).rejects.toThrow('ECONNREFUSED');
   });

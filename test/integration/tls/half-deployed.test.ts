@@ -75,7 +75,7 @@ async function createNode() {
       caKeyFile: null,
       user: null,
       clock: systemClock,
-      watch: { looks$: of(undefined), warnings: () => [] },
+      watch: { checks$: of(undefined), warnings: () => [] },
       follower: { demand$: of(null), run: async () => undefined as never, follow: async () => {} },
       cluster: () => ({ urls, others, size: 3 }),
     });
@@ -120,7 +120,7 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)(
     const [restarted, oldCaPeer] = [await startPeer(newCa), await startPeer(oldCa, oldCa, version)];
     expect(await examine([running, restarted])).toEqual({
       refusal: null,
-      trustedAnew: [restarted.id],
+      newlyTrusted: [restarted.id],
     });
     expect(await wouldBeAlone([running, oldCaPeer])).toBe(false);
     expect(await wouldBeAlone([oldCaPeer, { ...oldCaPeer, id: 'other' }])).toBe(true);

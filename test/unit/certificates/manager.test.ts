@@ -48,7 +48,7 @@ async function filesOfNode(): Promise<TlsFiles> {
 }
 
 /** The certificate manager of a node whose etcd was started with the current files. */
-async function nodeWith(tls: TlsFiles, looks$ = of(undefined)) {
+async function nodeWith(tls: TlsFiles, checks$ = of(undefined)) {
   const demand$ = new BehaviorSubject<RotationDemand>(null);
   const asked = { members: 0 };
   const manager = new FileCertificateManager({
@@ -56,7 +56,7 @@ async function nodeWith(tls: TlsFiles, looks$ = of(undefined)) {
     caKeyFile: null,
     user: null,
     clock: systemClock,
-    watch: { looks$, warnings: () => [] },
+    watch: { checks$, warnings: () => [] },
     follower: { demand$, run: async () => undefined as never, follow: async () => {} },
     cluster: () => {
       asked.members += 1;
@@ -107,14 +107,14 @@ test('of the requests that arrive during a read, only the latest is handled, and
 });
 
 test('a reading after a renewal is reported even if it is unchanged', async () => {
-  const looks$ = new BehaviorSubject(undefined);
-  const { manager } = await nodeWith(await filesOfNode(), looks$);
+  const checks$ = new BehaviorSubject(undefined);
+  const { manager } = await nodeWith(await filesOfNode(), checks$);
   const readings: unknown[] = [];
   const reading = manager.readings$().subscribe((one) => readings.push(one));
   onTestFinished(() => reading.unsubscribe());
   await expect.poll(() => readings).toHaveLength(1);
   await manager.renew([]);
-  looks$.next(undefined);
+  checks$.next(undefined);
   await expect.poll(() => readings).toEqual([readings[0], readings[0]]);
 });
 

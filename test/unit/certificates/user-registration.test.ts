@@ -87,12 +87,12 @@ describe('e2d registers its etcd user in the cluster', () => {
         const { user, node } = JSON.parse(value);
         return [key, user, node];
       });
-    const told = (user: string) => [['/_e2d/users/m1', user, 'n1']];
-    expect(entries()).toEqual(told('etcd client'));
+    const recorded = (user: string) => [['/_e2d/users/m1', user, 'n1']];
+    expect(entries()).toEqual(recorded('etcd client'));
     expect(world.puts).toBe(1);
     world.shown = renewed;
     await passed(60_000);
-    expect(entries()).toEqual(told('renewed'));
+    expect(entries()).toEqual(recorded('renewed'));
     expect(said).toEqual(
       Array(2).fill("Registered the CN of e2d's client certificate with the cluster."),
     );
@@ -144,20 +144,20 @@ describe('e2d registers its etcd user in the cluster', () => {
 });
 
 test('logs permission errors immediately and then once a minute, and ignores other errors', () => {
-  const told: unknown[] = [];
+  const recorded: unknown[] = [];
   let nowMs = 0;
   const tell = logAuthRejections({
     clock: { nowMs: () => nowMs },
-    log: { warn: ({ fault }: { fault: string }) => told.push(fault) } as never,
+    log: { warn: ({ fault }: { fault: string }) => recorded.push(fault) } as never,
   });
   const refused = new EtcdFault('permission', 'refused');
   tell(new EtcdFault('unavailable', 'away'));
-  expect(told).toEqual([]);
+  expect(recorded).toEqual([]);
   tell(refused);
   nowMs = 59_999;
   tell(refused);
-  expect(told).toEqual(['refused']);
+  expect(recorded).toEqual(['refused']);
   nowMs = 60_000;
   tell(new EtcdFault('unauthenticated', 'unknown'));
-  expect(told).toEqual(['refused', 'unknown']);
+  expect(recorded).toEqual(['refused', 'unknown']);
 });

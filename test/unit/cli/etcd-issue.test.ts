@@ -30,19 +30,19 @@ afterAll(() => {
 async function issued(...args: readonly string[]) {
   const { exit, out, err } = await callE2d('etcd', ...args, ...caFlags);
   expect({ exit, err: /^(Warning: .*\n)?$/.test(err) }).toEqual({ exit: 0, err: true });
-  const told = JSON.parse(out) as Record<string, string>;
-  const certificate = new X509Certificate(told['certificate'] ?? '');
+  const printed = JSON.parse(out) as Record<string, string>;
+  const certificate = new X509Certificate(printed['certificate'] ?? '');
   const lifeMs = Date.parse(certificate.validTo) - Date.now();
-  return { out, err, told, certificate, lifeMs };
+  return { out, err, printed, certificate, lifeMs };
 }
 
 describe('a certificate is issued', () => {
   test('as JSON, with keys in the order that existing scripts expect', async () => {
-    const { out, told, certificate } = await issued('issue', '--ttl', '24h', 'shop');
-    expect(out).toBe(`${JSON.stringify(told, null, 2)}\n`);
-    expect(Object.keys(told)).toEqual(['certificate', 'private_key', 'ca_certificate']);
-    expect(told['ca_certificate']).toBe(readFileSync(join(directory, 'ca.crt'), 'utf8'));
-    expect(told['private_key']).toMatch(/^-----BEGIN (EC )?PRIVATE KEY-----/);
+    const { out, printed, certificate } = await issued('issue', '--ttl', '24h', 'shop');
+    expect(out).toBe(`${JSON.stringify(printed, null, 2)}\n`);
+    expect(Object.keys(printed)).toEqual(['certificate', 'private_key', 'ca_certificate']);
+    expect(printed['ca_certificate']).toBe(readFileSync(join(directory, 'ca.crt'), 'utf8'));
+    expect(printed['private_key']).toMatch(/^-----BEGIN (EC )?PRIVATE KEY-----/);
     expect(certificate.toLegacyObject().subject.CN).toBe('shop');
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
     expect(certificate.subjectAltName).toBeUndefined();

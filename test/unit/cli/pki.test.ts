@@ -133,9 +133,9 @@ describe('e2d pki gencerts', () => {
     await init();
     const before = await readdir(dir);
     const { exit, err } = await pki('gencerts', ...caFlags(), '--output-dir', dir, ...flags);
-    expect({ exit, told: err.includes(expected) }).toEqual({
+    expect({ exit, hasMessage: err.includes(expected) }).toEqual({
       exit: code === 'E2D_PKI_NAME' ? 2 : 1,
-      told: true,
+      hasMessage: true,
     });
     expect(await readdir(dir)).toEqual(before);
   });

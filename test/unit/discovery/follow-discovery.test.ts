@@ -4,7 +4,7 @@ import { followDiscovery } from '../../../src/discovery/follow-discovery.ts';
 
 /** Follows `exec` sources with a fake clock. Calling `turn` runs all pending timers. */
 function follow(commands: readonly string[], isComplete = () => false) {
-  const [found, told, pauses]: [string[][], string[], number[]] = [[], [], []];
+  const [found, messages, pauses]: [string[][], string[], number[]] = [[], [], []];
   const timers = new Map<number, () => void>();
   let last = 0;
   const clock = {
@@ -16,7 +16,7 @@ function follow(commands: readonly string[], isComplete = () => false) {
     },
     clearTimeout: (timer: unknown) => void timers.delete(Number(timer)),
   };
-  const logMessage = (text: string) => void told.push(text);
+  const logMessage = (text: string) => void messages.push(text);
   const watch = followDiscovery({
     methods: commands.map((argument): DiscoveryMethod => ({ name: 'exec', argument })),
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },
@@ -36,7 +36,7 @@ function follow(commands: readonly string[], isComplete = () => false) {
     await expect.poll(() => found.length).toBe(before + due.length);
     await expect.poll(() => timers.size).toBe(due.length);
   };
-  return { found, told, pauses, watch, turn };
+  return { found, messages, pauses, watch, turn };
 }
 
 test('merges the results of all sources, with the gossip port as the default', async () => {
@@ -53,12 +53,12 @@ test('merges the results of all sources, with the gossip port as the default', a
 test('S1: a failing source keeps its last result, is logged once, and is retried with backoff', async () => {
   const flag = `/tmp/e2d-discovery-${process.pid}`;
   const once = `test -e ${flag} && { echo gone >&2; exit 3; }; touch ${flag}; echo 10.0.0.1`;
-  const { found, told, pauses, watch, turn } = follow([once], () => true);
+  const { found, messages, pauses, watch, turn } = follow([once], () => true);
   onTestFinished(async () => (await import('node:fs')).rmSync(flag, { force: true }));
   for (let poll = 0; poll < 4; poll += 1) await turn();
   expect(found).toEqual(Array(4).fill(['10.0.0.1:7980']));
   expect(pauses).toEqual([0, 60_000, 5_000, 10_000, 20_000]);
-  expect(told).toEqual([
+  expect(messages).toEqual([
     'exec found 10.0.0.1:7980.',
     expect.stringContaining('--peer-discovery exec failed'),
   ]);
@@ -73,10 +73,10 @@ test.each([
   'hunter2.invalid:7980',
   'denied hunter2',
 ])('S20: the output "%s" of a command is not logged', async (printed) => {
-  const { found, told, watch, turn } = follow([`echo; echo '${printed}'`]);
+  const { found, messages, watch, turn } = follow([`echo; echo '${printed}'`]);
   await turn();
   expect(watch.warnings().join()).toMatch(/The command printed /);
-  expect([...told, ...found, ...watch.warnings()].join()).not.toMatch(/hunter2|denied/);
+  expect([...messages, ...found, ...watch.warnings()].join()).not.toMatch(/hunter2|denied/);
 });
 
 test('S1: a source is unanswered until it answers, and again while it fails', async () => {
@@ -100,16 +100,16 @@ test('warns while a source lists a different address of this machine', async () 
   const file = `/tmp/e2d-own-${process.pid}`;
   const { writeFileSync, rmSync } = await import('node:fs');
   onTestFinished(() => rmSync(file, { force: true }));
-  const { told, watch, turn } = follow([`cat ${file}`]);
+  const { messages, watch, turn } = follow([`cat ${file}`]);
   writeFileSync(file, '10.1.0.1 10.1.0.2');
   await turn();
   const warning = expect.stringContaining(
     'lists this machine as 10.1.0.1, but the node advertises',
   );
-  expect(told).toEqual([expect.stringContaining('found'), warning]);
+  expect(messages).toEqual([expect.stringContaining('found'), warning]);
   expect(watch.warnings()).toEqual([warning]);
   await turn();
-  expect(told).toHaveLength(2);
+  expect(messages).toHaveLength(2);
   writeFileSync(file, '10.0.0.1 10.1.0.1');
   await turn();
   expect(watch.warnings()).toEqual([]);

@@ -54,13 +54,13 @@ describe('unreadable packets', () => {
 
   test('from strangers or from one member do not use up another member’s allowance', () => {
     const guard = new FloodGuard({ clock, problems });
-    guard.know(member);
+    guard.markKnown(member);
     flood(guard, unknownSender, 5000);
     expect(guard.admits(unknownSender)).toBe(false);
     expect(guard.admits(member)).toBe(true);
     flood(guard, member, 5000);
     expect(guard.admits(member)).toBe(false);
-    guard.know({ ...member, port: 1 });
+    guard.markKnown({ ...member, port: 1 });
     expect(guard.admits({ ...member, port: 1 })).toBe(true);
   });
 });

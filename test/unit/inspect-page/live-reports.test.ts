@@ -28,14 +28,15 @@ async function follow(...responses: readonly (PageReport | Error)[]) {
     if (response === undefined || response instanceof Error) throw response ?? new Error('over');
     return response;
   };
-  const told: LiveEvent[] = [];
-  for await (const event of followReports({ ask, pollMs: 1, signal: end.signal })) told.push(event);
-  return { asked, told };
+  const received: LiveEvent[] = [];
+  for await (const event of followReports({ ask, pollMs: 1, signal: end.signal }))
+    received.push(event);
+  return { asked, received };
 }
 
 test('emits changes, but not the mere passing of time', async () => {
   const next = report(1, [4]);
-  const { asked, told } = await follow(
+  const { asked, received } = await follow(
     report(1, [1, 2]),
     report(1, []),
     next,
@@ -44,21 +45,27 @@ test('emits changes, but not the mere passing of time', async () => {
     report(1, []),
   );
   expect(asked).toEqual([undefined, 2, 2, 4, 4, 4]);
-  expect(told.map((event) => event.kind)).toEqual(['report', 'report', 'report', 'report']);
-  expect(told[1]).toEqual({ kind: 'report', report: next });
+  expect(received.map((event) => event.kind)).toEqual(['report', 'report', 'report', 'report']);
+  expect(received[1]).toEqual({ kind: 'report', report: next });
 });
 
 test('requests the full history when the process has changed', async () => {
   const all = report(2, [1, 2, 3]);
-  const { asked, told } = await follow(report(1, [50]), report(2, []), all, report(2, []));
+  const { asked, received } = await follow(report(1, [50]), report(2, []), all, report(2, []));
   expect(asked).toEqual([undefined, 50, undefined, 3]);
-  expect(told.at(-1)).toEqual({ kind: 'report', report: all });
+  expect(received.at(-1)).toEqual({ kind: 'report', report: all });
 });
 
 test('reports an error once with its remedy, and then the recovery', async () => {
   const error = new E2dError('It is gone.', { code: 'E2D_NOT_RUNNING', remedy: 'Start it.' });
-  const { asked, told } = await follow(report(1, [7]), error, error, report(1, [7]), report(1, []));
+  const { asked, received } = await follow(
+    report(1, [7]),
+    error,
+    error,
+    report(1, [7]),
+    report(1, []),
+  );
   expect(asked).toEqual([undefined, 7, undefined, undefined, 7]);
-  expect(told.map((event) => event.kind)).toEqual(['report', 'trouble', 'report']);
-  expect(told[1]).toEqual({ kind: 'trouble', message: 'It is gone.', remedy: 'Start it.' });
+  expect(received.map((event) => event.kind)).toEqual(['report', 'trouble', 'report']);
+  expect(received[1]).toEqual({ kind: 'trouble', message: 'It is gone.', remedy: 'Start it.' });
 });

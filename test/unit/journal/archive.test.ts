@@ -131,5 +131,5 @@ test('a journal that runs for long stays within its size', async () => {
   expect(Math.max(...sizes)).toBeGreaterThan(limits.maxBytes / 2);
   const files = await recording.files();
   expect(files[0]).not.toContain('-0001.');
-  expect(recording.told).toEqual([]);
+  expect(recording.messages).toEqual([]);
 });

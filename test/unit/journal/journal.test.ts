@@ -179,5 +179,5 @@ test('the report names the file, and says when nothing is recorded any more', as
     problem: 'the log is closed',
   });
   expect(await recording.lines()).toHaveLength(1);
-  expect(recording.told).toEqual([]);
+  expect(recording.messages).toEqual([]);
 });

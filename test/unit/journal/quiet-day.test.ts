@@ -23,7 +23,7 @@ test('a quiet day of a cluster of three takes less than 10 MB, and is read in se
     if (sinceMs % 60_000 === 0) recording.take(observed(recording.nowMs - 1, observation));
   }
   await recording.journal.close();
-  expect(recording.told).toEqual([]);
+  expect(recording.messages).toEqual([]);
   const files = await recording.files();
   const stats = await Promise.all(files.map((file) => stat(join(recording.folder, file))));
   const bytes = stats.reduce((sum, { size }) => sum + size, 0);

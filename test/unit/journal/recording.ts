@@ -22,7 +22,7 @@ export async function temporaryDirectory(): Promise<string> {
 export class Recording {
   readonly folder: string;
   readonly journal: Journal;
-  readonly told: string[] = [];
+  readonly messages: string[] = [];
   readonly #settings: NodeSettings;
   #last: RecordedStep | null = null;
   nowMs = 1_000;
@@ -39,8 +39,8 @@ export class Recording {
       charts: { node: 'abc' },
       commit: null,
       clock: { nowMs: () => this.nowMs, wallTime: () => new Date(this.wallMs) },
-      onTrouble: (sentence) => this.told.push(sentence),
-      onRecovered: (sentence) => this.told.push(sentence),
+      onTrouble: (sentence) => this.messages.push(sentence),
+      onRecovered: (sentence) => this.messages.push(sentence),
       ...options,
     });
     onTestFinished(() => this.journal.close());

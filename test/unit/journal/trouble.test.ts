@@ -58,7 +58,7 @@ describe('a disk that is full', () => {
     disk.room = 10;
     recording.probe(901);
     expect(await readFile(join(recording.folder, first), 'utf8')).toBe(before);
-    expect(recording.told).toEqual([writeFailedMessage('no space left on device')]);
+    expect(recording.messages).toEqual([writeFailedMessage('no space left on device')]);
     expect(recording.journal.report()).toEqual({
       state: 'not-recording',
       file: null,
@@ -68,7 +68,10 @@ describe('a disk that is full', () => {
     disk.room = Number.POSITIVE_INFINITY;
     recording.nowMs += 30_000;
     recording.probe(903).probe(904);
-    expect(recording.told).toEqual([writeFailedMessage('no space left on device'), resumedMessage]);
+    expect(recording.messages).toEqual([
+      writeFailedMessage('no space left on device'),
+      resumedMessage,
+    ]);
     expect(recording.journal.report().file).toMatch(/-0002\.jsonl$/);
     const notes: LogNote[] = [];
     const seqs = await seqsIn(recording.folder, notes);
@@ -95,7 +98,7 @@ describe('a disk that is full', () => {
     recording.probes(45);
     expect(attempts).toBe(3);
     expect(await recording.files()).toHaveLength(1);
-    expect(recording.told).toHaveLength(1);
+    expect(recording.messages).toHaveLength(1);
   });
 
   test('may leave half a line where not even cutting works; it reads without it', async () => {
@@ -114,7 +117,7 @@ describe('a disk that is full', () => {
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
     onTestFinished(() => void execFileSync('umount', ['-l', folder]));
     const recording = new Recording(join(folder, 'events')).begin().probes(150);
-    expect(recording.told).toEqual([writeFailedMessage('no space left on device')]);
+    expect(recording.messages).toEqual([writeFailedMessage('no space left on device')]);
     const before = await seqsIn(recording.folder);
     expect(before.length).toBeGreaterThan(20);
     // Old segments are compressed in the background, and that may lack room as well, or make some.
@@ -122,7 +125,7 @@ describe('a disk that is full', () => {
     for (const file of await recording.files()) await rm(join(recording.folder, file));
     recording.nowMs += 30_000;
     recording.probe(901);
-    const recordingMessages = recording.told.filter((sentence) =>
+    const recordingMessages = recording.messages.filter((sentence) =>
       /^(Cannot write|Writing to) the event log/.test(sentence),
     );
     expect(recordingMessages).toEqual([
@@ -137,10 +140,10 @@ test('a folder that is removed is noticed within a second, and made again', asyn
   const recording = new Recording(await temporaryDirectory()).begin();
   await rm(recording.folder, { recursive: true });
   recording.probe(900);
-  expect(recording.told).toEqual([writeFailedMessage('the file was deleted')]);
+  expect(recording.messages).toEqual([writeFailedMessage('the file was deleted')]);
   recording.nowMs += 30_000;
   recording.probe(900);
-  expect(recording.told).toEqual([writeFailedMessage('the file was deleted'), resumedMessage]);
+  expect(recording.messages).toEqual([writeFailedMessage('the file was deleted'), resumedMessage]);
   expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
 });
 
@@ -153,12 +156,12 @@ test.each([
   const disk = new Disk();
   disk.refuses = code;
   const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
-  expect(recording.told).toEqual([writeFailedMessage(problem)]);
+  expect(recording.messages).toEqual([writeFailedMessage(problem)]);
   expect(recording.journal.report().problem).toBe(problem);
   disk.refuses = null;
   recording.nowMs += 30_000;
   recording.probe(900);
-  expect(recording.told).toEqual([writeFailedMessage(problem), resumedMessage]);
+  expect(recording.messages).toEqual([writeFailedMessage(problem), resumedMessage]);
   expect(recording.journal.report().file).toMatch(/-0001\.jsonl$/);
   expect(await seqsIn(recording.folder)).toEqual([6]);
 });
@@ -167,7 +170,7 @@ test('a folder that is a file is told', async () => {
   const file = join(await temporaryDirectory(), 'events');
   await writeFile(file, 'mine');
   const recording = new Recording(file).begin();
-  expect(recording.told).toHaveLength(1);
+  expect(recording.messages).toHaveLength(1);
   expect(recording.journal.report().state).toBe('not-recording');
   expect(await readFile(file, 'utf8')).toBe('mine');
 });
@@ -178,7 +181,7 @@ test('an event that is no plain data does not reach the driver as an error', asy
   circular['self'] = circular;
   const { last } = recording;
   recording.journal.record({ ...last, seq: last.seq + 1, event: circular as typeof last.event });
-  expect(recording.told).toEqual([expect.stringContaining('circular')]);
+  expect(recording.messages).toEqual([expect.stringContaining('circular')]);
   expect(await seqsIn(recording.folder)).toEqual([1, 2, 3, 4, 5]);
 });
 

@@ -48,7 +48,7 @@ test('the level can be changed at runtime', async () => {
 });
 
 describe('a human-readable line', () => {
-  async function told(format: LogOptions['format'], emit: (log: Log) => void, level?: 'debug') {
+  async function render(format: LogOptions['format'], emit: (log: Log) => void, level?: 'debug') {
     const { log, lines } = await logged(level, format);
     emit(log);
     return lines.join('');
@@ -57,7 +57,7 @@ describe('a human-readable line', () => {
     log.warn({ rule: 'S1', facts: { a: 1 }, whatHelps: 'mount it', dir: '/srv' }, 'No disk.');
 
   test('is short and aligned on a terminal', async () => {
-    expect(await told('pretty', warns)).toMatch(
+    expect(await render('pretty', warns)).toMatch(
       /^\d\d:\d\d:\d\d warn {2}No disk\. \(S1\) Remedy: mount it dir=\/srv\n$/,
     );
   });
@@ -71,14 +71,14 @@ describe('a human-readable line', () => {
   });
 
   test('has its priority in the journal, and is one line', async () => {
-    expect(await told('journal', warns)).toBe('<4>No disk. (S1) Remedy: mount it dir=/srv\n');
+    expect(await render('journal', warns)).toBe('<4>No disk. (S1) Remedy: mount it dir=/srv\n');
     const failed = (log: Log) => log.error({ err: new Error('No\nroom.') }, 'Not written:');
-    expect(await told('journal', failed)).toBe('<3>Not written: No?room.\n');
+    expect(await render('journal', failed)).toBe('<3>Not written: No?room.\n');
   });
 
   test('has all fields at debug level', async () => {
     const entered = (log: Log) => log.debug({ from: 'a b', facts: { n: 1 } }, 'State changed.');
-    expect(await told('journal', entered, 'debug')).toBe(
+    expect(await render('journal', entered, 'debug')).toBe(
       '<7>State changed. from="a b" facts={"n":1}\n',
     );
   });
@@ -88,8 +88,8 @@ test('a human-readable line passes on no terminal control sequences', async () =
   const { log, lines } = await logged('info', 'pretty');
   const hostile = 'a\u001b]0;title\u0007b\u009b2J\u202e';
   log.warn({ name: hostile, err: new Error(hostile) }, `Refused: ${hostile}.`);
-  const told = lines.join('');
-  expect(told).toMatch(/Refused: a\??\]0;title\??b\??2J\?\./);
+  const output = lines.join('');
+  expect(output).toMatch(/Refused: a\??\]0;title\??b\??2J\?\./);
   const colours = /\p{Cc}\[[\d;]*m/gu;
-  expect(told.replaceAll(colours, '')).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]/u);
+  expect(output.replaceAll(colours, '')).not.toMatch(/(?!\n)[\p{Cc}\p{Cf}]/u);
 });

@@ -53,8 +53,8 @@ export async function nodeOn(script: HostScript) {
     writeIdentity: async (one) => {
       written.push(one);
     },
-    readListing: async () => null,
-    writeListing: async () => undefined,
+    readTlsListing: async () => null,
+    writeTlsListing: async () => undefined,
     unheard: { read: async () => new Map(), write: async () => undefined },
     newNodeId: () => '00000000000a',
     rememberReach: async () => undefined,

@@ -39,7 +39,7 @@ test('a discovery source is pending until its first lookup has finished', async 
     createGossip({ name: 'a', bind }, { clock, transport }),
   );
   onTestFinished(() => gossip.stop());
-  const firstLookup = firstValueFrom(gossip.looks$);
+  const firstLookup = firstValueFrom(gossip.discoveryPolls$);
   const deps = {
     methods: [{ name: 'static', argument: '10.0.0.2' }],
     access: { doToken: null, own: '10.0.0.1:7980', env: {} },

@@ -76,7 +76,12 @@ test('a failing --peer-discovery source emits an event when it fails and when it
     polls.count += 1;
     return polls.count < 3 ? problems : [];
   };
-  const gossip = { peers: () => [], peers$: () => NEVER, looks$: NEVER, discoveryProblems };
+  const gossip = {
+    peers: () => [],
+    peers$: () => NEVER,
+    discoveryPolls$: NEVER,
+    discoveryProblems,
+  };
   const resources = {
     unheard: new Map(),
     voters: [],
@@ -102,9 +107,9 @@ test('a failing --peer-discovery source emits an event when it fails and when it
 
 test('the first response of a discovery source emits an event immediately', () => {
   let problems = ['--peer-discovery dns has not returned a result yet'];
-  const looks$ = new Subject<void>();
+  const discoveryPolls$ = new Subject<void>();
   const discoveryProblems = () => problems;
-  const gossip = { peers: () => [], peers$: () => NEVER, looks$, discoveryProblems };
+  const gossip = { peers: () => [], peers$: () => NEVER, discoveryPolls$, discoveryProblems };
   const resources = {
     unheard: new Map(),
     voters: [],
@@ -119,9 +124,9 @@ test('the first response of a discovery source emits an event immediately', () =
     .observePeers(null)
     .subscribe((event) => events.push(event));
   onTestFinished(() => watching.unsubscribe());
-  looks$.next();
+  discoveryPolls$.next();
   problems = [];
-  looks$.next();
+  discoveryPolls$.next();
   expect(events).toHaveLength(2);
 });
 

@@ -8,9 +8,9 @@ describe('keys', () => {
     ['3', { kind: 'select', index: 2 }],
     [`${esc}[A`, { kind: 'move', by: -1 }],
     [`${esc}OB`, { kind: 'move', by: 1 }],
-    ['k', { kind: 'hurt', action: 'kill-etcd' }],
-    ['K', { kind: 'hurt', action: 'kill-e2d' }],
-    ['w', { kind: 'hurt', action: 'wipe' }],
+    ['k', { kind: 'action', action: 'kill-etcd' }],
+    ['K', { kind: 'action', action: 'kill-e2d' }],
+    ['w', { kind: 'action', action: 'wipe' }],
     ['?', { kind: 'help' }],
     ['q', { kind: 'quit' }],
     ['\u0003', { kind: 'quit' }],
@@ -25,7 +25,7 @@ describe('keys', () => {
     expect(parseKeys(`2${esc}[Bp${esc}[Aq`).map(({ kind }) => kind)).toEqual([
       'select',
       'move',
-      'hurt',
+      'action',
       'move',
       'quit',
     ]);

@@ -110,7 +110,7 @@ describe('what runs on a node', () => {
   });
 
   test('a node that runs without a network is cut off', () => {
-    expect(rowOf({ isCut: true })).toMatch(/^> n1 +cut off /);
+    expect(rowOf({ isDisconnected: true })).toMatch(/^> n1 +cut off /);
   });
 });
 

@@ -65,7 +65,7 @@ describe('the view', () => {
   const node = (name: string, overrides: Partial<ObservedNode> = {}): ObservedNode => ({
     name,
     processes,
-    isCut: false,
+    isDisconnected: false,
     report: named(name, { quorum: held }),
     ...overrides,
   });
@@ -81,7 +81,7 @@ describe('the view', () => {
   test('ignores the report of a node that is cut off, paused or without quorum', () => {
     const old = named('m1', { quorum: held, leader: 'm1' });
     const untrusted: readonly Partial<ObservedNode>[] = [
-      { isCut: true, report: old },
+      { isDisconnected: true, report: old },
       { processes: { ...processes, paused: true }, report: old },
       { report: { ...old, quorum: lost } },
     ];

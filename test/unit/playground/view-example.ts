@@ -6,14 +6,14 @@ export function nodeView(name: string, overrides: Partial<NodeView> = {}): NodeV
   return {
     name,
     processes: { e2d: true, etcd: true, paused: false },
-    isCut: false,
+    isDisconnected: false,
     role: 'follower',
     health: 'healthy',
     own: {
       state: voting,
       path: 'bootstrap-new',
       sinceMs: 5_000,
-      outlook: 'nothing to do',
+      nextStep: 'nothing to do',
     },
     ...overrides,
   };
@@ -30,7 +30,7 @@ export const wiped: PlaygroundView = {
         state: 'active.running.(etcd.up.healthy quorum.held standing.learning)',
         path: 'remove-dead-then-rejoin',
         sinceMs: 900,
-        outlook: 'promote this learner once it has caught up with its leader (rule S13)',
+        nextStep: 'promote this learner once it has caught up with its leader (rule S13)',
       },
     }),
     nodeView('n3', {

@@ -81,7 +81,7 @@ function createDriver(effects: Partial<Effects> = {}, observers: Partial<Observe
     }),
     observers: { ...quiet, ...observers },
     clock,
-    toFault: (thrown) => ({ code: 'thrown', message: String(thrown) }),
+    toErrorInfo: (thrown) => ({ code: 'thrown', message: String(thrown) }),
     record: (entry) => entries.push(entry),
     settled: () => undefined,
   });

@@ -16,10 +16,10 @@ function scenarioOf(count: number): Scenario {
 
 /** Shrinks a scenario that violates S11 whenever `fails` holds for the remaining faults. */
 async function shrinkWhile(count: number, fails: (left: readonly number[]) => boolean) {
-  const told: number[] = [];
+  const progress: number[] = [];
   const failed = scriptedResult({ violations: [violation('S11', 'at first')] });
   const { scenario, result, runs } = await shrink(scenarioOf(count), failed, {
-    onRun: (left) => void told.push(left),
+    onRun: (left) => void progress.push(left),
     run: async ({ faults }) => {
       const isBroken = fails(faults.map(({ atMs }) => atMs));
       const left = faults.length;
@@ -28,7 +28,7 @@ async function shrinkWhile(count: number, fails: (left: readonly number[]) => bo
       });
     },
   });
-  return { left: scenario.faults.map(({ atMs }) => atMs), scenario, result, runs, told };
+  return { left: scenario.faults.map(({ atMs }) => atMs), scenario, result, runs, progress };
 }
 
 describe('shrinking', () => {
@@ -71,9 +71,9 @@ describe('shrinking', () => {
   });
 
   test('reports the number of faults before each run', async () => {
-    const { told, runs } = await shrinkWhile(4, () => false);
-    expect(told).toHaveLength(runs);
-    expect(told).toEqual([2, 2, 3, 3, 3, 3]);
+    const { progress, runs } = await shrinkWhile(4, () => false);
+    expect(progress).toHaveLength(runs);
+    expect(progress).toEqual([2, 2, 3, 3, 3, 3]);
   });
 
   test('needs no custom runner, and makes no run for a scenario without faults', async () => {

@@ -143,47 +143,47 @@ describe('the checks before a request is sent', () => {
 
   /** A socket that records the requests it receives. */
   async function startRecordingNode() {
-    const told: string[] = [];
+    const received: string[] = [];
     const path = await startFakeNode((socket) => {
       socket.on('data', (chunk) => {
-        told.push(chunk.toString());
+        received.push(chunk.toString());
         socket.end('{"result":"heard"}\n');
       });
     });
     await writeFile(join(directory, 'control.token'), 'secret\n', { mode: 0o600 });
-    return { path, told };
+    return { path, received };
   }
 
   test('the token is sent to the socket in the same directory', async () => {
-    const { path, told } = await startRecordingNode();
+    const { path, received } = await startRecordingNode();
     expect(await requestStatus(path)).toBe('heard');
-    expect(told).toEqual(['{"token":"secret","method":"status"}\n']);
+    expect(received).toEqual(['{"token":"secret","method":"status"}\n']);
   });
 
   test.each([0o777, 0o770, 0o702])('a directory with mode %o is not trusted', async (mode) => {
-    const { path, told } = await startRecordingNode();
+    const { path, received } = await startRecordingNode();
     await chmod(directory, mode);
     const error = await expectFailure(requestStatus(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
     expect(error.message).toContain(`${directory} is writable by other users`);
-    expect(told).toEqual([]);
+    expect(received).toEqual([]);
   });
 
   test.runIf(isRoot)('a socket owned by another user is not trusted', async () => {
-    const { path, told } = await startRecordingNode();
+    const { path, received } = await startRecordingNode();
     await chown(path, otherUid, otherUid);
     const error = await expectFailure(requestStatus(path));
     expect(error.code).toBe('E2D_CONTROL_UNTRUSTED');
     expect(error.message).toContain(`${path} is owned by user 12345`);
-    expect(told).toEqual([]);
+    expect(received).toEqual([]);
   });
 
   test.runIf(isRoot)('root can use the socket of an e2d that runs as another user', async () => {
-    const { path, told } = await startRecordingNode();
+    const { path, received } = await startRecordingNode();
     for (const one of [path, directory, join(directory, 'control.token')]) {
       await chown(one, otherUid, otherUid);
     }
     expect(await requestStatus(path)).toBe('heard');
-    expect(told).toHaveLength(1);
+    expect(received).toHaveLength(1);
   });
 });

@@ -96,14 +96,14 @@ test('R6: a new role is recorded, and keys are still followed', async () => {
   const { revision, mark } = await idleAfter(Date.now());
   await etcd.endpoint.addRole('reader');
   await etcd.put('/d', 'after');
-  await until('the role is noticed', () => node.told.at(-1)?.usersChanged);
+  await until('the role is noticed', () => node.updates.at(-1)?.usersChanged);
   await etcd.put('/d', 'later');
   expect(await etcd.stored()).toHaveLength(3);
   await idleAfter(Date.now());
   expect(await etcd.records('users')).toMatchObject([{ revision, mark }]);
   node.stop();
   const next = await etcd.node();
-  await until('the next node knows it', () => next.told.at(-1)?.usersChanged);
+  await until('the next node knows it', () => next.updates.at(-1)?.usersChanged);
 });
 
 test.each([
@@ -121,9 +121,9 @@ test.each([
     expect((await etcd.stored()).at(-1)?.events, name).toHaveLength(success.length);
     return;
   }
-  await until('the end or a segment', () => node.told.some((one) => one.ended || one.waits));
+  await until('the end or a segment', () => node.updates.some((one) => one.ended || one.waits));
   expect((await changeLog()).segments).toEqual([]);
-  expect(node.told.at(-1)?.ended).toMatch(/compacted/);
+  expect(node.updates.at(-1)?.ended).toMatch(/compacted/);
   expect(await etcd.records('gap')).toMatchObject([{ revision: revision - 1, upTo: revision }]);
   expect(node.keeper.abandonedId).toBeNull();
 });

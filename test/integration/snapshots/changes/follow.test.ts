@@ -121,7 +121,7 @@ test.each([
   const node = await etcd.node({ objects, delayMs: 10 });
   for (let at = 0; at < 100; at += 1) await etcd.put(`/d/${at}`);
   await waitFor('the store is asked', () => wasCalled);
-  expect(node.told.at(-1)?.waits).toBe(true);
+  expect(node.updates.at(-1)?.waits).toBe(true);
   recovery.abort();
   await expectCompleteLog();
   expect(created.length).toBeLessThan(10);
@@ -169,12 +169,12 @@ test('the change log continues after etcd is killed and restarted', async () => 
   await etcd.stored();
   await etcd.cluster.member(0).kill();
   // Other members could accept writes meanwhile, so the node must report that it is stuck.
-  await waitFor('it is stuck', () => !!node.told.at(-1)?.isStuck);
+  await waitFor('it is stuck', () => !!node.updates.at(-1)?.isStuck);
   etcd.cluster.member(0).restart();
   await waitUntilEtcdHealthy(etcd.cluster.member(0));
   await etcd.put('/g', 'after');
   await expectCompleteLog();
-  expect(node.told.at(-1)?.ended).toBeUndefined();
+  expect(node.updates.at(-1)?.ended).toBeUndefined();
   node.stop();
 });
 
@@ -187,8 +187,8 @@ test('a compaction that overtakes the watch ends the change log, and is recorded
   await etcd.put('/h', 'kept');
   await etcd.endpoint.compact(last + 2);
   const late = await etcd.node();
-  await waitFor('the end', () => late.told.at(-1)?.ended !== undefined);
-  expect(late.told.at(-1)?.ended).toBe('etcd compacted revisions before e2d could read them');
+  await waitFor('the end', () => late.updates.at(-1)?.ended !== undefined);
+  expect(late.updates.at(-1)?.ended).toBe('etcd compacted revisions before e2d could read them');
   // Old versions of etcd also lose events of the compacted revision itself.
   const upTo = expect.toBeOneOf([last + 1, last + 2]);
   expect(await etcd.records('gap')).toMatchObject([{ revision: last, upTo }]);
@@ -214,14 +214,14 @@ test('a diverged history is not appended to the change log', async () => {
   member.restart();
   await waitUntilEtcdHealthy(member);
   const behind = await etcd.node();
-  await waitFor('the end', () => behind.told.at(-1)?.ended !== undefined);
-  expect(behind.told.at(-1)?.ended).toMatch(/^the cluster was rolled back: etcd is at revision/);
+  await waitFor('the end', () => behind.updates.at(-1)?.ended !== undefined);
+  expect(behind.updates.at(-1)?.ended).toMatch(/^the cluster was rolled back: etcd is at revision/);
   expect(behind.keeper.abandonedId).toBe('third');
   await etcd.put('/i', 'another history');
   await etcd.put('/i', 'that goes on');
   const beyond = await etcd.node();
-  await waitFor('the end', () => beyond.told.at(-1)?.ended !== undefined);
-  expect(beyond.told.at(-1)?.ended).toMatch(/differs from the one in the backup store$/);
+  await waitFor('the end', () => beyond.updates.at(-1)?.ended !== undefined);
+  expect(beyond.updates.at(-1)?.ended).toMatch(/differs from the one in the backup store$/);
   expect(beyond.keeper.abandonedId).toBe('third');
 });
 

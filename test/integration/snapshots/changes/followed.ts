@@ -120,7 +120,7 @@ interface NodeOptions {
 
 export class FollowingNode {
   readonly keeper: ContinuousBackup;
-  readonly told: FollowedChanges[] = [];
+  readonly updates: FollowedChanges[] = [];
   readonly problems: string[] = [];
   readonly #abort = new AbortController();
   #storing: Promise<unknown> | null = null;
@@ -141,14 +141,14 @@ export class FollowingNode {
     this.#subscription = this.keeper
       .follow({ snapshotId: record.id, endpoint })
       .subscribe((update) => {
-        this.told.push(update);
+        this.updates.push(update);
         this.#store();
       });
   }
 
   /** Uploads as the chart does: one upload at a time, with a retry after a failure. */
   #store(): void {
-    if (this.#storing !== null || !this.told.at(-1)?.waits || this.#abort.signal.aborted) return;
+    if (this.#storing !== null || !this.updates.at(-1)?.waits || this.#abort.signal.aborted) return;
     this.#storing = this.keeper.store(this.#abort.signal).then(
       () => {
         this.#storing = null;

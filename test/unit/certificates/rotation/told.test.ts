@@ -21,7 +21,7 @@ test('a node reports its trusted CAs once, and again if the report is deleted', 
   });
   await follower.look();
   await follower.look();
-  expect({ told: keys.texts.length, takenUp }).toEqual({ told: 1, takenUp: 1 });
+  expect({ published: keys.texts.length, takenUp }).toEqual({ published: 1, takenUp: 1 });
   const success = [{ kind: 'delete', key: `${pkiNodesPrefix}a` }] as const;
   await own.transact({ conditions: [], success }, { timeoutMs: 1_000 });
   expect(keys.texts).toEqual([]);

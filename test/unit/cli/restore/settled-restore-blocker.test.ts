@@ -13,6 +13,6 @@ test.each([
 ])('the preflight of a restore %s', async (_, report, first, expected) => {
   const ask = vi.fn<() => Promise<string | null>>();
   ask.mockResolvedValueOnce(first).mockResolvedValue(null);
-  const options = { tell: vi.fn(), signal: new AbortController().signal };
+  const options = { print: vi.fn(), signal: new AbortController().signal };
   expect(await settledRestoreBlocker(ask, report, options)).toBe(expected);
 });

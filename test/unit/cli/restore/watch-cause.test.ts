@@ -22,5 +22,5 @@ test('keeps the whole cause of a withdrawn proposal, including the lost revision
     node: { ...report.node, state: 'failed' },
     recent: [step],
   });
-  expect(verdict).toMatchObject({ sentence: expect.stringContaining(error.message) });
+  expect(verdict).toMatchObject({ message: expect.stringContaining(error.message) });
 });

@@ -113,7 +113,7 @@ describe('a rollback', () => {
 
   test('is reported step by step until the new lineage runs', () => {
     const { run, watch, lines, verdicts, plan } = restored();
-    expect(verdicts).toEqual(['goesOn', 'goesOn', 'goesOn', 'goesOn']);
+    expect(verdicts).toEqual(['inProgress', 'inProgress', 'inProgress', 'inProgress']);
     expect(poll(run, watch).verdict).toEqual({ kind: 'done', lineage: plan.id });
     expect(lines).toEqual([
       'Taking a snapshot of the current data.',
@@ -146,11 +146,11 @@ describe('a rollback', () => {
     });
     const first = poll(run, watch);
     expect(first.lines).toContain('A step failed: the store is full.');
-    expect(first.verdict).toEqual({ kind: 'goesOn' });
+    expect(first.verdict).toEqual({ kind: 'inProgress' });
     run.elapse('restoreRetry').send(probed());
     expect(poll(run, watch).verdict).toEqual({
       kind: 'failed',
-      sentence: 'the store is full',
+      message: 'the store is full',
     });
   });
 
@@ -182,7 +182,7 @@ describe('a rollback', () => {
     run.done('stageSnapshot', {
       planId: (run.input('stageSnapshot') as NodeEffects['stageSnapshot']['input']).plan.id,
     });
-    expect(poll(run, watch).verdict).toEqual({ kind: 'goesOn' });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'inProgress' });
     return { run, watch };
   }
 
@@ -193,7 +193,7 @@ describe('a rollback', () => {
     run.elapse('restoreRetry').send(probed());
     expect(poll(run, watch).verdict).toEqual({
       kind: 'failed',
-      sentence: 'b cannot prepare the snapshot. Run "e2d status" there for the cause',
+      message: 'b cannot prepare the snapshot. Run "e2d status" there for the cause',
     });
   });
 
@@ -203,8 +203,8 @@ describe('a rollback', () => {
     run.send({ type: 'operator.restore.requested', order: callOff });
     pinAll(run);
     run.send(probed());
-    const sentence = 'the request was cancelled';
-    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', sentence });
+    const message = 'the request was cancelled';
+    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', message });
   });
 
   test('has an unknown outcome after the coordinator restarts, until all peers run as before', () => {
@@ -218,9 +218,9 @@ describe('a rollback', () => {
     const otherNode = { ...peerReport, clusterId: cluster.id };
     const verdictWith = (...peers: InspectReport['peers']) =>
       watch.note({ ...restarted, peers, cluster: { ...cluster, requiredSize: 3 } }).verdict.kind;
-    expect(verdictWith(otherNode)).toBe('unsure');
-    expect(verdictWith(otherNode, { ...otherNode, status: 'restoring' })).toBe('unsure');
-    expect(verdictWith(otherNode, { ...otherNode, clusterId: 'c2' })).toBe('unsure');
+    expect(verdictWith(otherNode)).toBe('outcomeUnknown');
+    expect(verdictWith(otherNode, { ...otherNode, status: 'restoring' })).toBe('outcomeUnknown');
+    expect(verdictWith(otherNode, { ...otherNode, clusterId: 'c2' })).toBe('outcomeUnknown');
     expect(verdictWith(otherNode, otherNode)).toBe('failed');
   });
 
@@ -229,7 +229,7 @@ describe('a rollback', () => {
     const watch = watchOf(run);
     const report = requestRestore(run).report();
     const ended = { ...report, node: { ...report.node, state: 'stopped' } };
-    expect(watch.note(ended).verdict.kind).toBe('unsure');
+    expect(watch.note(ended).verdict.kind).toBe('outcomeUnknown');
   });
 
   test('has failed when the node ignored the request', () => {
@@ -237,7 +237,7 @@ describe('a rollback', () => {
     const watch = watchOf(run);
     expect(poll(requestRestore(run), watch).verdict).toMatchObject({
       kind: 'failed',
-      sentence: expect.stringContaining(
+      message: expect.stringContaining(
         'could not accept the request in its current state (preparing)',
       ),
     });
@@ -270,7 +270,7 @@ describe('other restore requests', () => {
       code: 'x',
       message: 'the disk is full',
     });
-    expect(poll(run, watch).verdict).toEqual({ kind: 'goesOn' });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'inProgress' });
     run.elapse('restoreRetry').send(probed({ linearizable: timeout }));
     expect(poll(run, watch).verdict).toMatchObject({ kind: 'failed' });
   });
@@ -285,7 +285,7 @@ describe('other restore requests', () => {
     requestRestore(run, 'rebuild').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
     run.elapse('restoreRetry');
     run.send({ type: 'host.surveyed', atMs: 1, survey: hostCheck({ data }) });
-    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', sentence: 'no answer' });
+    expect(poll(run, watch).verdict).toEqual({ kind: 'failed', message: 'no answer' });
   });
 
   test('an approved restore that lacks disk space needs an operator at once', () => {
@@ -301,7 +301,7 @@ describe('other restore requests', () => {
     });
     expect(poll(run, watch).verdict).toMatchObject({
       kind: 'blocked',
-      sentence: expect.stringContaining('no space'),
+      message: expect.stringContaining('no space'),
       command: expect.stringContaining('Free disk space'),
     });
   });
@@ -313,7 +313,7 @@ describe('other restore requests', () => {
     const report = run.report();
     const state = 'active.running.(etcd.launching quorum.unknown standing.unknown)';
     const launching = { ...report, node: { ...report.node, state }, path: report.path };
-    expect(watch.note(launching).verdict).toEqual({ kind: 'goesOn' });
+    expect(watch.note(launching).verdict).toEqual({ kind: 'inProgress' });
   });
 
   test('a rebuild that ended because the others are back has failed, and was not overtaken', () => {
@@ -354,7 +354,7 @@ describe('other restore requests', () => {
         quorum: { ...report.quorum, state: 'held' as const },
         peers: [{ ...otherNode, name: 'c' }, otherNode],
       };
-      expect(watch.note(joined).verdict).toEqual({ kind: 'overtaken', by: ['b'] });
+      expect(watch.note(joined).verdict).toEqual({ kind: 'superseded', by: ['b'] });
     },
   );
 
@@ -369,12 +369,18 @@ describe('other restore requests', () => {
     const watch = watchOf(run, 'approve');
     expect(poll(run, watch).lines[0]).toMatch(/^Waiting: .* the restore policy is manual\.$/);
     const wait = run.report().waitingFor?.sentence ?? null;
-    const told = new RestoreWatch({ kind: 'approve', lineage: null, afterSeq: 0, pid: 1, wait });
-    expect(poll(run, told).lines.join()).not.toContain('Waiting:');
+    const informedWatch = new RestoreWatch({
+      kind: 'approve',
+      lineage: null,
+      afterSeq: 0,
+      pid: 1,
+      wait,
+    });
+    expect(poll(run, informedWatch).lines.join()).not.toContain('Waiting:');
     requestRestore(run, 'approve').fails('chooseSnapshot', { code: 'x', message: 'no answer' });
     expect(poll(run, watch)).toMatchObject({
       lines: expect.arrayContaining(['A step failed: no answer.']),
-      verdict: { kind: 'goesOn' },
+      verdict: { kind: 'inProgress' },
     });
   });
 
@@ -404,7 +410,7 @@ describe('following a restore', () => {
   const options = (run: InspectedRun) => ({
     watch: watchOf(run),
     ask: async (since: number) => run.report(since),
-    tell: () => undefined,
+    print: () => undefined,
     signal: new AbortController().signal,
     waitMs: 1_000,
     pauseMs: 1,
@@ -428,19 +434,19 @@ describe('following a restore', () => {
   });
 
   test('reports that the e2d with the request is unreachable, and stops waiting', async () => {
-    const told: string[] = [];
+    const printed: string[] = [];
     let nowMs = 0;
     const ask = () => {
       nowMs += 6_000;
       return Promise.reject(new E2dError('gone', { code: 'E2D_NOT_RUNNING' }));
     };
-    const tell = (line: string) => void told.push(line);
-    const following = { ...options(running()), ask, tell, pauseMs: 0, waitMs: 3_600_000 };
+    const print = (line: string) => void printed.push(line);
+    const following = { ...options(running()), ask, print, pauseMs: 0, waitMs: 3_600_000 };
     await expect(followRestore({ ...following, nowMs: () => nowMs })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
       message: expect.stringContaining('is not responding'),
     });
-    expect(told).toHaveLength(1);
+    expect(printed).toHaveLength(1);
     expect(nowMs).toBeLessThan(120_000);
   });
 
@@ -474,7 +480,7 @@ describe('following a restore', () => {
   });
 
   test('reports an unknown outcome after the peers have had time to respond', async () => {
-    const verdict = { kind: 'unsure', sentence: 'a runs as before' } as const;
+    const verdict = { kind: 'outcomeUnknown', message: 'a runs as before' } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     let nowMs = 0;
     const following = { ...options(running()), watch, pauseMs: 0, waitMs: 3_600_000 };
@@ -490,7 +496,10 @@ describe('following a restore', () => {
   });
 
   test('reports an unknown outcome when e2d failed during the restore and exited', async () => {
-    const verdict = { kind: 'unsure', sentence: 'e2d has exited (the disk is full)' } as const;
+    const verdict = {
+      kind: 'outcomeUnknown',
+      message: 'e2d has exited (the disk is full)',
+    } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     const run = running();
     let nowMs = 0;
@@ -508,7 +517,7 @@ describe('following a restore', () => {
 
   test('names the node whose rebuild request ran instead of this one', async () => {
     const run = running();
-    const verdict = { kind: 'overtaken', by: ['b'] } as const;
+    const verdict = { kind: 'superseded', by: ['b'] } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     await expect(followRestore({ ...options(run), watch })).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',

@@ -462,7 +462,10 @@ describe('S14: a cap on automatic removals', () => {
     'a member whose disk was lost %i times before is replaced with increasing delays',
     (times, sinceMs, rule) => {
       const memberIds = Array.from({ length: times }, (_, at) => `m${at}`);
-      const counted = { removedLastHour: memberIds.slice(-1), lostBefore: { memberIds, sinceMs } };
+      const counted = {
+        removedLastHour: memberIds.slice(-1),
+        recentDiskLosses: { memberIds, sinceMs },
+      };
       expect(refusedBy(sameAddress, counted)).toBe(rule);
     },
   );

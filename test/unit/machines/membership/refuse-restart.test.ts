@@ -8,8 +8,8 @@ const healthy: Partial<ClusterEvidence> = {
   peers: [peer('b', { status: 'running' }), peer('c', { status: 'running' })],
 };
 
-function refusalFor(changes: Partial<ClusterEvidence>, trustedAnew: readonly string[] = []) {
-  return refuseRestart(evidence({ ...healthy, ...changes }), { refusal: null, trustedAnew });
+function refusalFor(changes: Partial<ClusterEvidence>, newlyTrusted: readonly string[] = []) {
+  return refuseRestart(evidence({ ...healthy, ...changes }), { refusal: null, newlyTrusted });
 }
 
 describe('a member is restarted', () => {

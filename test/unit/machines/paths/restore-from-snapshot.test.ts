@@ -563,14 +563,14 @@ describe('a rollback of a running cluster', () => {
       expect(fetchInput).toMatchObject({ version: '3.4.23', order: { isOwn: true } });
       expect(announcementOf(run.snapshot)).not.toHaveProperty('etcdFetched');
       run.done('fetchEtcd', '3.4.23', 'fetchForCopy');
-      const told = announcementOf(run.snapshot);
-      expect(told).toMatchObject({ status: 'restoring', etcdFetched: '3.4.23' });
+      const announced = announcementOf(run.snapshot);
+      expect(announced).toMatchObject({ status: 'restoring', etcdFetched: '3.4.23' });
       const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
       const other = new ChartRun(settings('b'))
         .done('prepare', prepared({ identity: own, data: { kind: 'readable', member: null } }))
         .done('launchEtcd', { pid: 7 })
         .send(probed({ status: status('b') }))
-        .send(gossip({ ...told, liveness: 'alive' }, runningPeer('c')));
+        .send(gossip({ ...announced, liveness: 'alive' }, runningPeer('c')));
       expect(other.input('fetchEtcd')).toMatchObject({
         version: '3.4.23',
         order: { isOwn: false, plan: fetchInput.order?.plan },
@@ -624,7 +624,7 @@ describe('a rollback of a running cluster', () => {
   });
 
   /** Another node, to which the cluster has confirmed the rollback request. */
-  function told(): ChartRun {
+  function restoredByPeer(): ChartRun {
     const plan = planIn(staged(pin(confirmed(storingRequest()))));
     const own = identity('b', { memberId: 'mb', clusterId: 'c1', lineage: 'l1' });
     return new ChartRun(settings('b'))
@@ -642,7 +642,7 @@ describe('a rollback of a running cluster', () => {
       () => rollbackRequested().done('takeSnapshot', taken, 'secureBeforeRestore'),
     ],
     ['restored by its proposer', 'staging', () => pin(confirmed(storingRequest()))],
-    ['restored by another node', 'staging', told],
+    ['restored by another node', 'staging', restoredByPeer],
   ])('S4: restarts an etcd that dies while the snapshot is %s', (_, state, makeRun) => {
     const run = makeRun();
     expect(run.state).toBe(restoring(state));

@@ -168,9 +168,9 @@ test('logs once when the backup store becomes unreadable, and once when it recov
   const eventsOf = eventCollector();
   expect(eventsOf(run)).toEqual([]);
   const unreadable = { fact: 'unreadable', sentence: 'It is not mounted.' } as const;
-  const [told] = eventsOf(run.send({ type: 'store.read', atMs: 0, reading: unreadable }));
-  expect(told).toMatchObject({ level: 'warn', news: 'store.away' });
-  expect(told?.sentence).toContain('It is not mounted.');
+  const [logged] = eventsOf(run.send({ type: 'store.read', atMs: 0, reading: unreadable }));
+  expect(logged).toMatchObject({ level: 'warn', news: 'store.away' });
+  expect(logged?.sentence).toContain('It is not mounted.');
   expect(eventsOf(run.send({ type: 'store.read', atMs: 0, reading: unreadable }))).toEqual([]);
   const reading = { fact: 'snapshot', sentence: 'the store holds a snapshot' } as const;
   const back = {
@@ -185,9 +185,9 @@ test('logs once when the backup store becomes unreadable, and once when it recov
 test('logs a data mismatch once, and again when the member is identified', () => {
   const run = settledVoter();
   const eventsOf = eventCollector();
-  const [told] = eventsOf(run.send(probed({ alarms: ['corrupt'] })));
-  expect(told).toMatchObject({ level: 'warn', news: 'database.corrupt' });
-  expect(told?.sentence).toMatch(
+  const [logged] = eventsOf(run.send(probed({ alarms: ['corrupt'] })));
+  expect(logged).toMatchObject({ level: 'warn', news: 'database.corrupt' });
+  expect(logged?.sentence).toMatch(
     /data of one member differs.*"e2d etcd check" to find that member/,
   );
   expect(eventsOf(run.send(probed({ alarms: ['corrupt', 'corrupt'] })))).toEqual([]);
@@ -284,7 +284,7 @@ describe('a full database', () => {
 
 test('a restored cluster logs the last revision that was restored', () => {
   const { snapshot } = settledVoter();
-  const told = (revision: number) => {
+  const logged = (revision: number) => {
     const id = '2026-11-21T10:00:00Z-000000000012-a1b2c3';
     const plan = { plan: { snapshot: { id, revision, sha256: '' } } };
     const own = { ...snapshot.context.identity, plan };
@@ -293,12 +293,12 @@ test('a restored cluster logs the last revision that was restored', () => {
     const step = { atMs: 0, snapshot: { ...snapshot, context }, event, effects: [] };
     return clusterEventReporter()(step as never).map(({ sentence }) => sentence);
   };
-  expect(told(12)).toEqual([
+  expect(logged(12)).toEqual([
     expect.stringContaining(
       '(revision 12, taken at 2026-11-21T10:00:00Z). Later writes are not restored',
     ),
   ]);
-  expect(told(40)).toEqual([
+  expect(logged(40)).toEqual([
     expect.stringContaining(
       ' and the changes after it, up to revision 40. Later writes are not restored',
     ),

@@ -10,17 +10,17 @@ const minuteMs = 60_000;
 test('logs a pause when it begins, every hour, and when it ends', () => {
   const run = settledVoter();
   const eventsOf = pauseEvents();
-  const told = (atMs: number, probe: Parameters<typeof probed>[0]) =>
+  const logged = (atMs: number, probe: Parameters<typeof probed>[0]) =>
     eventsOf({ atMs, snapshot: run.send(probed(probe)).snapshot }).map(({ news }) => news);
-  expect(told(0, {})).toEqual([]);
-  expect(told(1, { pause })).toEqual(['cluster.paused']);
-  expect(told(59 * minuteMs, { pause })).toEqual([]);
-  expect(told(61 * minuteMs, { pause })).toEqual(['cluster.paused']);
+  expect(logged(0, {})).toEqual([]);
+  expect(logged(1, { pause })).toEqual(['cluster.paused']);
+  expect(logged(59 * minuteMs, { pause })).toEqual([]);
+  expect(logged(61 * minuteMs, { pause })).toEqual(['cluster.paused']);
   // A different pause has replaced the first one.
-  expect(told(62 * minuteMs, { pause: { ...pause, by: 'bob@db2' } })).toEqual(['cluster.paused']);
-  expect(told(63 * minuteMs, { linearizable: timeoutError })).toEqual([]);
-  expect(told(64 * minuteMs, {})).toEqual(['cluster.resumed']);
-  expect(told(65 * minuteMs, {})).toEqual([]);
+  expect(logged(62 * minuteMs, { pause: { ...pause, by: 'bob@db2' } })).toEqual(['cluster.paused']);
+  expect(logged(63 * minuteMs, { linearizable: timeoutError })).toEqual([]);
+  expect(logged(64 * minuteMs, {})).toEqual(['cluster.resumed']);
+  expect(logged(65 * minuteMs, {})).toEqual([]);
 });
 
 test('the message gives the remaining time, the operator and the reason', () => {
@@ -39,8 +39,8 @@ test('the message says that a pause is indefinite, and when it was requested', (
   const at = '2026-12-20T09:00:00.000Z';
   const indefinite = { ...pause, at, untilMs: null, isEndless: true } as const;
   const { snapshot } = settledVoter().send(probed({ pause: indefinite }));
-  const [told] = pauseEvents()({ atMs: 0, snapshot });
-  expect(told?.sentence).toBe(
+  const [logged] = pauseEvents()({ atMs: 0, snapshot });
+  expect(logged?.sentence).toBe(
     `the cluster is paused indefinitely, requested ${at} by ann@db1 (moving racks). e2d ` +
       'makes no changes and replaces no members until you run "e2d cluster resume"',
   );

@@ -409,7 +409,7 @@ describe('e2d’s cluster changes', () => {
           clock: cluster.clock,
           examineTrust: async () => ({
             refusal: refused === null ? null : { rule: 'S14', sentence: refused },
-            trustedAnew: [],
+            newlyTrusted: [],
           }),
         }),
       );
