@@ -1,9 +1,11 @@
-import { readFile } from 'node:fs/promises';
-import { text as readAll } from 'node:stream/consumers';
 import { type Selector, selectorOf } from '../../backup/restore-keys/selector.ts';
 import { textOf } from '../../errors/e2d-error.ts';
+import { readText, readTextStream } from '../../files/text.ts';
 import type { Invocation } from '../command.ts';
 import { ownFlag, refuseBadFlags, usageError } from '../own-flags.ts';
+
+/** Enough for the names of a million Kubernetes objects. */
+const maxListBytes = 128 * 1024 * 1024;
 
 /** Reads the flags that select keys. Returns null if they and `names` select nothing. */
 export async function readSelector(
@@ -30,12 +32,12 @@ async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
   const path = ownFlag('keys-from', invocation) as string | undefined;
   if (path === undefined) return [];
   const source = path === '-' ? 'standard input' : path;
-  const content = await (path === '-' ? readAll(process.stdin) : readFile(path, 'utf8')).catch(
-    (cause: unknown) => {
-      throw usageError(`Cannot read the keys from ${source}: ${textOf(cause)}.`, invocation);
-    },
-  );
-  const names = content.split(/\r?\n/).filter((line) => line !== '');
+  const reading =
+    path === '-' ? readTextStream(process.stdin, maxListBytes) : readText(path, maxListBytes);
+  const content = await reading.catch((cause: unknown) => {
+    throw usageError(`Cannot read the keys from ${source}: ${textOf(cause)}.`, invocation);
+  });
+  const names = content.split('\n').filter((line) => line !== '');
   if (names.length === 0) throw usageError(`--keys-from found no keys in ${source}.`, invocation);
   return names;
 }

@@ -95,7 +95,7 @@ test('keeps live leases, and reports expired ones, unknown names and its own key
   await etcd.leaseClient.leaseRevoke({ ID: expired });
   await Promise.all([del('/lease/alive'), del('/_e2d/test')]);
   await isBackedUp();
-  const input = Readable.from(['/lease/alive\n/lease/expired\n/_e2d/test\n/typo\n']);
+  const input = Readable.from([Buffer.from('/lease/alive\n/lease/expired\n/_e2d/test\n/typo\n')]);
   const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as typeof process.stdin);
   onTestFinished(() => stdin.mockRestore());
 

@@ -11,6 +11,7 @@ import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { storedValue } from '../../../support/kubernetes/stored-values.ts';
+import { savedForms } from '../../../support/saved-text.ts';
 import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 import { putOf, storeRevisions } from '../../backup/chain/samples.ts';
 
@@ -161,8 +162,10 @@ test('log and diff show only the selected keys', async () => {
   const list = join(store, 'list');
   await writeFile(list, '\n');
   expect((await call('log', '--keys-from', list)).err).toContain('found no keys');
-  await writeFile(list, 'a,b\r\n\n/registry\n');
-  expect(await diff('--keys-from', list)).toEqual(['a,b']);
+  for (const [form, save] of Object.entries(savedForms)) {
+    await writeFile(list, save('a,b\n\n/registry\n'));
+    expect(await diff('--keys-from', list), form).toEqual(['a,b']);
+  }
   expect((await call('log', '--namespace', 'shop')).out.match(/ put /g)).toHaveLength(3);
   expect((await call('log', '--deletions')).out).toMatch(/^\S+ {2}18 {2}delete {2}a,b\n$/);
 });
