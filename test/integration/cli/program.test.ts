@@ -100,12 +100,13 @@ describe('exit codes and streams', () => {
 
   test('a secret in the environment is never shown', async () => {
     const env = {
-      E2D_DO_ACCESS_TOKEN: 'hunter2\n',
+      E2D_DO_ACCESS_TOKEN: 'hunter2\nx',
       E2D_AWS_SECRET_KEY: 'hunter3',
       E2D_HOST: 'x y',
     };
     const found = await e2d({ args: ['-v', 'run'], env });
     expect(found.exit).toBe(2);
+    expect(found.err).toContain('E2D_DO_ACCESS_TOKEN (value hidden) must be');
     expect(found.err + found.out).not.toMatch(/hunter/);
   });
 });
