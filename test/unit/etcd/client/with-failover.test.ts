@@ -2,6 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
 import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
 import { withFailover } from '../../../../src/etcd/client/with-failover.ts';
+import { freePort } from '../../../support/free-port.ts';
 
 const read = { conditions: [], success: [{ kind: 'get', key: 'a' }] };
 const write = { conditions: [], success: [{ kind: 'put', key: 'a', value: 'b' }] };
@@ -16,7 +17,7 @@ function failingWith(code, message) {
 }
 
 test('a write to a stopped member goes to another one, and so do later requests', async () => {
-  const stopped = createEtcdEndpoint('http://127.0.0.1:1');
+  const stopped = createEtcdEndpoint(`http://127.0.0.1:${await freePort()}`);
   onTestFinished(() => stopped.close());
   const { etcd } = failingOver(stopped);
   expect(await etcd.transact(write, { timeoutMs: 60_000 })).toBe('from b');
