@@ -10,17 +10,17 @@ export async function performAction(
   action: Action,
 ): Promise<void> {
   const blocker = actionBlocker(playground, node, action);
-  if (blocker !== null) return playground.tell('you', blocker);
+  if (blocker !== null) return playground.addFeedLine('you', blocker);
   const { name } = node;
   const paused = node.processes().paused;
-  playground.tell(
+  playground.addFeedLine(
     'you',
     paused && action === 'pause' ? `resume ${name}` : actionMessages[action](name),
   );
   try {
     await injectFault(playground, node, action);
   } catch (error) {
-    playground.tell('you', `failed: ${textOf(error)}`);
+    playground.addFeedLine('you', `failed: ${textOf(error)}`);
   }
 }
 

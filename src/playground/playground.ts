@@ -153,7 +153,7 @@ export class Playground {
   }
 
   /** Adds a line from `who` to the feed. */
-  tell(who: string, text: string): void {
+  addFeedLine(who: string, text: string): void {
     this.#options.onFeed({ atMs: this.elapsedMs, who, text });
   }
 
@@ -239,7 +239,7 @@ export class Playground {
       if (signal.aborted) return;
       if (report === null) this.#reports.delete(node);
       else this.#reports.set(node, report);
-      for (const text of eventsBetween(before, report)) this.tell(node.name, text);
+      for (const text of eventsBetween(before, report)) this.addFeedLine(node.name, text);
       await pause(pollIntervalMs, null, { signal }).catch(() => undefined);
     }
   }
@@ -263,7 +263,7 @@ export class Playground {
       environment,
       onLine: (line) => {
         const text = describeLogLine(line);
-        if (text !== null) this.tell(name, text);
+        if (text !== null) this.addFeedLine(name, text);
       },
     });
   }

@@ -21,7 +21,7 @@ export async function runStory(story: Story, options: RunStoryOptions): Promise<
   print(`Script ${story.name}: ${story.summary}`);
   const playground = await start(({ who, text }) => print(`      ${who} ${text}`));
   try {
-    await raceWithAbort(signal, story.tell(playground, createStepRunner(print, signal)));
+    await raceWithAbort(signal, story.run(playground, createStepRunner(print, signal)));
     print(`Script ${story.name} ended as expected after ${formatElapsed(startedMs)}.\n`);
     return true;
   } catch (error) {

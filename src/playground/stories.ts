@@ -17,7 +17,7 @@ const partitionMs = 4_000;
 const killLeader: Story = {
   name: 'kill-leader',
   summary: 'The leader loses power and restarts. A new leader is elected, and no write is lost.',
-  tell: async (playground, step) => {
+  run: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await expectFailover(playground, step, {
@@ -37,7 +37,7 @@ const lostDisk: Story = {
   name: 'lost-disk',
   summary:
     'The leader loses its disk, including its identity. It rejoins and replaces its old member.',
-  tell: async (playground, step) => {
+  run: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await expectFailover(playground, step, {
@@ -59,7 +59,7 @@ const lostDisk: Story = {
 const powerCycle: Story = {
   name: 'power-cycle',
   summary: 'All machines lose power at once and restart. The same cluster resumes.',
-  tell: async (playground, step) => {
+  run: async (playground, step) => {
     const { nodes } = playground;
     const before = await formCluster(playground, step);
     await step({
@@ -84,7 +84,7 @@ const powerCycle: Story = {
 const pauseStory: Story = {
   name: 'pause',
   summary: 'The leader freezes, like a suspended virtual machine, then resumes as the same member.',
-  tell: async (playground, step) => {
+  run: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await expectFailover(playground, step, {
@@ -104,7 +104,7 @@ const partition: Story = {
   name: 'partition',
   summary: 'The leader is partitioned. It stops accepting writes, then rejoins as the same member.',
   needsCuts: true,
-  tell: async (playground, step) => {
+  run: async (playground, step) => {
     const before = await formCluster(playground, step);
     const { leader, others } = await leaderAndFollowers(playground);
     await expectFailover(playground, step, {

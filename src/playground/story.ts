@@ -13,7 +13,7 @@ export interface Story {
   /** Set if the story partitions nodes, which not every machine supports. */
   readonly needsCuts?: true;
   /** Throws `StoryFailed` if a result is not as expected. */
-  readonly tell: (playground: Playground, step: Step) => Promise<void>;
+  readonly run: (playground: Playground, step: Step) => Promise<void>;
 }
 
 /** Runs one step of a story; resolves to the result of `act`. */

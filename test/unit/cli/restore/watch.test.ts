@@ -316,7 +316,7 @@ describe('other restore requests', () => {
     expect(watch.note(launching).verdict).toEqual({ kind: 'inProgress' });
   });
 
-  test('a rebuild that ended because the others are back has failed, and was not overtaken', () => {
+  test('a rebuild that ended because the others are back has failed, and was not superseded', () => {
     const run = running().send(probed({ linearizable: timeout }));
     const watch = watchOf(run, 'rebuild');
     watch.note(run.report());
@@ -339,7 +339,7 @@ describe('other restore requests', () => {
     ['has joined', 'join', 'l2', 'c2'],
     ['is about to join', 'restart-existing', 'l1', 'c1'],
   ])(
-    'a rebuild is overtaken on a node that %s the cluster that another node rebuilt',
+    'a rebuild is superseded on a node that %s the cluster that another node rebuilt',
     (_, path, lineage, id) => {
       const run = running().send(probed({ linearizable: timeout }));
       const watch = watchOf(run, 'rebuild');
