@@ -3,6 +3,7 @@ import { mustBe, toggle } from '../config/kinds.ts';
 import type { Option } from '../config/option.ts';
 import { findOption, optionOf } from '../config/options.ts';
 import type { E2dError } from '../errors/e2d-error.ts';
+import { quoteRejected } from '../errors/redact-text.ts';
 import type { Command, Invocation } from './command.ts';
 
 type CommandFlags = Pick<Invocation, 'command' | 'flags'>;
@@ -39,7 +40,7 @@ export function ownFlagProblems(command: Command, given: Invocation['flags']['gi
     const own = command.flags[name];
     const kind = own === undefined || isNodeOption(name, own) ? undefined : own.kind;
     if (kind === undefined || kind.parse(text) !== undefined) return [];
-    return [`${origin} ${JSON.stringify(text)} ${mustBe(kind, text)}`];
+    return [`${origin} ${quoteRejected(text)} ${mustBe(kind, text)}`];
   });
 }
 

@@ -1,3 +1,4 @@
+import { withoutSecrets } from '../errors/redact-text.ts';
 import { truncateText } from '../errors/sanitize.ts';
 import { findOption, type OptionName, optionNames, optionOf } from './options.ts';
 import { type MutableFindings, type RawOption, withoutLineEnd } from './raw-values.ts';
@@ -32,7 +33,7 @@ function parseEntry(
   findings: MutableFindings,
 ): readonly RawOption[] {
   const option = findOption(key);
-  const origin = `${truncateText(key, maxNameLength)} in ${path}:${line}`;
+  const origin = `${truncateText(withoutSecrets(key), maxNameLength)} in ${path}:${line}`;
   if (option === undefined) {
     const known = optionNames.filter((name) => optionOf(name).notInFile === undefined);
     findings.problems.push(`${origin} is not an option.${didYouMean(key, known)}`);
@@ -96,7 +97,7 @@ function misleadingText(option: OptionName, text: string): string | null {
   if (/^(~|null)$/i.test(text)) {
     return `would be a path named "${text}". Remove the line to unset it, or write ./${text}.`;
   }
-  return text.startsWith('~/')
-    ? 'starts with "~", which e2d does not expand. Write the full path.'
+  return /^(~\/|\$[{a-z])/i.test(text)
+    ? `starts with "${text[0]}", which e2d does not expand. Write the full path.`
     : null;
 }

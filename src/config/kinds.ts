@@ -1,3 +1,4 @@
+import { looksLikeKey } from '../errors/redact-text.ts';
 import type { Address } from './address.ts';
 import { isHost, isUnspecified, parseAddress } from './address.ts';
 import { durationHint, formatDuration, parseDurationMs } from './durations.ts';
@@ -40,10 +41,15 @@ export const text: Kind<string> = {
   parse: (given) => (noControlCharacters.test(given) ? given : undefined),
 };
 
+const keyHint = (given: string) =>
+  looksLikeKey(given) ? 'This looks like the key itself. Save it in a file.' : undefined;
+
+/** A key is refused as a path, because messages and logs show paths. */
 export const file: Kind<string> = {
-  ...text,
   allowed: 'a file path',
   placeholder: 'FILE',
+  parse: (given) => (looksLikeKey(given) ? undefined : text.parse(given)),
+  hint: keyHint,
   pathType: 'files',
 };
 
@@ -52,8 +58,9 @@ export const files: Kind<readonly string[]> = {
   placeholder: 'FILE,...',
   parse: (given) => {
     const paths = commaSeparated(given);
-    return paths.length > 0 && noControlCharacters.test(given) ? paths : undefined;
+    return paths.length > 0 && file.parse(given) !== undefined ? paths : undefined;
   },
+  hint: keyHint,
   joinedBy: ',',
   pathType: 'files',
 };

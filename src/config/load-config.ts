@@ -23,7 +23,7 @@ import { checkDiscoveryHasSize, checkRules } from './rules.ts';
 import { withScheduleInterval } from './schedule.ts';
 import { asShadow, checkShadow } from './shadow.ts';
 import { decideSnapshots } from './snapshot-config.ts';
-import { decideTls, reportUnreadable, type TlsUse } from './tls-files.ts';
+import { decideTls, reportUnreadableKeys, type TlsUse } from './tls-files.ts';
 import type { Origins } from './values.ts';
 import { optionLabel } from './values.ts';
 
@@ -264,24 +264,6 @@ function httpOf({ 'http-addr': configured }: OptionValues): Endpoint | null {
 function gossipKeyFileOf(values: OptionValues, { cwd }: HostEnvironment): string | null {
   const configured = values['gossip-key-file'];
   return configured === undefined ? null : resolve(cwd, configured);
-}
-
-function reportUnreadableKeys(
-  values: OptionValues,
-  origins: Origins,
-  options: { readonly environment: HostEnvironment; readonly findings: MutableFindings },
-): void {
-  const names = [
-    'snapshot-encryption-key-file',
-    'snapshot-decryption-key-file',
-    'gossip-key-file',
-  ] as const;
-  for (const option of names) {
-    for (const configured of [values[option] ?? []].flat()) {
-      const path = resolve(options.environment.cwd, configured);
-      reportUnreadable(optionLabel(option, origins), path, options);
-    }
-  }
 }
 
 function reportLongSocketPath(

@@ -3,7 +3,15 @@ import { textOf } from '../errors/e2d-error.ts';
 import { decodeText } from '../files/text.ts';
 import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
 import type { HostEnvironment } from './host-environment.ts';
-import { createFindings, type MutableFindings, type RawOption } from './raw-values.ts';
+import { hasNodeData } from './node-data.ts';
+import type { OptionValues } from './options.ts';
+import { resolvePaths } from './paths.ts';
+import {
+  createFindings,
+  type MutableFindings,
+  type RawOption,
+  type ToleratedProblem,
+} from './raw-values.ts';
 import { checkRetention } from './retention-rules.ts';
 import { withShadowDefaults } from './shadow.ts';
 import { type Reading, readValues } from './values.ts';
@@ -31,7 +39,8 @@ export async function loadOptions(
     const result = { ...own, tolerated: own.tolerated.filter(isInUse) };
     const given = readValues([flags, variables, file], result);
     const values = withShadowDefaults(checkRetention(given, result), given.origins);
-    return { ...given, values, findings: result };
+    const tolerated = result.tolerated.map((one) => withDataLocation(one, values, environment));
+    return { ...given, values, findings: { ...result, tolerated } };
   };
   const file = chosen && bytes && { ...chosen, bytes, path: resolve(environment.cwd, chosen.path) };
   const reading = file ? await readText(file, read, environment) : read([], createFindings());
@@ -39,6 +48,21 @@ export async function loadOptions(
   findings.warnings.push(...reading.findings.warnings);
   findings.tolerated.push(...reading.findings.tolerated);
   return { ...reading, file: file?.path ?? null };
+}
+
+/** An operator who only corrects the path would start the node without its data. */
+function withDataLocation(
+  found: ToleratedProblem,
+  values: OptionValues,
+  environment: HostEnvironment,
+): ToleratedProblem {
+  const paths = resolvePaths(values, environment);
+  const used = { 'data-dir': paths.dataDir, 'state-dir': paths.stateDir }[found.option];
+  if (used === undefined || !hasNodeData(paths, environment)) return found;
+  const problem =
+    `${found.problem} This node's files are in ${used}. To keep them, set exactly that path, or ` +
+    'stop e2d and etcd and move the directory first.';
+  return { ...found, problem };
 }
 
 function readFile(

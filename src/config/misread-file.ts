@@ -7,7 +7,7 @@ import { hasNodeData } from './node-data.ts';
 import { type Paths, resolvePaths } from './paths.ts';
 import { createFindings } from './raw-values.ts';
 import { checkRules } from './rules.ts';
-import { decideTls } from './tls-files.ts';
+import { decideTls, reportUnreadableKeys } from './tls-files.ts';
 import type { Reading } from './values.ts';
 
 export interface Readings {
@@ -28,7 +28,8 @@ export function chooseReading(
   if (problemOf(former, environment) !== undefined) return current;
   const paths = resolvePaths(former.values, environment);
   if (!hasNodeData(paths, environment) || contradictsIdentity(former, environment)) return current;
-  const conflict = conflictOf(current, paths, environment);
+  const conflict =
+    conflictOf(current, paths, environment) ?? missingFileOf({ current, former }, environment);
   if (conflict === null) return current;
   const problem =
     `Earlier versions of e2d ignored settings in ${path} because of its CR line endings, ` +
@@ -55,6 +56,21 @@ function conflictOf(reading: Reading, used: Paths, environment: HostEnvironment)
     return `renames the member ${name}`;
   }
   return peerUrl === undefined || hasScheme(peerUrl, reading, environment) ? null : 'turns on TLS';
+}
+
+/**
+ * The node would wait forever for a key file that it never needed. The file may also be on a disk
+ * that is mounted late, so the node still waits if it would otherwise send data unencrypted.
+ */
+function missingFileOf({ current, former }: Omit<Readings, 'path'>, environment: HostEnvironment) {
+  const { 'snapshot-backup-url': store, 'required-cluster-size': size } = former.values;
+  if (store !== undefined || size > 1) return null;
+  const [before, now] = [former, current].map(({ values, origins }) => {
+    const findings = createFindings();
+    reportUnreadableKeys(values, origins, { environment, findings });
+    return findings.missing[0]?.replace(/\.$/, '');
+  });
+  return before === undefined && now !== undefined ? `is unusable (${now})` : null;
 }
 
 function problemOf({ values, origins, findings: own }: Reading, environment: HostEnvironment) {

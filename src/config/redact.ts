@@ -1,3 +1,4 @@
+import { withoutUser } from '../errors/redact-text.ts';
 import type { DiscoveryMethod } from './discovery.ts';
 import type { NodeConfig, SnapshotConfig } from './node-config.ts';
 
@@ -57,11 +58,6 @@ export function flagValueRedactor(extraArgs: readonly string[]): (text: string) 
     .filter((value) => value.length >= 6 && !/^[\d.]+[a-z]*$/.test(value))
     .sort((a, b) => b.length - a.length);
   return (text) => values.reduce((left, value) => left.replaceAll(value, '***'), text);
-}
-
-/** Redacts the user, password, query and fragment of a URL. Other text is returned unchanged. */
-export function withoutUser(url: string): string {
-  return url.replace(/\/\/[^/?#]*@/, '//***@').replace(/(:\/\/[^?#]*[?#]).*$/s, '$1***');
 }
 
 export function withoutValue(argument: string): string {

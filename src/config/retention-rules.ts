@@ -1,13 +1,15 @@
 import { formatExactDuration } from '../../machines/durations.ts';
-import { maxAgeMs } from './kinds.ts';
+import { age, maxAgeMs } from './kinds.ts';
 import type { OptionValues } from './options.ts';
 import type { MutableFindings } from './raw-values.ts';
 import { optionLabel, type ReadValues } from './values.ts';
 
-const longestMonthMs = 31 * 86_400_000;
+const minuteMs = 60_000;
+const dayMs = 86_400_000;
 
 /** Up to `maxMonths`, a number of minutes is useless for the tier and likely means months. */
 const tiers = [
+  { option: 'snapshot-keep-all', maxMonths: 0 },
   { option: 'snapshot-keep-hourly', maxMonths: 12 },
   { option: 'snapshot-keep-daily', maxMonths: 1200 },
 ] as const;
@@ -22,17 +24,19 @@ export function checkRetention(
 ): OptionValues {
   const safe = { ...values };
   for (const { option, maxMonths } of tiers) {
-    const [text, amount] = /^([\d.]+) *m$/.exec(texts.get(option) ?? '') ?? [];
-    const months = Number(amount);
-    if (!(months > 0 && months <= maxMonths)) continue;
-    safe[option] = Math.min(Math.ceil(months * longestMonthMs), maxAgeMs);
+    const text = texts.get(option) ?? '';
+    // An invalid value is already reported.
+    const months = age.parse(text) === undefined ? 0 : monthsIn(text, maxMonths);
+    if (months === 0) continue;
+    const restMs = values[option] - months * minuteMs;
+    safe[option] = Math.min(Math.ceil(restMs + months * 31 * dayMs), maxAgeMs);
     tolerated.push({
       option,
       problem:
-        `${optionLabel(option, origins)} is ${text}, which means ${amount} minutes and is ` +
-        `inconsistent with keeping ${option.slice('snapshot-keep-'.length)} snapshots. For ` +
-        `${amount} months, write ${Math.ceil(months * 30)}d. For none, write 0.`,
-      effect: `Until then, they are kept for ${formatExactDuration(safe[option])}.`,
+        `${optionLabel(option, origins)} is ${text}, but "${months}m" means ${months} minutes, ` +
+        `which is inconsistent with this retention period. For ${months} months, write the ` +
+        `period as ${Math.ceil(restMs / dayMs + months * 30)}d. For none, write 0.`,
+      effect: `Until then, these snapshots are kept for ${formatExactDuration(safe[option])}.`,
     });
   }
   const [daily, hourly, all] = [
@@ -53,4 +57,13 @@ export function checkRetention(
     });
   }
   return safe;
+}
+
+/** Returns the number before an `m` that likely means months, as in restic's `1y6m`, or else 0. */
+function monthsIn(text: string, maxMonths: number): number {
+  const [, before = '', amount = 0, after = ''] =
+    /^(.*?)([\d.]+) *m(?![a-z])(.*)$/.exec(text) ?? [];
+  const isCalendar = /\d *y[a-z]* *$/i.test(before) || /\d *[dwy]/i.test(after);
+  const isAlone = before + after === '' && Number(amount) <= maxMonths;
+  return isCalendar || isAlone ? Number(amount) : 0;
 }

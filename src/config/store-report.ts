@@ -1,7 +1,7 @@
 import { pathToFileURL } from 'node:url';
 import { parseStoreUrl, type StoreLocation } from '../backup/store/store-url.ts';
+import { withoutUser } from '../errors/redact-text.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from './node-config.ts';
-import { withoutUser } from './redact.ts';
 import type { Environment } from './variables.ts';
 
 /** How a running node reaches its backup store, for commands to do the same. No secrets (S20). */

@@ -156,3 +156,21 @@ function pair(paths: Paths, role: 'server' | 'peer' | 'client'): KeyPairFiles | 
   const keyFile = paths.get(`${role}-key`);
   return certFile !== undefined && keyFile !== undefined ? { certFile, keyFile } : undefined;
 }
+
+export function reportUnreadableKeys(
+  values: OptionValues,
+  origins: Origins,
+  options: { readonly environment: HostEnvironment; readonly findings: MutableFindings },
+): void {
+  const names = [
+    'snapshot-encryption-key-file',
+    'snapshot-decryption-key-file',
+    'gossip-key-file',
+  ] as const;
+  for (const option of names) {
+    for (const configured of [values[option] ?? []].flat()) {
+      const path = resolve(options.environment.cwd, configured);
+      reportUnreadable(optionLabel(option, origins), path, options);
+    }
+  }
+}

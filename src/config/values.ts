@@ -1,12 +1,8 @@
-import { truncateText } from '../errors/sanitize.ts';
+import { quoteRejected } from '../errors/redact-text.ts';
 import { mustBe } from './kinds.ts';
 import type { OptionName, OptionValues } from './options.ts';
 import { optionNames, optionOf } from './options.ts';
 import type { MutableFindings, RawOption } from './raw-values.ts';
-import { withoutUser } from './redact.ts';
-
-/** The maximum number of characters of a value to quote in a problem. */
-const maxShownLength = 200;
 
 /** Where each value came from, for messages about combinations of options. */
 export type Origins = ReadonlyMap<OptionName, string>;
@@ -46,9 +42,7 @@ export function readValues(
     const read = kind.parse(text) ?? kind.parse(text.trim());
     values[name] = read ?? values[name];
     if (read !== undefined) continue;
-    const shown = secret
-      ? '(value hidden)'
-      : JSON.stringify(truncateText(withoutUser(text), maxShownLength));
+    const shown = secret ? '(value hidden)' : quoteRejected(text);
     findings.problems.push(`${origin} ${shown} ${mustBe(kind, text)}`);
   }
   return { values: values as OptionValues, origins, texts };

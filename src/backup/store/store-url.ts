@@ -1,5 +1,6 @@
 import { normalize } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { withoutUser } from '../../errors/redact-text.ts';
 import { truncateText } from '../../errors/sanitize.ts';
 
 /** A directory, or the original e2d's single snapshot file. */
@@ -73,7 +74,8 @@ export function parseStoreUrl(text: string): StoreLocation {
   const parts = /^([a-z0-9]+):\/\/([^/?#]*)([^?#]*)(.*)$/s.exec(text);
   const [, scheme = '', host = '', path = '', rest = ''] = parts ?? [];
   const urlError: UrlErrorFactory = (problem, remedy) => invalidUrlError(text, problem, remedy);
-  if (host.includes('@'))
+  // A password may contain a slash, as AWS secret keys often do.
+  if (host.includes('@') || (scheme !== 'file' && host.includes(':') && text.includes('@')))
     throw urlError('contains a user name', 'Pass credentials in environment variables or files.');
   if (rest !== '') throw urlError('contains a query or a fragment', 'Write ? as %3F and # as %23.');
   const decoded = decode(path, urlError);
@@ -157,7 +159,7 @@ function decode(text: string, urlError: UrlErrorFactory): string {
 }
 
 function invalidUrlError(url: string, problem: string, remedy?: string): E2dError {
-  const shown = url.replace(/[?#].*$/s, '').replace(/^([^/]*\/\/)?[^/]*@/, '$1');
+  const shown = withoutUser(url).replace(/\*\*\*@|[?#].*$/gs, '');
   return new E2dError(
     `The backup store URL ${JSON.stringify(truncateText(shown, 200))} ${problem}.`,
     {

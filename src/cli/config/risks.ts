@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { BlockList, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
@@ -17,9 +18,14 @@ function backupRisk({ snapshots, observes, dataDir }: NodeConfig): string | null
   }
   const location = locationOf(snapshots.url);
   if (location?.kind === 'file') {
-    return `${resolve(location.path)}/`.startsWith(`${dataDir}/`)
-      ? 'The backup store is inside the data directory. Put it on another disk.'
-      : null;
+    const path = resolve(location.path);
+    if (`${path}/`.startsWith(`${dataDir}/`)) {
+      return 'The backup store is inside the data directory. Put it on another disk.';
+    }
+    return existsSync(path)
+      ? null
+      : `The backup directory ${path} was not found. Until it exists, a new node waits and no ` +
+          'backups are taken. Mount its disk, or create it if this backup store is new.';
   }
   return location === null || snapshots.encryptionKeyFile !== null
     ? null

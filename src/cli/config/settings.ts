@@ -3,7 +3,8 @@ import { formatDuration } from '../../config/durations.ts';
 import type { LoadedOptions } from '../../config/load-options.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { type OptionName, type OptionValues, optionNames, optionOf } from '../../config/options.ts';
-import { shownMethod, withoutUser, withoutValue } from '../../config/redact.ts';
+import { shownMethod, withoutValue } from '../../config/redact.ts';
+import { withoutUser } from '../../errors/redact-text.ts';
 
 type Value = string | number | boolean | readonly string[] | null;
 

@@ -9,6 +9,7 @@ import { missingAddress } from '../../config/missing-address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { MutableFindings } from '../../config/raw-values.ts';
 import { flagValueRedactor } from '../../config/redact.ts';
+import { readRemoteFiles } from '../../control/remote-files.ts';
 import { E2dError, textOf, textWithRemedy } from '../../errors/e2d-error.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
@@ -17,6 +18,7 @@ import { withClusterSettings } from '../../etcd/flags/cluster-settings.ts';
 import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
 import { EtcdSelector } from '../../member/etcd-selector.ts';
 import { GossipKeys } from '../../peers/gossip-keys.ts';
+import { readTlsFile } from '../../pki/read-tls-file.ts';
 import { parseFlags } from '../../rolling-restart/preflight/try-flags.ts';
 import { checkMigrationStep } from '../../tls-migration/check-migration-step.ts';
 
@@ -32,6 +34,8 @@ export async function checkStart(config: NodeConfig, context: CheckContext): Pro
   for (const check of [
     checkAddresses,
     checkCertificates,
+    checkAdminApiFiles,
+    checkStoreCa,
     checkGossipKeys,
     checkBackupKeys,
     ...ofEtcd,
@@ -64,6 +68,18 @@ async function checkCertificates(
     if (isRenewed) findings.warnings.push(`${sentence} e2d renews it at start with --ca-key.`);
     else findings.problems.push(`${sentence} ${remedy}`);
   }
+}
+
+async function checkAdminApiFiles({ remoteControl, tls }: NodeConfig): Promise<void> {
+  // The other files are those of etcd, which are already checked.
+  if (remoteControl === null || remoteControl.caCertFile === tls?.caCertFile) return;
+  await readRemoteFiles(remoteControl);
+}
+
+/** A start does not wait for this file (S19), but every backup fails without it. */
+async function checkStoreCa({ snapshots }: NodeConfig): Promise<void> {
+  const path = snapshots?.store.s3.caCertFile;
+  if (path !== undefined && /^(s3|https):/.test(snapshots?.url ?? '')) await readTlsFile(path);
 }
 
 async function checkGossipKeys(config: NodeConfig, { findings }: CheckContext): Promise<void> {

@@ -128,10 +128,34 @@ test('shows the source of each setting, but no secret', async () => {
 });
 
 test.each([
+  ['snapshot-backup-url: s3://AKIA:hunter2/hunter2@bucket/p', /contains a user name/],
+  ['s3-endpoint: https://ann:hunter2#hunter2@s3.example', /must be a URL/],
+  ['s3-endpoint: ftp://s3.example:21/?user=a@b&t=hunter2', /must be a URL/],
+  ['s3-endpoint: ann:hunter2@mirror.example', /"\*\*\*@mirror.example" must be a URL/],
+  ['peer-discovery: ["exec:find hunter2", "dsn:a"]', /dsn:a" must be/],
+  ['azure-account: AccountName=a;AccountKey=hunter2', /storage account name/],
+  ['aws-secret-key=hunter2: x', /is not an option/],
+  ['ca-key: |\n  -----BEGIN PRIVATE KEY-----\n  hunter2', /the key itself/],
+  ['ca-key: -----BEGIN PRIVATE KEY----- hunter2', /the key itself/],
+  [`gossip-key-file: ${'hunter2'.padEnd(43, 'A')}=`, /the key itself/],
+  [`snapshot-decryption-key-file: ${'hunter2'.padEnd(43, 'A')}=`, /the key itself/],
+])('the error about %j shows no secret', async (yaml, error) => {
+  const { errors, out } = await check(yaml);
+  expect(errors).toContainEqual(expect.stringMatching(error));
+  expect(out).not.toContain('hunter2');
+});
+
+test('reports a missing CA file of the backup store', async () => {
+  const { errors } = await check(lines('snapshot-backup-url: s3://bucket/p', 's3-ca-cert: /none'));
+  expect(errors).toEqual([expect.stringContaining('/none')]);
+});
+
+test.each([
   ['', /No options are set in the config file/],
   ['name: a', /No backups are taken/],
   ['snapshot-backup-url: s3://bucket/p', /Backups are not encrypted/],
   ['snapshot-backup-url: file://DATA/b', /inside the data directory/],
+  ['snapshot-backup-url: file://DATA-backups', /data-backups was not found/],
   ['host: 203.0.113.5', /Gossip is not encrypted on the public address 203.0.113.5/],
 ])('%j is only a warning', async (yaml, warning) => {
   const { exit, warnings } = await check(yaml.replace('DATA', dataDir));
@@ -155,6 +179,10 @@ test('checks certificates, and accepts an expired one that a start would renew',
   expect((await check(yamlWith('n', ['127.0.0.1']))).errors).toEqual([]);
   expect((await check(yamlWith('n', ['10.0.0.9']))).errors).toEqual([
     expect.stringMatching(/n\.crt.*127\.0\.0\.1/),
+  ]);
+  const adminApi = ['--control-addr', ':7981', '--control-ca-cert', write('admins.crt', 'none')];
+  expect((await check(yamlWith('n', ['127.0.0.1']), ...adminApi)).errors).toEqual([
+    expect.stringMatching(/admins\.crt.*no certificate/),
   ]);
   const period = { from: new Date(Date.now() - 7_200_000), to: new Date(Date.now() - 3_600_000) };
   const expired = yamlWith('n', ['127.0.0.1'], period);

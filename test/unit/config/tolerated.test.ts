@@ -33,17 +33,28 @@ describe('a mistake that a released version accepted', () => {
     [`${three}http://10.0.0.6:2380`, /etcd's peer port/, { requiredSize: 3 }],
     [`${three}10.0.0.6\nclient-addr: 127.0.0.1`, /loopback address/, { requiredSize: 3 }],
     ['etcd-cache-dir: ~/c', /does not expand/, { etcd: { cacheDir: '/srv/~/c' } }],
+    ['etcd-cache-dir: $HOME/c', /does not expand/, { etcd: { cacheDir: '/srv/$HOME/c' } }],
     ['etcd-cache-dir: null', /a path named "null"/, { etcd: { cacheDir: '/srv/null' } }],
     ['etcd-cache-dir: “c”', /typographic quotes/, { etcd: { cacheDir: '/srv/“c”' } }],
     [
       `${store}snapshot-keep-daily: 6m`,
-      /:2 is 6m, which means 6 minutes/,
+      /:2 is 6m, but "6m" means 6 minutes/,
       { snapshots: { retention: { dailyMs: 186 * dayMs } } },
     ],
     [
       `${store}snapshot-keep-all: 1m\nsnapshot-keep-hourly: 2m`,
-      /For 2 months, write 60d/,
+      /For 2 months, write the period as 60d/,
       { snapshots: { retention: { hourlyMs: 62 * dayMs } } },
+    ],
+    [
+      `${store}snapshot-keep-daily: 1y6m`,
+      /For 6 months, write the period as 545d/,
+      { snapshots: { retention: { dailyMs: (365 + 186) * dayMs } } },
+    ],
+    [
+      `${store}snapshot-keep-all: 1m15d`,
+      /write the period as 45d/,
+      { snapshots: { retention: { allMs: 46 * dayMs } } },
     ],
     [
       `${store}snapshot-keep-daily: 3d`,
@@ -58,6 +69,15 @@ describe('a mistake that a released version accepted', () => {
       expect(config.warnings[0]).toMatch(message);
       expect(config.warnings[0]).toContain('Until then');
     }
+  });
+
+  test.each([
+    ['data-dir: ~/d', '/srv/~/d'],
+    ['data-dir:', '/srv/data'],
+  ])('%j says where the data is, so that the correction keeps it', async (yaml, dataDir) => {
+    const { warnings } = await load(worldOf(yaml, identityIn(dataDir)));
+    expect(warnings[0]).toContain(`files are in ${dataDir}. To keep them`);
+    expect(await refusal(worldOf(yaml))).not.toContain('To keep them');
   });
 
   test('does not make a command prune months of snapshots', async () => {
@@ -78,6 +98,7 @@ describe('a mistake that a released version accepted', () => {
     [`${store}snapshot-keep-daily: 0`, {}],
     [`${store}snapshot-keep-hourly: 2y`, {}],
     [`${store}snapshot-keep-hourly: 30m`, {}],
+    [`${store}snapshot-keep-all: 6m\nsnapshot-keep-hourly: 1day 5m`, {}],
     ['ca-key: ""\nzone:\netcd-extra-args:\nname: a', {}],
     ['snapshot-backup-url:\nname: a', { 'snapshot-backup-url': 's3://bucket/p' }],
   ])('is not seen in %j with %j', async (yaml, flags) => {
@@ -105,6 +126,7 @@ describe('a file with CR line endings, which released versions read as one comme
     ['state-dir: /s', /names \/s, which lacks this member's identity/],
     ['name: new', /renames the member old/],
     ['nmae: old', /the file is invalid \(nmae in/],
+    ['gossip-key-file: /none', /is unusable \(gossip-key-file in/],
     [tls.join('\n'), /turns on TLS/],
   ])('stays ignored if the data was created without %j', async (yaml, reason) => {
     const world = worldOf(withCr(yaml), { ...old, ...readableTlsFiles });
@@ -120,6 +142,12 @@ describe('a file with CR line endings, which released versions read as one comme
       environment(world),
     );
     expect(values['data-dir']).toBe('data');
+  });
+
+  test('waits for its key, and does not fall back to unencrypted backups', async () => {
+    const flags = { 'snapshot-backup-url': 's3://bucket/p' };
+    const world = worldOf(withCr('snapshot-encryption-key-file: /late'), old, flags);
+    await expect(load(world)).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
   });
 
   test('is refused, not ignored, after a typo on a member that uses its TLS options', async () => {

@@ -186,7 +186,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   'snapshot-keep-hourly': [['7', /a duration from 0 to 100y, such as .* 7d or 1y/]],
   'snapshot-keep-daily': [
     ['101y', /a duration from 0 to 100y/],
-    ['6m', /means 6 minutes.* For 6 months, write 180d/],
+    ['6m', /means 6 minutes.* For 6 months, write the period as 180d/],
     ['3d', /inconsistent with --snapshot-keep-hourly \(7 d\)/],
   ],
   'snapshot-keep-count': [
