@@ -25,7 +25,7 @@ export const adoptCommands: readonly Command[] = [
       ...pick('TLS', 'gossip-key-file'),
       ...pick('etcd', 'etcd-bin-dir', 'etcd-cache-dir', 'etcd-version'),
       ...store,
-      ...pick('Backup keys', 'snapshot-encryption', 'snapshot-encryption-key-file'),
+      ...pick('Backup', 'snapshot-encryption', 'snapshot-encryption-key-file'),
     },
     examples: [
       { does: 'Show the detected etcd and the plan', line: 'e2d adopt --dry-run' },
