@@ -2,11 +2,13 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 import type { HostEnvironment } from './host-environment.ts';
-import { schemesOf } from './listeners.ts';
+import { decideListeners, schemesOf } from './listeners.ts';
 import { hasNodeData } from './node-data.ts';
 import { type Paths, resolvePaths } from './paths.ts';
 import { createFindings } from './raw-values.ts';
 import { checkRules } from './rules.ts';
+import { withScheduleInterval } from './schedule.ts';
+import { decideSnapshots } from './snapshot-config.ts';
 import { decideTls, reportUnreadableKeys } from './tls-files.ts';
 import type { Reading } from './values.ts';
 
@@ -21,15 +23,16 @@ export interface Readings {
  * Chooses how to read a file that released versions misread. It is read in full, unless a node
  * created its data under the misreading and would now abandon that data or refuse to start.
  */
-export function chooseReading(
+export async function chooseReading(
   { path, current, former }: Readings,
   environment: HostEnvironment,
-): Reading {
-  if (problemOf(former, environment) !== undefined) return current;
+): Promise<Reading> {
+  if ((await problemOf(former, environment)) !== undefined) return current;
   const paths = resolvePaths(former.values, environment);
   if (!hasNodeData(paths, environment) || contradictsIdentity(former, environment)) return current;
   const conflict =
-    conflictOf(current, paths, environment) ?? missingFileOf({ current, former }, environment);
+    (await conflictOf(current, paths, environment)) ??
+    missingFileOf({ current, former }, environment);
   if (conflict === null) return current;
   const problem =
     `Earlier versions of e2d ignored settings in ${path} because of its CR line endings, ` +
@@ -41,12 +44,12 @@ export function chooseReading(
 }
 
 /** Returns why the node that has its data in `used` cannot run with this reading, or null. */
-function conflictOf(reading: Reading, used: Paths, environment: HostEnvironment) {
+async function conflictOf(reading: Reading, used: Paths, environment: HostEnvironment) {
   const paths = resolvePaths(reading.values, environment);
   if (paths.dataDir !== used.dataDir) {
     return hasNodeData(paths, environment) ? null : `names ${paths.dataDir}, which has no data`;
   }
-  const problem = problemOf(reading, environment);
+  const problem = await problemOf(reading, environment);
   if (problem !== undefined) return `is invalid (${problem.replace(/\.$/, '')})`;
   const { name, peerUrl } = identityOf(reading, environment) ?? {};
   if (name === undefined && paths.stateDir !== used.stateDir) {
@@ -73,10 +76,15 @@ function missingFileOf({ current, former }: Omit<Readings, 'path'>, environment:
   return before === undefined && now !== undefined ? `is unusable (${now})` : null;
 }
 
-function problemOf({ values, origins, findings: own }: Reading, environment: HostEnvironment) {
+async function problemOf(
+  { values, origins, findings: own }: Reading,
+  environment: HostEnvironment,
+) {
   const findings = createFindings(own);
   checkRules(values, origins, findings);
-  decideTls(values, origins, { environment, findings });
+  const { tls } = decideTls(values, origins, { environment, findings });
+  await withScheduleInterval(decideSnapshots(values, environment), origins, findings);
+  await decideListeners({ values, origins, tls, environment }, findings);
   return findings.problems[0];
 }
 

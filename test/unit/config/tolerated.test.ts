@@ -126,6 +126,8 @@ describe('a file with CR line endings, which released versions read as one comme
     ['state-dir: /s', /names \/s, which lacks this member's identity/],
     ['name: new', /renames the member old/],
     ['nmae: old', /the file is invalid \(nmae in/],
+    ['client-addr: ":2380"', /is invalid \(client-addr in .* both use/],
+    ['snapshot-schedule: 99 * * * *', /is invalid \(snapshot-schedule in/],
     ['gossip-key-file: /none', /is unusable \(gossip-key-file in/],
     [tls.join('\n'), /turns on TLS/],
   ])('stays ignored if the data was created without %j', async (yaml, reason) => {
