@@ -7,7 +7,7 @@ import { EtcdFault } from '../../etcd/client/etcd-error.ts';
 import { BackupReader } from '../snapshots/backup-reader.ts';
 import { latin1Of } from '../snapshots/key-selection.ts';
 import { isManaged, kindOf, type SearchContext } from './changes-after.ts';
-import type { Selector } from './selector.ts';
+import { isReserved, type Selector } from './selector.ts';
 
 const watchTimeoutMs = 5_000;
 const pollMs = 500;
@@ -69,7 +69,7 @@ async function lastDeletionIn(
     for await (const { events, isPartial } of await etcd.watch({ from: first, signal: bound })) {
       for (const { revision, event } of events) {
         const key = latin1Of(event.key);
-        if (!selector.matches(key) || isManaged(key, selector)) continue;
+        if (!selector.matches(key) || isReserved(key) || isManaged(key, selector)) continue;
         if (['delete', 'mark'].includes(await kindOf(event))) found = revision;
       }
       if (!isPartial && (events.at(-1)?.revision ?? 0) >= last) return found;

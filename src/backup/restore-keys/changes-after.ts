@@ -10,7 +10,7 @@ import { changesSince } from '../snapshots/changes-since.ts';
 import { latin1Of } from '../snapshots/key-selection.ts';
 import type { ReadContext } from '../snapshots/keys-at.ts';
 import type { KeyChange } from './deletion.ts';
-import type { Selector } from './selector.ts';
+import { isReserved, type Selector } from './selector.ts';
 
 export type SearchContext = ReadContext & { readonly seeker: RestoreRequester };
 
@@ -29,13 +29,15 @@ export interface Span {
   readonly history: History;
   readonly snapshot: E2dEntry;
   readonly until: number | undefined;
+  /** Tells whether a key has a lease in the snapshot. The change log does not record that. */
+  readonly hadLease: (key: string) => Promise<boolean>;
 }
 
 const maxKeptBytes = 128 * 1024 * 1024;
 
 /** Routine changes are those of keys with a lease, and of objects that controllers manage. */
 export async function readChangesAfter(
-  { history, snapshot, until }: Span,
+  { history, snapshot, until, hadLease }: Span,
   selector: Selector,
   context: SearchContext,
   countsRoutine: boolean,
@@ -45,7 +47,7 @@ export async function readChangesAfter(
   let revisions: StoredRevision[] | undefined = [];
   let gap: Gap | undefined;
   let keptBytes = 0;
-  const leased = new Set<string>();
+  const hasLease = new Map<string, boolean>();
   const since = { kind: 'revision', revision: snapshot.record.revision } as const;
   const filter = { selection: selector.selection, until };
   for await (const step of changesSince(since, history, context, filter)) {
@@ -58,10 +60,9 @@ export async function readChangesAfter(
     for (const event of events) {
       const key = latin1Of(event.key);
       keptBytes += key.length + (event.kind === 'put' ? event.value.length : 0);
-      if (!selector.matches(key)) continue;
-      if (event.kind === 'put' && event.leaseId !== undefined) leased.add(key);
-      else if (event.kind === 'put') leased.delete(key);
-      const isRoutine = leased.has(key) || isManaged(key, selector);
+      if (!selector.matches(key) || isReserved(key)) continue;
+      if (event.kind === 'put') hasLease.set(key, event.leaseId !== undefined);
+      const isRoutine = isManaged(key, selector) || (hasLease.get(key) ?? (await hadLease(key)));
       if (isRoutine && !countsRoutine) hasIgnoredDeletion ||= event.kind === 'delete';
       else changes.push({ key, revision, seenMs: seen.toMs, kind: await kindOf(event) });
     }

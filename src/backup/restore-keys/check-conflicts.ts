@@ -56,7 +56,7 @@ export async function checkConflicts(
     check,
   );
   for (const object of objects()) {
-    if (object.resource === resources.claims) await checkClaim(object.planned, check);
+    if (object.resource === resources.claims) await checkClaim(object, check);
     else if (object.resource === resources.volumes) object.planned.warnings.push(volumeWarning);
     else await checkDefinition(object, check);
   }
@@ -99,6 +99,12 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   const namespace = resource === 'namespaces' ? name : object.namespace;
   if (namespace === null) return;
   const key = namespaceKey(namespace, check.root);
+  if (key === planned.key && planned.stored.object === undefined && planned.stored.version > 1) {
+    planned.warnings.push(
+      'It is encrypted, so e2d cannot see whether it is marked for deletion. If it is, Kubernetes ' +
+        'deletes everything in it again. Then pass an earlier --at.',
+    );
+  }
   // Overwriting the namespace does not stop a deletion that its controller has begun.
   if (isMarkedForDeletion(await check.liveValue(key))) {
     const message = `Kubernetes is still deleting the namespace ${namespace}. Wait until it is gone.`;
@@ -151,7 +157,8 @@ function addressesOf(service: ObjectSummary | undefined): readonly string[] {
 const volumeWarning =
   "The backup does not have the volume's contents. Check that they still exist.";
 
-async function checkClaim(planned: PlannedKey, check: Check): Promise<void> {
+async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
+  const { planned } = claim;
   const { object } = planned.stored;
   const name = object?.spec?.volumeName;
   if (object === undefined) {
@@ -161,7 +168,9 @@ async function checkClaim(planned: PlannedKey, check: Check): Promise<void> {
   const volume = await futureValue(`${check.root}/${resources.volumes}/${name}`, check);
   const { spec, status } = volume?.object ?? {};
   const { uid, namespace, name: claimName } = spec?.claimRef ?? {};
-  if (uid && uid !== object?.metadata.uid) {
+  // A reference without a UID reserves the volume for a claim by name.
+  const isReserved = claimName && (namespace !== claim.namespace || claimName !== claim.name);
+  if (uid ? uid !== object?.metadata.uid : isReserved) {
     const message = `Its volume ${name} now belongs to another claim, ${namespace}/${claimName}.`;
     refuseUnlessForced(planned, { reason: 'volume-in-use', message }, check);
     return;

@@ -13,6 +13,10 @@ export interface KeyChange {
   readonly kind: 'delete' | 'mark' | 'update' | 'write';
 }
 
+export function isDeleting({ kind }: Pick<KeyChange, 'kind'>): boolean {
+  return kind === 'delete' || kind === 'mark';
+}
+
 /**
  * One deletion, which can span many revisions. It starts with its last change, and grows as it is
  * given earlier changes.
@@ -21,7 +25,7 @@ export class Deletion {
   /** The first change that is known to belong to it. */
   start: KeyChange;
   /** The latest deletion before `start` that does not belong to it, if one was seen. */
-  previous: KeyChange | undefined;
+  previous: Deletion | undefined;
   readonly keys = new Set<string>();
   /** The keys whose earlier versions may also be marked for deletion. */
   readonly openKeys = new Set<string>();
@@ -39,18 +43,9 @@ export class Deletion {
   }
 
   addEarlier(change: KeyChange): void {
-    const { key, kind } = change;
-    if (kind === 'update' || kind === 'write') {
-      // An earlier start would miss this write, and restore an older value or none.
-      if (kind === 'write' && this.keys.has(key)) this.#acceptsMoreKeys = false;
-      this.openKeys.delete(key);
-    } else if (
-      (kind === 'mark' && this.openKeys.has(key)) ||
-      change.revision === this.start.revision ||
-      this.couldStartAt(change.seenMs)
-    ) {
-      this.#include(change);
-    } else this.previous ??= change;
+    if (this.#extend(change)) this.previous = undefined;
+    else if (this.previous !== undefined) this.previous.#extend(change);
+    else if (isDeleting(change)) this.previous = new Deletion(change, null);
   }
 
   /** Tells whether the deletion of another key at this time would be part of this one. */
@@ -64,9 +59,25 @@ export class Deletion {
     return this.isOfNamespace ? namespace : [...namespace, ...this.keys];
   }
 
+  /** Returns true if the change belongs to this deletion, which then starts with it. */
+  #extend(change: KeyChange): boolean {
+    const { key, kind } = change;
+    if (!isDeleting(change)) {
+      // An earlier start would miss this write, and restore an older value or none.
+      if (kind === 'write' && this.keys.has(key)) this.#acceptsMoreKeys = false;
+      this.openKeys.delete(key);
+      return false;
+    }
+    const belongs =
+      (kind === 'mark' && this.openKeys.has(key)) ||
+      change.revision === this.start.revision ||
+      this.couldStartAt(change.seenMs);
+    if (belongs) this.#include(change);
+    return belongs;
+  }
+
   #include(change: KeyChange): void {
     this.start = change;
-    this.previous = undefined;
     if (change.key === this.#namespaceKey) {
       this.isOfNamespace = true;
       this.#acceptsMoreKeys = false;

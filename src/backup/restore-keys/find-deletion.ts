@@ -2,18 +2,18 @@ import type { StoredRevision } from '../../../machines/backup/change-log-segment
 import type { History } from '../../../machines/backup/histories.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
-import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { type E2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
 import { namespaceKey } from '../../kubernetes/storage-key.ts';
-import { runWithPlan } from '../snapshots/follow-plan.ts';
+import { type Query, runWithPlan } from '../snapshots/follow-plan.ts';
 import {
   type ChangesAfter,
   readChangesAfter,
   type SearchContext,
   type Span,
 } from './changes-after.ts';
-import { Deletion } from './deletion.ts';
+import { Deletion, isDeleting } from './deletion.ts';
 import { printableKey, type Selector } from './selector.ts';
 import { readStoredValues, type StoredValues } from './stored-values.ts';
 
@@ -33,13 +33,19 @@ export async function readBeforeDeletion(
   for (const countsRoutine of [false, true]) {
     let hasRoutine = false;
     for (const history of context.lived) {
-      const found = await searchHistory(history, selector, context, countsRoutine);
+      const found = await searchHistory(history, selector, context, { countsRoutine });
       if (typeof found === 'object') return found;
       hasRoutine ||= found;
     }
     if (!hasRoutine) break;
   }
   return null;
+}
+
+interface SearchMode {
+  readonly countsRoutine: boolean;
+  /** Reads leases from snapshots. That costs downloads, so it is off until a lease matters. */
+  readonly readsLeases?: boolean;
 }
 
 /**
@@ -50,7 +56,7 @@ async function searchHistory(
   history: History,
   selector: Selector,
   context: SearchContext,
-  countsRoutine: boolean,
+  { countsRoutine, readsLeases }: SearchMode,
 ): Promise<BeforeDeletion | boolean> {
   const { namespace, root } = selector;
   const ownKey = namespace === null ? null : namespaceKey(namespace, root);
@@ -59,13 +65,13 @@ async function searchHistory(
   let markedRevision = Infinity;
   for (const [index, snapshot] of history.snapshots.entries()) {
     const until = history.snapshots[index - 1]?.record.revision;
-    const span = { snapshot, until, history };
+    const hadLease = readsLeases ? leasesIn(snapshot, selector, context) : async () => false;
+    const span = { snapshot, until, history, hadLease };
     const after = await readChangesAfter(span, selector, context, countsRoutine);
     hasRoutine ||= after.hasIgnoredDeletion;
     for (const change of after.changes.toReversed()) {
       if (deletion !== undefined) deletion.addEarlier(change);
-      else if (change.kind === 'delete' || change.kind === 'mark')
-        deletion = new Deletion(change, ownKey);
+      else if (isDeleting(change)) deletion = new Deletion(change, ownKey);
     }
     const { gap } = after;
     const isOldest = index === history.snapshots.length - 1;
@@ -76,7 +82,11 @@ async function searchHistory(
     const isLast = isOldest || gap !== undefined;
     const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
     if (deletion === undefined || (needsOlder && !isLast)) continue;
-    const found = await readBefore(deletion, { snapshot, until, after }, selector, context);
+    const found = await readBefore(deletion, { ...span, after }, selector, context);
+    const isLeased = found.values.get(deletion.start.key)?.leaseId !== undefined;
+    if (isLeased && !countsRoutine && !readsLeases) {
+      return searchHistory(history, selector, context, { countsRoutine, readsLeases: true });
+    }
     const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
     if (marked === undefined) return requireReadable(found);
     markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
@@ -90,20 +100,36 @@ async function searchHistory(
   return hasRoutine;
 }
 
+/** Returns a function that tells whether a key has a lease. It reads the snapshot only once. */
+function leasesIn(snapshot: E2dEntry, selector: Selector, context: SearchContext) {
+  let stored: StoredValues | undefined;
+  return async (key: string) => {
+    const query = queryAt(snapshot.record.revision, snapshot, context);
+    stored ??= await runWithPlan(context.backup, query, (plan) =>
+      readStoredValues(plan, selector, context),
+    );
+    return stored.values.get(key)?.leaseId !== undefined;
+  };
+}
+
 /** S26: the restore planner decides whether the revision can be read. */
+function queryAt(revision: number, { id }: E2dEntry, { seeker }: SearchContext): Query {
+  return {
+    request: { kind: 'revision', revision, from: id },
+    seeker,
+    isReadOnly: true,
+    optionFor: (point) => `--at ${point.revision}`,
+  };
+}
+
 function readBefore(
   deletion: Deletion,
-  { snapshot, until = Infinity, after }: Omit<Span, 'history'> & { readonly after: ChangesAfter },
+  { snapshot, until = Infinity, after }: Span & { readonly after: ChangesAfter },
   selector: Selector,
   context: SearchContext,
 ): Promise<BeforeDeletion> {
   const revision = deletion.start.revision - 1;
-  const query = {
-    request: { kind: 'revision', revision, from: snapshot.id } as const,
-    seeker: context.seeker,
-    isReadOnly: true,
-    optionFor: (point: { readonly revision: number }) => `--at ${point.revision}`,
-  };
+  const query = queryAt(revision, snapshot, context);
   const alreadyRead = ({ entry }: RestorePlan): readonly StoredRevision[] | undefined =>
     entry.id === snapshot.id && revision <= until
       ? after.revisions?.filter((change) => change.revision <= revision)

@@ -1,11 +1,11 @@
 import type { RawKeys } from '../../etcd/client/raw-keys.ts';
-import { volatilePrefix } from '../../etcd/membership/keys.ts';
 import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 import { checkConflicts } from './check-conflicts.ts';
 import type { PlannedKey, RestoreOptions, Verdict } from './key-plan.ts';
 import { groupByOwner } from './owners.ts';
 import { isRecreated } from './recreated.ts';
+import { isReserved } from './selector.ts';
 import type { StoredValue } from './stored-values.ts';
 
 export type LiveKeys = Pick<RawKeys, 'read' | 'scan' | 'hasLease'>;
@@ -20,7 +20,6 @@ export async function planKeys(
   options: RestoreOptions,
   signal: AbortSignal,
 ): Promise<readonly (readonly PlannedKey[])[]> {
-  const isReserved = (key: string) => key.startsWith(volatilePrefix);
   const liveValues = await cluster.read([...values.keys()].filter((key) => !isReserved(key)));
   const recreated = new Set([...values.keys()].filter((key) => isRecreated(key, values, options)));
   const leaseIds = [...values].flatMap(([key, { leaseId }]) =>

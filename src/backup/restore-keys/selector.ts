@@ -1,4 +1,5 @@
 import { sanitize } from '../../errors/sanitize.ts';
+import { volatilePrefix } from '../../etcd/membership/keys.ts';
 import { isInNamespace } from '../../kubernetes/storage-key.ts';
 import { type KeySelection, latin1Of, matcherOf } from '../snapshots/key-selection.ts';
 
@@ -35,6 +36,11 @@ export function selectorOf({
     matches: (key) =>
       isExplicit(key) || (namespace !== null && isInNamespace(key, namespace, root)),
   };
+}
+
+/** S5: e2d's own keys hold locks and requests, which must never come back from a backup. */
+export function isReserved(key: string): boolean {
+  return key.startsWith(volatilePrefix);
 }
 
 /** Converts a key in latin1 to text for a message. */

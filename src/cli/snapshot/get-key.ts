@@ -5,6 +5,7 @@ import type { History } from '../../../machines/backup/histories.ts';
 import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import { isReserved } from '../../backup/restore-keys/selector.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import type { KeySelection } from '../../backup/snapshots/key-selection.ts';
@@ -15,7 +16,7 @@ import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { isOn, ownFlag, usageError } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
@@ -29,6 +30,12 @@ export async function run(invocation: Invocation): Promise<number> {
   const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
   const output = ownFlag('output', invocation) as string | undefined;
   const yaml = readYamlFlags(invocation, 'put');
+  if (isOn('put', invocation) && isReserved(name)) {
+    throw usageError(
+      `--put cannot write ${sanitize(name)}: e2d never restores its own keys.`,
+      invocation,
+    );
+  }
   return withBackupHistory(invocation, async (session) => {
     const at = given === undefined ? null : toPointInTime(given);
     const key = Buffer.from(name);

@@ -47,7 +47,12 @@ export async function readKeySource(
   printWarnings(found.plan.warnings, invocation);
   requireRestorable(found, selector);
   const latest = history.lived[0]?.snapshots ?? [];
-  return { ...found, isOfLatestHistory: latest.some(({ id }) => id === found.plan.entry.id) };
+  const isOfLatestHistory = latest.some(({ id }) => id === found.plan.entry.id);
+  if (at === undefined && !isOfLatestHistory) {
+    const warning = 'This deletion is from before the cluster was restored or rolled back.';
+    printWarnings([warning], invocation);
+  }
+  return { ...found, isOfLatestHistory };
 }
 
 /** Warns if the backup is of another cluster. Without `--at`, it waits for recent deletions. */
@@ -59,8 +64,9 @@ function compareWithCluster(
   return withOwnEtcd(invocation, history, async (etcd) => {
     const record = await readClusterRecord(etcd, { signal: history.signal }).catch(ignoreAuthError);
     const [running, stored] = [record?.lineage, history.lived[0]?.lineage];
-    if (running === undefined || stored === undefined) return history;
-    if (running !== stored) {
+    if (stored === undefined) return history;
+    // The record may have been deleted with the other keys, or this user may not read it.
+    if (running !== undefined && running !== stored) {
       const warning = `The backup is of lineage ${stored}, but the cluster is lineage ${running}.`;
       printWarnings([warning], invocation);
       return history;

@@ -1,4 +1,3 @@
-import { shellQuote } from '../../../machines/shell-quote.ts';
 import { readBeforeDeletion } from '../../backup/restore-keys/find-deletion.ts';
 import { planKeys } from '../../backup/restore-keys/plan-keys.ts';
 import { selectorOf } from '../../backup/restore-keys/selector.ts';
@@ -7,6 +6,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
 import type { Invocation } from '../command.ts';
+import { commandLineWith } from '../output/command-line.ts';
 import { ownFlag } from '../own-flags.ts';
 import type { BackupHistory } from './backup-history.ts';
 import { withRawKeys } from './live-keys.ts';
@@ -53,7 +53,7 @@ export async function valueToPut(name: string, last: Buffer, context: Context): 
     if (['encryption-key-unknown', 'namespace-terminating'].includes(verdict.reason)) {
       throw new E2dError(`Cannot restore ${sanitize(name)}. ${sanitize(verdict.message)}`, {
         code: 'E2D_KEYS_INCOMPLETE',
-        remedy: `To write it anyway, run "e2d snapshot restore-keys ${shellQuote(name)} --force".`,
+        remedy: `To write it anyway, run: ${forcedCommand(invocation)}`,
       });
     }
     if (verdict.reason !== 'terminating') printWarnings([verdict.message], invocation);
@@ -63,4 +63,14 @@ export async function valueToPut(name: string, last: Buffer, context: Context): 
     invocation.terminal.err(`The last version of the object is marked for deletion. ${note}\n`);
   }
   return Buffer.from(stored.value);
+}
+
+/** Keeps the flags, because `restore-keys` could write another version without `--at`. */
+function forcedCommand({ command, flags, args }: Invocation): string {
+  const given = flags.given.filter(({ option }) => !['put', 'output'].includes(option));
+  return commandLineWith('--force', {
+    command: { ...command, words: ['snapshot', 'restore-keys'] },
+    flags: { ...flags, given },
+    args,
+  });
 }

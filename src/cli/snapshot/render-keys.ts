@@ -57,15 +57,19 @@ function renderSource({ revision, plan: { entry }, deletion }: KeySource): strin
   const lineage = entry.kind === 'e2d' ? ` of lineage ${entry.record.lineage}` : '';
   const point = `revision ${revision}${lineage}`;
   if (deletion === undefined) return line('restore point', point);
-  const { start, previous } = deletion;
+  const { start } = deletion;
+  const earlier = deletion.previous?.start;
   const describe = ({ seenMs, revision, key }: KeyChange) =>
     `${new Date(seenMs).toISOString()} (revision ${revision}, ${printableKey(key)})`;
   return [
     line('restore point', `${point}, just before the most recent deletion`),
     line('deletion began', describe(start)),
-    previous === undefined
+    earlier === undefined
       ? ''
-      : line('deleted earlier', `${describe(previous)}; to include it, pass an earlier --at`),
+      : line(
+          'deleted earlier',
+          `${describe(earlier)}; to also undo that deletion, pass --at ${earlier.revision - 1}`,
+        ),
   ].join('');
 }
 

@@ -60,7 +60,7 @@ async function plan(stored: Objects, live: Objects = {}, overrides: Partial<Rest
   cluster.set(live);
   const values = new Map<string, StoredValue>();
   for (const [key, value] of encode({ ...stored, 'namespaces/shop': {} })) {
-    values.set(key, { value, modRevision: 1, version: 1, ...(await inspectValue(value)) });
+    values.set(key, { value, modRevision: 1, version: 2, ...(await inspectValue(value)) });
   }
   const selector = selectorOf({ namespace: 'shop' });
   const options = { selector, overwrite: false, includeExpired: false, force: false, ...overrides };
@@ -148,6 +148,12 @@ describe('a conflict is refused unless forced', () => {
       },
     ],
     [
+      'volume-in-use',
+      'another claim, shop/b',
+      { 'persistentvolumeclaims/shop/a': { spec: { volumeName: 'v' } } },
+      { 'persistentvolumes/v': { spec: { claimRef: { namespace: 'shop', name: 'b' } } } },
+    ],
+    [
       'owner-missing',
       'was replaced',
       { 'replicasets/shop/a': ownedBy('deployments/shop/a'), 'deployments/shop/a': {} },
@@ -193,6 +199,12 @@ test.each<[string, Objects]>([
   const key = 'persistentvolumeclaims/shop/a';
   const { find } = await plan({ [key]: { spec: { volumeName: 'v' } } }, live);
   expect(find(key)?.warnings).toEqual([expect.stringContaining(text)]);
+});
+
+test('an encrypted namespace gets a warning that it may be marked for deletion', async () => {
+  const value = 'k8s:enc:aescbc:v1:key:data';
+  const { find } = await plan({ 'namespaces/other': value }, { 'namespaces/default': value });
+  expect(find('namespaces/other')?.warnings).toEqual([expect.stringContaining('marked for')]);
 });
 
 test('a custom resource gets a warning if its definition is gone', async () => {

@@ -1,9 +1,6 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
-import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
@@ -12,39 +9,12 @@ import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { storedValue } from '../../../support/kubernetes/stored-values.ts';
 import { savedForms } from '../../../support/saved-text.ts';
-import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
-import { putOf, storeRevisions } from '../../backup/chain/samples.ts';
+import { putOf } from '../../backup/chain/samples.ts';
+import { del, type StoredHistory, second, storeOf, taken } from './stored-history.ts';
 
 const { signal } = new AbortController();
 const jump = 1_000_000_000;
-const second = (count: number) => NOW_MS + count * 1_000;
 const at = (count: number) => new Date(second(count)).toISOString();
-const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });
-
-/** A snapshot and the changes after it, keyed by the second in which each was seen. */
-type StoredHistory = readonly [SnapshotRecord, Readonly<Record<number, StoredEvent>>];
-
-async function storeOf(...histories: readonly StoredHistory[]): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'e2d-past-'));
-  const { objects } = openFileStore(directory);
-  for (const [record, changes] of histories) {
-    for (const [key, content] of Object.entries(objectsOf(record))) {
-      await mkdir(dirname(join(directory, key)), { recursive: true });
-      await writeFile(join(directory, key), content);
-    }
-    const revisions = Object.entries(changes).map(([count, event], index) => {
-      const seen = { fromMs: second(Number(count)), toMs: second(Number(count)) };
-      return { revision: record.revision + 1 + index, seen, leases: [], events: [event] };
-    });
-    const { id: snapshotId, lineage, revision } = record;
-    const from = { snapshotId, lineage, revision };
-    if (revisions.length > 0) await storeRevisions(objects, revisions, { from, key: null });
-  }
-  return directory;
-}
-
-const taken = (count: number, lineage: string, revision: number, overrides = {}) =>
-  buildRecord({ takenAtMs: second(count), lineage, revision, ...overrides });
 
 const first = taken(0, 'oak', 10);
 const beforeRollback = taken(20, 'oak', 13);

@@ -1,0 +1,36 @@
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
+import { storeRevisions } from '../../backup/chain/samples.ts';
+
+export const second = (count: number) => NOW_MS + count * 1_000;
+export const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });
+
+/** A snapshot and the changes after it, keyed by the second in which each was seen. */
+export type StoredHistory = readonly [SnapshotRecord, Readonly<Record<number, StoredEvent>>];
+
+export async function storeOf(...histories: readonly StoredHistory[]): Promise<string> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-past-'));
+  const { objects } = openFileStore(directory);
+  for (const [record, changes] of histories) {
+    for (const [key, content] of Object.entries(objectsOf(record))) {
+      await mkdir(dirname(join(directory, key)), { recursive: true });
+      await writeFile(join(directory, key), content);
+    }
+    const revisions = Object.entries(changes).map(([count, event], index) => {
+      const seen = { fromMs: second(Number(count)), toMs: second(Number(count)) };
+      return { revision: record.revision + 1 + index, seen, leases: [], events: [event] };
+    });
+    const { id: snapshotId, lineage, revision } = record;
+    const from = { snapshotId, lineage, revision };
+    if (revisions.length > 0) await storeRevisions(objects, revisions, { from, key: null });
+  }
+  return directory;
+}
+
+export const taken = (count: number, lineage: string, revision: number, overrides = {}) =>
+  buildRecord({ takenAtMs: second(count), lineage, revision, ...overrides });
