@@ -167,7 +167,7 @@ export function backupLagWarning(health: BackupHealthReport): string | null {
     restorableRevision === null
       ? 'nothing is known to be restorable'
       : `writes after revision ${restorableRevision} cannot be restored`;
-  return `the backup is ${formatWholeSeconds(behindMs)} behind (unhealthy after ${formatWholeSeconds(limitMs)}): ${lost} from the backup store`;
+  return `the backup is ${formatWholeSeconds(behindMs)} behind (the limit is ${formatWholeSeconds(limitMs)}): ${lost} from the backup store`;
 }
 
 /** Explains why continuous backup is enabled but not running. Returns null if it is running. */

@@ -52,7 +52,7 @@ function describeHealth(health: BackupHealthReport): string {
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const verdict = isUnhealthy ? 'UNHEALTHY, ' : '';
-  const limit = `unhealthy after ${formatAge(limitMs)}`;
+  const limit = `the limit is ${formatAge(limitMs)}`;
   return `${verdict}${formatAge(behindMs)} behind (${reach}, ${limit}${checked})`;
 }
 

@@ -402,7 +402,7 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     ? { safe: true, reason: `${healthy} of ${voters} voters are healthy` }
     : {
         safe: false,
-        reason: `${healthy} of ${voters} voters are healthy, and quorum needs all of them`,
+        reason: `${healthy} of ${voters} voters are healthy, so quorum needs each of those`,
       };
 }
 

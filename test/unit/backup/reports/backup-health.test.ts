@@ -89,7 +89,7 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect(at(130, 905)).toBe(120);
   expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
   expect(describeBackup({ snapshots: shown() })).toBe(
-    'UNHEALTHY, 2m behind (restorable up to revision 900, unhealthy after 40s)',
+    'UNHEALTHY, 2m behind (restorable up to revision 900, the limit is 40s)',
   );
   const messageOf = (restorableRevision: number | null, checkedAgoMs: number) => {
     const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];

@@ -183,7 +183,7 @@ test('reports the lag of the change log, and warns while changes are not uploade
   run.fails('storeChanges', 'E2D_STORE_UNREACHABLE');
   expect(snapshotWarnings(report())).toEqual([
     'continuous backup cannot upload changes (rule S19): storeChanges failed',
-    'the backup is 42s behind (unhealthy after 40s): writes after revision 900 cannot be restored from the backup store',
+    'the backup is 42s behind (the limit is 40s): writes after revision 900 cannot be restored from the backup store',
   ]);
   backupHealth.behindMs = 0;
   run.elapse('changesRetry').done('storeChanges', { snapshotId: 's-900', revision: 905, atMs: 1 });

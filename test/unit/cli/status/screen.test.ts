@@ -62,7 +62,10 @@ const oneDown: StatusReport = {
   membersAgeMs: 12_000,
   peers: withN3({ liveness: 'failed' }),
   next: 'wait for n3 to return. If it is still down in 1m, a new node can replace it (rule S11)',
-  safeToStopOne: { safe: false, reason: '2 of 3 voters are healthy, and quorum needs all of them' },
+  safeToStopOne: {
+    safe: false,
+    reason: '2 of 3 voters are healthy, so quorum needs each of those',
+  },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };
 
