@@ -154,8 +154,7 @@ export function askAboutEtcdWithoutGossip(
   const { unheard, identity } = facts;
   if (identity.requiredSize === 1 || unheard.length === 0) return null;
   if (unheard === 'unasked') {
-    const reason =
-      `${situation}. Checking for a running etcd ` + 'at addresses that do not answer gossip';
+    const reason = `${situation}. Checking for a running etcd at addresses that do not answer gossip`;
     return { kind: 'wait', rule: 'S7', reason, facts: cite(facts) };
   }
   return {
