@@ -232,7 +232,7 @@ export const snapshotCommands: readonly Command[] = [
   },
   {
     words: ['snapshot', 'restore-keys'],
-    summary: 'write deleted keys or a Kubernetes namespace back into the running cluster',
+    summary: 'write deleted keys or a Kubernetes namespace back into the cluster',
     flags: {
       ...selectorFlags,
       at: option(pointInTime, {

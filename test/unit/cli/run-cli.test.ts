@@ -33,8 +33,9 @@ describe('help', () => {
   test('of a family lists its commands', async () => {
     const { out } = await e2d('help', 'snapshot');
     const family = commands.filter(({ words }) => words[0] === 'snapshot');
+    const width = Math.max(...family.map(({ words }) => words.join(' ').length));
     for (const { words, summary } of family)
-      expect(out).toContain(`  ${words.join(' ').padEnd(20)}  ${summary}`);
+      expect(out).toContain(`  ${words.join(' ').padEnd(width)}  ${summary}`);
     expect(out).not.toContain('playground');
   });
 

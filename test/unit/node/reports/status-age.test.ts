@@ -34,7 +34,7 @@ test('S24: members that died with the quorum are not shown as healthy any more',
     ['c', 'unhealthy'],
   ]);
   expect(membersAgeMs).toBe(2_000);
-  expect(waitingFor?.sentence).toContain('1 of 3 voters reachable');
+  expect(waitingFor?.sentence).toContain('It needs 2 of 3 voters, but only a is reachable');
 });
 
 test('S24: a member that has lost quorum is not shown as healthy from an earlier response', () => {
