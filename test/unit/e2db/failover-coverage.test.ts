@@ -18,7 +18,7 @@ const offline = [
 ].flatMap((line) => line.split(' '));
 
 /** A method of the class that the public `Sequence` interface does not have. */
-const internal = ['Sequence.pass'];
+const internal = ['Sequence.advancePast'];
 
 test('the failover test covers every public call of e2db', () => {
   const methods = Object.entries(classes).flatMap(([name, { prototype }]) =>
