@@ -74,15 +74,20 @@ export async function pruneStore(
   const oldest = earliestRestorePoint(plan, entries, chained);
   if (dryRun)
     return { plan, removed: toRemove.map(removalOf), failed: [], locked: [], problems, ...oldest };
-  if (plan.refusal === null) {
-    const orphans = [...chained].filter((id) => !names.includes(id));
-    for (const id of [...plan.unchained, ...orphans]) {
-      await removeChangeLog(objects, changeLogs.get(id) ?? [], { signal });
-    }
-  }
   const removed: Removal[] = [];
   const failed: Removal[] = [];
   const locked: Removal[] = [];
+  if (plan.refusal === null) {
+    const orphans = [...chained].filter((id) => !names.includes(id));
+    for (const id of [...plan.unchained, ...orphans]) {
+      await removeChangeLog(objects, changeLogs.get(id) ?? [], { signal }).catch((error) => {
+        if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_LOCKED') throw error;
+        locked.push({ id, reason: textOf(error) });
+      });
+    }
+  }
+  // A change log is younger than its snapshot, so it is locked for longer. It needs the snapshot.
+  const unlocked = toRemove.filter(({ id }) => !locked.some((one) => one.id === id));
   let unreachable = false;
   const remove = async ({ id, reason }: Removal, workerSignal: AbortSignal): Promise<void> => {
     if (unreachable) return;
@@ -96,7 +101,7 @@ export async function pruneStore(
       target.push({ id, reason: textOf(error) });
     }
   };
-  const oldestFirst = toRemove.map(removalOf).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const oldestFirst = unlocked.map(removalOf).sort((a, b) => (a.id < b.id ? -1 : 1));
   catalogue.invalidateListing();
   await inParallel(oldestFirst, remove, { atMost: REMOVAL_CONCURRENCY, signal });
   return { plan, removed, failed, locked, problems, ...oldest };

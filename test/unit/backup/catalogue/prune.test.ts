@@ -272,6 +272,21 @@ test('a snapshot under an object lock is kept and is not a failure', async () =>
   expect(store.keys).toEqual(keysOf(newest, oldest));
 });
 
+test('merged objects are pruned with their change log, and a locked one only delays that', async () => {
+  const oldestOfAll = buildRecord({ takenAtMs: NOW_MS - 4 * HOUR_MS, revision: 5 });
+  const store = storeWith(newest, oldest, oldestOfAll);
+  const log = `e2d.chain/oak/${oldest.id}/000000000011`;
+  for (const rest of ['000000000012', 'merged-1-000000000022']) store.put(`${log}-${rest}`, 'x');
+  store.put(`e2d.chain/oak/${newest.id}/1`, 'x');
+  store.fail('remove', 'E2D_STORE_LOCKED', { prefix: `${log}-merged` });
+  const { removed, locked } = await prune(store);
+  expect([removed, locked]).toMatchObject([[{ id: oldestOfAll.id }], [{ id: oldest.id }]]);
+  expect(store.keys).toEqual(expect.arrayContaining(keysOf(oldest)));
+  store.heal();
+  await prune(store);
+  expect(store.keys).toEqual([...keysOf(newest), `e2d.chain/oak/${newest.id}/1`].sort());
+});
+
 test('a partly removed snapshot is no longer listed, and the removal can be retried', async () => {
   const store = storeWith(newest, oldest);
   store.fail('remove', 'E2D_STORE_FAILED', { prefix: dataKey(oldest.id), times: 1 });
