@@ -88,7 +88,10 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
 
 /** Parses a line after the header. Returns null if it is not in e2d's format. */
 export function parseLine(line: Uint8Array): SegmentLine | null {
-  const content = jsonOf(line);
+  const text = textOf(line);
+  const common = parseCommonLine(text);
+  if (common !== null) return common;
+  const content = jsonOrNull(text);
   if (typeof content !== 'object' || content === null) return null;
   const [kind = ''] = Object.keys(content);
   const parsed = Object.hasOwn(lineSchemas, kind) ? lineSchemas[kind]?.safeParse(content) : null;
@@ -97,12 +100,38 @@ export function parseLine(line: Uint8Array): SegmentLine | null {
 
 /** Parses the first line. Returns null if it is not a header. */
 export function parseHeader(line: Uint8Array): SegmentHeader | null {
-  const parsed = headerSchema.safeParse(jsonOf(line));
+  const parsed = headerSchema.safeParse(jsonOrNull(textOf(line)));
   return parsed.success ? parsed.data : null;
 }
 
-function jsonOf(line: Uint8Array): unknown {
-  return jsonOrNull(Buffer.from(line).toString('latin1'));
+function textOf(line: Uint8Array): string {
+  return Buffer.from(line.buffer, line.byteOffset, line.length).toString('latin1');
+}
+
+const PUT =
+  /^\{"put":"([\w+/=]*)","value":"([\w+/=]*)","create":([1-9]\d{0,14}),"version":([1-9]\d{0,14})(?:,"lease":"(-?\d+)")?\}$/;
+const REVISION = /^\{"revision":([1-9]\d{0,14}),"seenMs":([1-9]\d{0,14})\}$/;
+
+/**
+ * Parses puts and revisions exactly as e2d writes them, several times faster than the schemas.
+ * Returns null for all other lines.
+ */
+function parseCommonLine(text: string): SegmentLine | null {
+  const seen = REVISION.exec(text);
+  if (seen !== null) {
+    const toMs = Number(seen[2]);
+    return { kind: 'revision', revision: Number(seen[1]), seen: { fromMs: toMs, toMs } };
+  }
+  const [, key, value = '', create, version, leaseId] = PUT.exec(text) ?? [];
+  if (key === undefined) return null;
+  const event = {
+    kind: 'put',
+    key: Buffer.from(key, 'base64'),
+    value: Buffer.from(value, 'base64'),
+    createRevision: Number(create),
+    version: Number(version),
+  } as const;
+  return { kind: 'event', event: leaseId === undefined ? event : { ...event, leaseId } };
 }
 
 /** Serializes an event, without a newline. The format must not change: the running hash uses it. */

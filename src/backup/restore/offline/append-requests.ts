@@ -14,20 +14,31 @@ import {
 /** The size of the write buffer. */
 const blockBytes = 1024 * 1024;
 
+/** Where a WAL ends, and what `truncateWal` has to keep of it. */
+export interface WrittenWal {
+  /** The index of the last entry. */
+  readonly index: number;
+  readonly term: number;
+  readonly vote: bigint;
+  /** The WAL before the requests were appended, which is short. */
+  readonly head: Buffer;
+}
+
 /**
  * Appends requests as committed entries to the WAL of a newly restored member that has not started
- * yet. etcd applies them on startup. Returns the index of the last entry. The caller must have
- * checked `canWriteWal`.
+ * yet. etcd applies them on startup. The caller must have checked `canWriteWal`.
  */
 export async function appendRequests(
   directory: string,
   requests: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-): Promise<number> {
+): Promise<WrittenWal> {
   const [name, ...more] = await walNamesIn(directory);
   if (name === undefined || more.length > 0)
     throw new Error('the WAL is not that of a newly restored member');
   const path = join(directory, name);
-  const { offset, crc, vote, ...end } = walEndOf(await readWritten(path));
+  const written = await readWritten(path);
+  const { offset, crc, vote, ...end } = walEndOf(written);
+  const head = Buffer.from(written.subarray(0, offset));
   const term = Math.max(1, end.term);
   const file = await open(path, 'r+');
   try {
@@ -39,7 +50,7 @@ export async function appendRequests(
     }
     await log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
     await log.flush();
-    return index;
+    return { index, term, vote, head };
   } finally {
     await file.close();
   }
@@ -47,14 +58,15 @@ export async function appendRequests(
 
 /**
  * Truncates the WAL up to an entry that the database has already applied, so that etcd does not
- * read the earlier entries.
+ * read the earlier entries. Parsing them here would take seconds and hundreds of megabytes.
  */
-export async function truncateWal(member: string, index: number): Promise<void> {
+export async function truncateWal(
+  member: string,
+  { index, term, vote, head }: WrittenWal,
+): Promise<void> {
   const [directory, snapshots] = [join(member, 'wal'), join(member, 'snap')];
   const [name = ''] = await walNamesIn(directory);
-  const written = await readWritten(join(directory, name));
-  const { term, vote } = walEndOf(written);
-  const records = [...recordsIn(written)];
+  const records = [...recordsIn(head)];
   const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
   const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
   const [oldSnapshot = ''] = (await readdir(snapshots)).filter((file) => file.endsWith('.snap'));

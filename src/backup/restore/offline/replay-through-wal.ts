@@ -56,13 +56,14 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
   for (; ; initialRequests = []) {
     await requireSpaceForBatch(database, replay);
     const from = feed.revision;
-    const index = await appendRequests(
+    const wal = await appendRequests(
       join(dataDir, 'member', 'wal'),
       batchRequests(initialRequests, replay),
     );
-    if (feed.revision > from) await applyWal({ from, index, dataDir }, replay);
+    if (feed.revision > from) await applyWal({ from, index: wal.index, dataDir }, replay);
     if (feed.isDone || feed.hasPutBack) break;
-    await truncateWal(join(dataDir, 'member'), (await readDatabaseEnd(database)).index);
+    const { index } = await readDatabaseEnd(database);
+    await truncateWal(join(dataDir, 'member'), { ...wal, index });
   }
   await rename(database, file);
 }
