@@ -1,4 +1,5 @@
 import type { RuleId } from '../../machines/rules.ts';
+import { compactionGuards } from './compaction-guards.ts';
 import { corpusGuards } from './corpus-guards.ts';
 import { etcdGuards } from './etcd-guards.ts';
 import { gateGuards } from './gate-guards.ts';
@@ -25,6 +26,7 @@ export const guards: readonly Guard[] = [
   ...orderGuards,
   ...restartGuards,
   ...restoreGuards,
+  ...compactionGuards,
   ...membershipGuards,
   ...memoryGuards,
   ...nodeGuards,

@@ -15,19 +15,37 @@ export const laterE2d: readonly string[] = [
 /** The first release. */
 const firstReleaseCommit = 'e8a18a6e0faab0cb9f719b058e8304f3bf50ae4b';
 
+/** The first release with continuous backup. */
+export const secondReleaseCommit = '3c31f5e0';
+
 /** Checks whether the git history includes the first release. */
 export function hasFirstReleaseCommit(): boolean {
-  return spawnSync('git', ['cat-file', '-e', firstReleaseCommit], { cwd: project }).status === 0;
+  return hasCommit(firstReleaseCommit);
 }
 
-/** Builds the first release in a directory, with the current packages. */
-export function buildFirstRelease(directory: string): readonly string[] {
-  const archive = execFileSync('git', ['archive', firstReleaseCommit], {
+export function hasCommit(commit: string): boolean {
+  return spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0;
+}
+
+/** Unpacks a commit in a directory, with the current packages. */
+function unpackCommit(commit: string, directory: string, paths: readonly string[] = []): void {
+  const archive = execFileSync('git', ['archive', commit, ...paths], {
     cwd: project,
     maxBuffer: 2 ** 30,
   });
   execFileSync('tar', ['-x', '-C', directory], { input: archive });
   symlinkSync(join(project, 'node_modules'), join(directory, 'node_modules'));
+}
+
+/** Returns the command that runs the second release from its sources, which saves a build. */
+export function unpackSecondRelease(directory: string): readonly string[] {
+  unpackCommit(secondReleaseCommit, directory, ['src', 'machines', 'package.json']);
+  return [join(project, 'node_modules/.bin/tsx'), join(directory, 'src/cli/main.ts')];
+}
+
+/** Builds the first release in a directory, with the current packages. */
+export function buildFirstRelease(directory: string): readonly string[] {
+  unpackCommit(firstReleaseCommit, directory);
   // Skip type checking, because that version imports packages that are no longer installed.
   spawnSync(join(project, 'node_modules/.bin/tsc'), ['--project', directory, '--noCheck']);
   return [process.execPath, join(directory, 'dist/src/cli/main.js')];

@@ -16,13 +16,14 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
+import { type MergedObject, parseMergedName } from './merged-names.ts';
 import { type ChangeLogBase, RunningHash } from './running-hash.ts';
 
 /** The directory for all change logs of a lineage, with a trailing slash. */
 export const lineageDirectory = (lineage: string): string =>
   `${changeLogDirectory}/${encodeURIComponent(lineage)}/`;
 
-const changeLogDirectoryOf = ({
+export const changeLogDirectoryOf = ({
   lineage,
   snapshotId,
 }: Pick<ChangeLogBase, 'lineage' | 'snapshotId'>): string =>
@@ -41,6 +42,7 @@ export interface StoredChangeLog extends ChangeLog {
   readonly key: SnapshotKey | null;
   /** The size of all stored segments, including redundant ones. */
   readonly storedBytes: number;
+  readonly merged: readonly MergedObject[];
 }
 
 /**
@@ -80,13 +82,17 @@ export function buildChangeLog(
   const directory = changeLogDirectoryOf(start);
   const listed: Segment[] = [];
   const coverage: CoverageRecord[] = [];
+  const merged: MergedObject[] = [];
   for (const { key: path, sizeBytes } of found) {
-    const name = parseSegmentName(path.slice(directory.length));
-    const record = name === null ? parseCoverageRecordName(path.slice(directory.length)) : null;
+    const file = path.slice(directory.length);
+    const name = parseSegmentName(file);
+    const record = name === null ? parseCoverageRecordName(file) : null;
+    const mergedName = name === null ? parseMergedName(file) : null;
     if (name !== null) listed.push({ ...name, key: path, storedBytes: sizeBytes });
     if (record !== null) coverage.push(record);
+    if (mergedName !== null) merged.push({ ...mergedName, key: path, storedBytes: sizeBytes });
   }
   const storedBytes = listed.reduce((sum, segment) => sum + segment.storedBytes, 0);
   const { point } = RunningHash.from(start, key);
-  return { ...joinChain(point, listed), start, key, storedBytes, listed, coverage };
+  return { ...joinChain(point, listed), start, key, storedBytes, listed, coverage, merged };
 }

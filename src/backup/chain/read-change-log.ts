@@ -1,24 +1,27 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/change-log-segments.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
-import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import { corruptError } from '../formats/format-errors.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from './change-log-errors.ts';
 import type { StoredChangeLog } from './change-log-layout.ts';
-import { readSegment, readSegmentHeader } from './read-segment.ts';
+import { fetchOriginals } from './fetch-segments.ts';
+import type { KeyFilter } from './key-index.ts';
+import { hashBefore, readSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
-
-/** Up to `prefetchCount` segments are prefetched. Larger segments than this are read on demand. */
-const maxPrefetchBytes = 8 * 1024 * 1024;
-const prefetchCount = 8;
 
 export interface ReadChangeLogOptions extends Bounds {
   /** The last revision to read. Defaults to the last restorable one. */
   readonly to?: number;
   /** The segment to start at, if earlier ones are not needed. Defaults to the first. */
   readonly from?: Segment | undefined;
-  /** Updated while reading. After each revision, it covers all events up to that revision. */
+  /**
+   * Updated while reading. When the last revision is yielded, it covers all events up to that
+   * revision. Do not use it with `filter`.
+   */
   readonly hash?: RunningHash;
+  /** Skips segments that an index rules out. Other changes are still yielded, too. */
+  readonly filter?: KeyFilter | undefined;
 }
 
 /**
@@ -30,85 +33,58 @@ export interface ReadChangeLogOptions extends Bounds {
 export async function* readChangeLog(
   objects: ObjectStore,
   chain: StoredChangeLog,
-  { signal, from, to = chain.end.revision, ...options }: ReadChangeLogOptions,
+  { signal, from, to = chain.end.revision, filter, ...options }: ReadChangeLogOptions,
 ): AsyncGenerator<StoredRevision> {
   const { start, key } = chain;
   const keys = key === null ? [] : [key];
   const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
-  let safe = from === undefined ? start.revision : from.first - 1;
+  // S1: if another node stored the same revisions, the two copies must match.
+  const agrees = (hash: RunningHash) =>
+    !marks.has(hash.revision) || marks.get(hash.revision) === hash.point.mark;
   let { hash = from === undefined ? RunningHash.from(start, key) : null } = options;
-  const damagedError = (what: string, cause?: unknown) =>
-    new DamagedSegmentError({ safe, last: chain.last, what }, { cause });
-  const wanted = chain.segments.filter(({ first }) => first > safe && first <= to);
-  for await (const { segment, stored } of prefetchSegments(objects, wanted, { signal })) {
-    // S1: if another node stored the same revisions, the two copies must match.
+  const after = from === undefined ? start.revision : from.first - 1;
+  const inRange = chain.segments.filter(({ first }) => first > after && first <= to);
+  const merged = await mergedReaderOf(objects, chain, { signal });
+  const wanted = merged && filter ? await merged.select(inRange, filter, to) : inRange;
+  for await (const fetched of merged?.fetch(wanted) ??
+    fetchOriginals(objects, wanted, { signal })) {
+    const { segment, open } = fetched;
+    const safe = segment.first - 1;
+    if (hash?.revision !== safe) hash = null;
+    // A copy moves the hash to the segment's end at once, so it cannot serve a part of a segment.
+    const copy = segment.last <= to ? await merged?.verify(fetched, hash, agrees) : null;
+    if (copy) {
+      signal.throwIfAborted();
+      hash = hash?.moveTo(copy.hash) ?? copy.hash;
+      for (const revision of copy.revisions) yield revision;
+      continue;
+    }
+    const damagedError = (what: string, cause?: unknown) =>
+      new DamagedSegmentError({ safe, last: chain.last, what }, { cause });
+    let stored = await open();
     try {
-      hash ??= new RunningHash(await pointBefore(segment, { objects, keys, signal }));
+      if (hash === null) {
+        hash = new RunningHash(await hashBefore(segment, stored, keys));
+        stored = await open();
+      }
       for await (const revision of readSegment(stored, { start, hash, keys })) {
-        const { point } = hash;
-        if ((marks.get(point.revision) ?? point.mark) !== point.mark) {
-          throw damagedError(`revision ${point.revision} is stored twice with different content`);
+        if (!agrees(hash)) {
+          throw damagedError(`revision ${hash.revision} is stored twice with different content`);
         }
         if (revision.revision <= to) yield revision;
       }
+      if (!hash.isAtEndOf(segment)) throw corruptError('it contains different revisions');
     } catch (error) {
       signal.throwIfAborted();
       if (error instanceof BrokenChangeLogError || isEnvironmentError(error)) throw error;
       throw damagedError(`${segment.key} cannot be used (${textOf(error)})`, error);
     }
-    safe = segment.last;
   }
 }
 
-/**
- * Returns the running hash before a segment, according to its header. Reading the segment verifies
- * the value, because only the correct hash leads to the mark in the segment's name.
- */
-export async function pointBefore(
-  { key, first }: Segment,
-  {
-    objects,
-    keys,
-    signal,
-  }: Bounds & { readonly objects: ObjectStore; readonly keys: readonly SnapshotKey[] },
-): Promise<{ readonly revision: number; readonly digest: string }> {
-  const { before } = await readSegmentHeader(await objects.read(key, { signal }), keys);
-  return { revision: first - 1, digest: before };
-}
-
-interface FetchedSegment {
-  readonly segment: Segment;
-  readonly stored: AsyncIterable<Uint8Array>;
-}
-
-async function* prefetchSegments(
-  objects: ObjectStore,
-  segments: readonly Segment[],
-  bounds: Bounds,
-): AsyncGenerator<FetchedSegment> {
-  const prefetched = new Map<Segment, Promise<readonly Uint8Array[]>>();
-  for (const [index, segment] of segments.entries()) {
-    for (const next of segments.slice(index, index + prefetchCount)) {
-      if (next.storedBytes > maxPrefetchBytes || prefetched.has(next)) continue;
-      const bytes = readAllChunks(objects, next, bounds);
-      // Avoids an unhandled rejection. The promise is awaited later, in order.
-      bytes.catch(() => undefined);
-      prefetched.set(next, bytes);
-    }
-    const bytes = prefetched.get(segment);
-    prefetched.delete(segment);
-    const stored =
-      bytes === undefined ? await objects.read(segment.key, bounds) : toAsyncIterable(await bytes);
-    yield { segment, stored };
-  }
-}
-
-async function readAllChunks(objects: ObjectStore, { key }: Segment, bounds: Bounds) {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of await objects.read(key, bounds)) chunks.push(chunk);
-  return chunks;
-}
-
-async function* toAsyncIterable(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
-  yield* chunks;
+/** A node needs this code only to restore, so it is loaded on demand. */
+async function mergedReaderOf(objects: ObjectStore, log: StoredChangeLog, bounds: Bounds) {
+  if (log.merged.length === 0) return null;
+  const { MergedReader } = await import('./merged-reader.ts');
+  return new MergedReader(objects, log, bounds);
 }

@@ -1,5 +1,6 @@
 import type {
   LiveHash,
+  SegmentName,
   StoredEvent,
   StoredLease,
   StoredRevision,
@@ -75,16 +76,18 @@ export async function* readSegment(
 }
 
 /**
- * Reads a segment's header and closes the stream. The header is not authenticated, and MUST NOT be
- * trusted. Throws the same errors as `readSegment`.
+ * Returns the running hash before a segment, according to its header, and closes the stream. Only
+ * reading the segment verifies the value: no other hash leads to the mark in the segment's name.
+ * Throws the same errors as `readSegment`.
  */
-export async function readSegmentHeader(
+export async function hashBefore(
+  { first }: Pick<SegmentName, 'first'>,
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
-): Promise<SegmentHeader> {
+): Promise<{ readonly revision: number; readonly digest: string }> {
   for await (const line of linesOf(stored, keys)) {
     const header = parseHeader(line);
-    if (header !== null) return header;
+    if (header !== null) return { revision: first - 1, digest: header.before };
     break;
   }
   throw missingHeaderError();

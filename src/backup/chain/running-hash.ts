@@ -1,5 +1,5 @@
 import { createHash, createHmac, type Hash } from 'node:crypto';
-import type { ChainPoint } from '../../../machines/backup/change-log-segments.ts';
+import type { ChainPoint, SegmentName } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
 const markDigits = 16;
@@ -48,6 +48,16 @@ export class RunningHash {
 
   get point(): ChainPoint {
     return { revision: this.#revision, mark: this.digest.slice(0, markDigits) };
+  }
+
+  isAtEndOf({ last, after }: SegmentName): boolean {
+    return this.#revision === last && this.point.mark === after;
+  }
+
+  /** Takes over the state of a hash that has read further. */
+  moveTo(other: RunningHash): this {
+    [this.#revision, this.#digest, this.#pending] = [other.#revision, other.#digest, null];
+    return this;
   }
 
   /** Adds an event line, which belongs to the current revision or the next one. */

@@ -7,7 +7,7 @@ import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
 import { segmentKey } from './change-log-layout.ts';
-import { readSegment, readSegmentHeader } from './read-segment.ts';
+import { hashBefore, readSegment } from './read-segment.ts';
 import { type ChangeLogBase, RunningHash } from './running-hash.ts';
 import type { ClosedSegment } from './segment-writer.ts';
 
@@ -52,14 +52,12 @@ async function confirmStored(
   const objectKey = segmentKey(start, name);
   const keys = key === null ? [] : [key];
   try {
-    const { before } = await readSegmentHeader(await objects.read(objectKey, bounds), keys);
-    const hash = new RunningHash({ revision: name.first - 1, digest: before });
+    const before = await hashBefore(name, await objects.read(objectKey, bounds), keys);
+    const hash = new RunningHash(before);
     const stored = await objects.read(objectKey, bounds);
     for await (const _ of readSegment(stored, { start, hash, keys }))
       bounds.signal.throwIfAborted();
-    const { revision, mark } = hash.point;
-    if (revision !== name.last || mark !== name.after)
-      throw corruptError('it contains different revisions');
+    if (!hash.isAtEndOf(name)) throw corruptError('it contains different revisions');
   } catch (error) {
     if (!(error instanceof E2dError) || !error.code.startsWith('E2D_SNAPSHOT_')) throw error;
     throw new E2dError(

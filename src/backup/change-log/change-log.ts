@@ -71,6 +71,11 @@ export class ChangeLog {
     return this.#running !== null && !this.#stopController.signal.aborted;
   }
 
+  /** Aborts at `stop`. */
+  get stopSignal(): AbortSignal {
+    return this.#stopController.signal;
+  }
+
   /** Resolves once the last segment is in the spool. */
   async stop(): Promise<void> {
     this.#stopController.abort();

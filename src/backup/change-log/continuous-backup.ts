@@ -4,7 +4,10 @@ import type { ChangesReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { WrittenSegment } from '../chain/store-segment.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
+import type { ObjectStore } from '../store/object-store.ts';
+import { BackgroundCompaction } from './background-compaction.ts';
 import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
 import { ChangeSpool } from './change-spool.ts';
 import { EarlyChangeLog } from './early-change-log.ts';
@@ -24,6 +27,8 @@ interface ContinuousBackupDeps {
   /** Opens the backup store, or returns it if it is already open. */
   readonly open: () => Promise<StoreView>;
   readonly onProblem: (message: string) => void;
+  /** True to merge segments in the background. Simulated segments have no bytes to merge. */
+  readonly isCompacting?: boolean;
 }
 
 export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
@@ -49,6 +54,7 @@ export class ContinuousBackup {
   /** Settles once the upload has released the spool, however it ended. */
   #uploading: Promise<unknown> = Promise.resolve();
   #abandonedId: string | null = null;
+  readonly #compactions = new WeakMap<ChangeLog, BackgroundCompaction>();
 
   constructor(parts: ContinuousBackupDeps) {
     this.#parts = parts;
@@ -167,7 +173,18 @@ export class ContinuousBackup {
       this.#usage.note(segment.sizeBytes);
       if (segment.start.snapshotId !== log?.snapshotId) continue;
       log.storedRevision = Math.max(log.storedRevision, segment.name.last);
+      if (this.#parts.isCompacting && log.isFollowing) this.#compact(log, segment, objects);
     }
+  }
+
+  /** Never delays an upload. The compaction stops with the change log's watch. */
+  #compact(log: ChangeLog, { start, key }: WrittenSegment, objects: ObjectStore): void {
+    const onStored = (sizeBytes: number) => this.#usage.note(sizeBytes);
+    const parts = { objects, start, key, onStored, onProblem: this.#parts.onProblem };
+    const compaction =
+      this.#compactions.get(log) ?? new BackgroundCompaction(parts, log.stopSignal);
+    this.#compactions.set(log, compaction);
+    void compaction.noteSegment();
   }
 
   #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {

@@ -1,11 +1,13 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Segment } from '../../../machines/backup/change-log-segments.ts';
 import { neededFreeBytes } from '../../../machines/defrag/disk-space.ts';
 import { freeBytesIn } from '../../preflight/free-space.ts';
-import { pointBefore } from '../chain/read-change-log.ts';
+import { hashBefore } from '../chain/read-segment.ts';
 import type { ChangeLogBase, RunningHash } from '../chain/running-hash.ts';
 import { SegmentWriter } from '../chain/segment-writer.ts';
 import { storeSegment, type WrittenSegment } from '../chain/store-segment.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
 export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
@@ -20,7 +22,11 @@ export interface SegmentFiles {
   remove(path: string): Promise<void>;
   /** Tells whether disk space was low when the latest segment began. */
   isDiskLow?(): boolean;
-  readonly pointBefore: typeof pointBefore;
+  /** Returns the running hash before a stored segment. */
+  pointBefore(
+    segment: Segment,
+    from: Bounds & { readonly objects: ObjectStore; readonly keys: readonly SnapshotKey[] },
+  ): ReturnType<typeof hashBefore>;
 }
 
 export function segmentFilesIn(stateDir: string): SegmentFiles {
@@ -42,6 +48,7 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
     },
     store: storeSegment,
     remove: (path) => rm(path, { force: true }),
-    pointBefore,
+    pointBefore: async (segment, { objects, keys, signal }) =>
+      hashBefore(segment, await objects.read(segment.key, { signal }), keys),
   };
 }

@@ -82,9 +82,9 @@ async function replay(
   };
   const firstRevision = legs[0]?.first ?? 0;
   async function* changes(): AsyncGenerator<StoredRevision> {
-    for await (const change of backup.changes(legs, (range, digest) =>
-      digests.set(range, digest),
-    )) {
+    const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
+    // A restore test must notice damaged originals, because every reader falls back to them.
+    for await (const change of backup.changes(legs, { onDigest, isOriginalsOnly: isToProve })) {
       last.seen = change.seen;
       if (change.liveHash && change.liveHash.revision >= firstRevision)
         last.liveHash = change.liveHash;

@@ -22,6 +22,7 @@ import {
   lineageDirectory,
   type StoredChangeLog,
 } from '../chain/change-log-layout.ts';
+import type { KeyFilter, LookupHints } from '../chain/key-index.ts';
 import { listChangeLogs } from '../chain/list-change-logs.ts';
 import { readChangeLog } from '../chain/read-change-log.ts';
 import { RunningHash } from '../chain/running-hash.ts';
@@ -36,6 +37,15 @@ export type RestoreRequester = Omit<Requester, 'keyIds'>;
 export const anyEtcdVersion = '3.9999.0';
 
 type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
+
+export interface ChangesOptions {
+  /** Gets the running hash of a leg. Its last value for each leg is the hash at the leg's end. */
+  readonly onDigest?: (leg: ChangeRange, digest: string) => void;
+  /** Skips segments that an index rules out. The caller still has to filter the events. */
+  readonly filter?: KeyFilter | undefined;
+  /** True to read the original segments, and none of their copies in merged objects. */
+  readonly isOriginalsOnly?: boolean;
+}
 
 /** Reads the backup store for the restore planner, and reads the changes that a plan names. */
 export class BackupReader {
@@ -145,10 +155,10 @@ export class BackupReader {
     }
   }
 
-  /** Yields the revisions of these legs in order. `onDigest` gets the running hash after each. */
+  /** Yields the revisions of these legs in order. */
   async *changes(
     legs: readonly ChangeRange[],
-    onDigest?: (leg: ChangeRange, digest: string) => void,
+    { onDigest, filter, isOriginalsOnly }: ChangesOptions = {},
   ): AsyncGenerator<StoredRevision> {
     for (const leg of legs) {
       const log = this.#everListed.get(leg.snapshotId);
@@ -160,11 +170,8 @@ export class BackupReader {
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
       const mark = leg.chain.segments.find(({ last }) => last >= leg.last)?.after ?? '';
       const readOptions = { signal: this.#signal, from, to: leg.last, ...(hash && { hash }) };
-      for await (const change of readChangeLog(
-        this.#objects,
-        { ...log, ...leg.chain },
-        readOptions,
-      )) {
+      const chain = { ...log, ...leg.chain, merged: isOriginalsOnly ? [] : log.merged };
+      for await (const change of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
         onDigest?.(leg, hash?.digest ?? mark);
         if (change.revision >= leg.first) yield change;
       }
@@ -175,9 +182,11 @@ export class BackupReader {
   async *selectedChanges(
     legs: readonly ChangeRange[],
     selection: KeySelection,
+    hints: LookupHints = {},
   ): AsyncGenerator<StoredRevision> {
     const isSelected = matcherOf(selection);
-    for await (const change of this.changes(legs)) {
+    const filter = selection.prefixes.includes('') ? undefined : { ...hints, matches: isSelected };
+    for await (const change of this.changes(legs, { filter })) {
       const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
       if (events.length > 0) yield { ...change, events };
     }

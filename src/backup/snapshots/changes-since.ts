@@ -10,13 +10,14 @@ import {
 } from '../../../machines/backup/planner/view.ts';
 import { isBefore, type PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import type { LookupHints } from '../chain/key-index.ts';
 import { snapshotKeyError } from '../formats/format-errors.ts';
 import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 import { allKeys, type KeySelection } from './key-selection.ts';
 
 type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
 
-interface ChangeFilter {
+interface ChangeFilter extends Pick<LookupHints, 'isDeletionsOnly'> {
   readonly selection?: KeySelection;
   /** The last revision to read. It must be a revision of this history. */
   readonly until?: number | undefined;
@@ -30,7 +31,7 @@ export async function* changesSince(
   since: PointInTime,
   history: History,
   { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
-  { selection = allKeys, until }: ChangeFilter = {},
+  { selection = allKeys, until, ...hints }: ChangeFilter = {},
 ): AsyncGenerator<Step> {
   const { snapshots, lineage, heir } = history;
   const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
@@ -72,7 +73,7 @@ export async function* changesSince(
     if (firstSegment === undefined || firstSegment.first > step.last) continue;
     const first = Math.max(step.first, firstSegment.first);
     const range = { ...step, first, last: Math.min(step.last, until ?? Infinity) };
-    for await (const change of backup.selectedChanges([range], selection)) {
+    for await (const change of backup.selectedChanges([range], selection, hints)) {
       // The next history may be a copy, whose original kept writing here.
       if (change.seen.fromMs >= endMs) return;
       if (change.seen.toMs > sinceMs) yield { kind: 'change', change };

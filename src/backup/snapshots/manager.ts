@@ -70,7 +70,8 @@ export class StoreManager implements SnapshotManager {
     this.#parts = parts;
     const open = () => this.open();
     const memory = new StoreMemory({ ...parts, open });
-    const changes = new ContinuousBackup({ ...parts, open, files: segmentFilesIn(parts.stateDir) });
+    const files = segmentFilesIn(parts.stateDir);
+    const changes = new ContinuousBackup({ ...parts, open, files, isCompacting: true });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
     this.#continuousBackup = changes;

@@ -92,3 +92,7 @@ export function refuseReplacing(key: string, place: string): void {
 export function isAlreadyExistsError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.exists.code;
 }
+
+export function isMissingError(error: unknown): boolean {
+  return error instanceof E2dError && error.code === problems.missing.code;
+}

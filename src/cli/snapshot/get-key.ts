@@ -76,7 +76,10 @@ function valueAt(
   return runWithPlan(backupHistory.backup, queryFor(at, backupHistory, '--at'), async (plan) => {
     printWarnings(plan.warnings, backupHistory.invocation);
     let value: Buffer | null | undefined;
-    for await (const { events } of backupHistory.backup.selectedChanges(plan.legs, only(key))) {
+    const changes = backupHistory.backup.selectedChanges(plan.legs, only(key), {
+      isLastOnly: true,
+    });
+    for await (const { events } of changes) {
       for (const event of events) {
         value = event.kind === 'put' ? Buffer.from(event.value) : null;
       }
@@ -128,6 +131,7 @@ async function lastDeletionOf(key: Buffer, history: History, backupHistory: Back
   let laterGap: Gap | undefined;
   for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, backupHistory, {
     selection: only(key),
+    isDeletionsOnly: true,
   })) {
     if (step.kind === 'gap') laterGap = step;
     else if (step.change.events.some((one) => one.kind === 'delete')) {
