@@ -22,7 +22,11 @@ export interface ResumeOptions extends Pick<StoreErrorDetails, 'place' | 'doing'
 
 /** Reads an object to its end. When the connection breaks, the download is resumed. */
 export function resumableDownload(first: ObjectResponse, options: ResumeOptions): Readable {
-  return Readable.from(resumingChunks(first, options), { objectMode: false });
+  const chunks = resumingChunks(first, options);
+  // A stream that is closed early calls its iterator's `throw`, if there is one. The generator
+  // would take that for a broken connection, and send another request.
+  const iterator = { next: () => chunks.next(), return: () => chunks.return(undefined) };
+  return Readable.from({ [Symbol.asyncIterator]: () => iterator }, { objectMode: false });
 }
 
 async function* resumingChunks(
