@@ -169,8 +169,10 @@ export class Compactor {
       bytes && bytes.length <= maxUnpackAtOnceBytes ? await unpack(bytes, key) : bytes;
     const open = async () => (content ? chunksOf([content]) : objects.read(segment.key, bounds));
     const hash = new RunningHash(await hashBefore(segment, await open(), keys));
-    const revisions = readSegment(await open(), { start, hash, keys });
-    const index = await indexSegment(fileNameOf(segment), revisions);
+    const index = await indexSegment(fileNameOf(segment), async (onEvent) => {
+      for await (const _ of readSegment(await open(), { start, hash, keys, onEvent }))
+        bounds.signal.throwIfAborted();
+    });
     if (!hash.isAtEndOf(segment)) throw corruptError('it contains different revisions');
     return { index, copies: hasCopies && bytes ? [bytes] : [] };
   }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 
 /** Bounds the memory of compaction and of lookups. It allows about 80,000 Kubernetes keys. */
 const maxIndexBytes = 8 * 1024 * 1024;
@@ -57,21 +57,19 @@ export function searchIndex(
   );
 }
 
-/** Reads all revisions of one segment, and returns its index. */
+/** Returns the index of one segment. `read` must pass all its events to `onEvent`. */
 export async function indexSegment(
   segmentName: string,
-  revisions: AsyncIterable<StoredRevision>,
+  read: (onEvent: (event: StoredEvent) => void) => Promise<void>,
 ): Promise<KeyIndex> {
   const keys = { put: new Set<string>(), delete: new Set<string>() };
   let sizeBytes = 0;
-  for await (const { events } of revisions) {
-    for (const { kind, key } of events) {
-      if (sizeBytes > maxIndexBytes) break;
-      const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
-      if (!keys[kind].has(name)) sizeBytes += name.length + entryBytes;
-      keys[kind].add(name);
-    }
-  }
+  await read(({ kind, key }) => {
+    if (sizeBytes > maxIndexBytes) return;
+    const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
+    if (!keys[kind].has(name)) sizeBytes += name.length + entryBytes;
+    keys[kind].add(name);
+  });
   const isIndexed = sizeBytes <= maxIndexBytes;
   const entriesOf = (names: ReadonlySet<string>): KeyIndex['puts'] =>
     isIndexed ? [...names].map((name) => [name, [0]]) : [];

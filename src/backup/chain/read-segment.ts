@@ -23,6 +23,11 @@ export interface SegmentOptions {
   readonly hash: RunningHash;
   /** The candidate decryption keys. */
   readonly keys: readonly SnapshotKey[];
+  /**
+   * Gets each event as it is read. The revisions are then yielded without their events, which for
+   * a large range deletion would take hundreds of megabytes.
+   */
+  readonly onEvent?: (event: StoredEvent) => void;
 }
 
 /**
@@ -33,7 +38,7 @@ export interface SegmentOptions {
  */
 export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
-  { start, hash, keys }: SegmentOptions,
+  { start, hash, keys, onEvent }: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
   let pending: PendingRevision | null = null;
   let leases: StoredLease[] = [];
@@ -51,7 +56,8 @@ export async function* readSegment(
       if (pending === null) throw corruptError('it contains an event without a revision');
       // etcd sends a large revision in fragments, and a lease may first appear in a later one.
       for (const lease of leases.splice(0)) pending.leases.push(lease);
-      pending.events.push(line.event);
+      if (onEvent === undefined) pending.events.push(line.event);
+      else onEvent(line.event);
       hash.add(pending.revision, bytes);
     } else if (line.kind === 'lease') leases.push(line.lease);
     else if (line.kind === 'hash') liveHash = line.liveHash;

@@ -6,6 +6,8 @@ import { listChangeLog } from '../../../../src/backup/chain/change-log-layout.ts
 import { IndexBuilder, type KeyFilter } from '../../../../src/backup/chain/key-index.ts';
 import { encodeMerged, readMerged } from '../../../../src/backup/chain/merged-format.ts';
 import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
+import { readSegment } from '../../../../src/backup/chain/read-segment.ts';
+import { RunningHash } from '../../../../src/backup/chain/running-hash.ts';
 import { BackgroundCompaction } from '../../../../src/backup/change-log/background-compaction.ts';
 import type { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
@@ -279,6 +281,17 @@ describe('compaction', () => {
     for (const options of [{}, { filter: { matches: () => false } }]) {
       await expect(backup.read(options)).rejects.toMatchObject({ lastGoodRevision: 12 });
     }
+  });
+
+  test('reads the events of a revision one by one, and keeps none', async () => {
+    const backup = await new Backup().grow(1);
+    const { start } = backup.log;
+    const events: unknown[] = [];
+    const onEvent = (event: unknown) => events.push(event);
+    const stored = await backup.objects.read(backup.segmentKeys[0] ?? '', { signal });
+    const options = { start, hash: RunningHash.from(start, null), keys: [], onEvent };
+    for await (const revision of readSegment(stored, options)) expect(revision.events).toEqual([]);
+    expect(events).toEqual(backup.written.flatMap((revision) => revision.events));
   });
 
   test('writes only an index for large segments', async () => {
