@@ -184,6 +184,8 @@ export interface SnapshotConfig {
   readonly backupDelayMs: number | null;
   /** The time between full snapshots while continuous backup is on. */
   readonly fullIntervalMs: number;
+  /** True to merge and index the change log in the background. */
+  readonly isCompacting: boolean;
   readonly retention: SnapshotRetention;
   /**
    * The time between restore tests, each of which restores a snapshot into a scratch etcd. Null

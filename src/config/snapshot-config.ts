@@ -49,6 +49,7 @@ export function decideSnapshots(
     schedule: values['snapshot-schedule'] ?? null,
     backupDelayMs: decideDelay(values),
     fullIntervalMs: values['backup-full-interval'],
+    isCompacting: values['backup-compaction'],
     retention: {
       allMs: values['snapshot-keep-all'],
       hourlyMs: values['snapshot-keep-hourly'],
@@ -69,6 +70,8 @@ export function decideSnapshots(
 const monthMs = 30 * 24 * 3_600_000;
 const defaultIntervalMs = 60_000;
 const defaultDelayMs = 5_000;
+/** Each level of compaction adds one upload for twelve of the level below. */
+const uploadsPerCompactedSegment = 12 / 11;
 
 /**
  * Continuous backup makes snapshots rare. It is therefore off by default if the operator has set
@@ -79,9 +82,9 @@ function decideDelay(values: SnapshotValues): number | null {
   const hasSchedule = (values['snapshot-interval'] ?? values['snapshot-schedule']) !== undefined;
   const delayMs =
     values['backup-delay'] ?? (hasSchedule || values['control-store'] ? 0 : defaultDelayMs);
-  // Each upload of changes takes one request.
+  const uploads = values['backup-compaction'] ? uploadsPerCompactedSegment : 1;
   const maxRequests = values['backup-max-requests'] ?? Number.POSITIVE_INFINITY;
-  return delayMs ? Math.max(delayMs, Math.ceil(monthMs / maxRequests)) : null;
+  return delayMs ? Math.max(delayMs, Math.ceil((monthMs * uploads) / maxRequests)) : null;
 }
 
 /** Returns all key files that may be needed for a snapshot that is not read from a backup store. */

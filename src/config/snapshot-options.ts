@@ -62,6 +62,13 @@ export const snapshotOptions = {
       'each 8 MB needs one more request',
     defaultNote: 'no limit',
   }),
+  'backup-compaction': option(kinds.toggle, {
+    group: 'Backup',
+    help:
+      'merge and index the change log for faster restores and key lookups; takes up to three ' +
+      'times the space',
+    default: 'true',
+  }),
   'snapshot-compression': option(kinds.toggle, {
     group: 'Backup',
     help: 'compress snapshots',

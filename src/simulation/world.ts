@@ -347,6 +347,8 @@ function snapshotConfigOf(draft: SnapshotSettings): SnapshotConfig {
     readKeyFiles: [],
     backupDelayMs: draft.changes?.delayMs ?? null,
     fullIntervalMs: draft.changes?.fullIntervalMs ?? 24 * 3_600_000,
+    // Simulated segments have no bytes to merge.
+    isCompacting: false,
     intervalMs,
     retention: { allMs: keepAllMs, hourlyMs: 3_600_000, dailyMs: 86_400_000, count: keepCount },
     verifyIntervalMs,

@@ -23,12 +23,10 @@ const defaultDelayMs = 5_000;
 interface ContinuousBackupDeps {
   readonly clock: Clock;
   readonly files: SegmentFiles;
-  readonly config: Pick<SnapshotConfig, 'backupDelayMs'>;
+  readonly config: Pick<SnapshotConfig, 'backupDelayMs' | 'isCompacting'>;
   /** Opens the backup store, or returns it if it is already open. */
   readonly open: () => Promise<StoreView>;
   readonly onProblem: (message: string) => void;
-  /** True to merge segments in the background. Simulated segments have no bytes to merge. */
-  readonly isCompacting?: boolean;
 }
 
 export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
@@ -159,7 +157,7 @@ export class ContinuousBackup {
   }
 
   async #store(signal: AbortSignal): Promise<StoredChanges | null> {
-    const { clock, open } = this.#parts;
+    const { clock, config, open } = this.#parts;
     const { objects } = (await open()).catalogue.store;
     // A restore must know of changed users before it sees the segments after the change.
     if (this.#records.hasWarning) await this.#records.flush(signal);
@@ -173,7 +171,7 @@ export class ContinuousBackup {
       this.#usage.note(segment.sizeBytes);
       if (segment.start.snapshotId !== log?.snapshotId) continue;
       log.storedRevision = Math.max(log.storedRevision, segment.name.last);
-      if (this.#parts.isCompacting && log.isFollowing) this.#compact(log, segment, objects);
+      if (config.isCompacting && log.isFollowing) this.#compact(log, segment, objects);
     }
   }
 

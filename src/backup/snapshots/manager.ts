@@ -71,7 +71,7 @@ export class StoreManager implements SnapshotManager {
     const open = () => this.open();
     const memory = new StoreMemory({ ...parts, open });
     const files = segmentFilesIn(parts.stateDir);
-    const changes = new ContinuousBackup({ ...parts, open, files, isCompacting: true });
+    const changes = new ContinuousBackup({ ...parts, open, files });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
     this.#continuousBackup = changes;

@@ -23,6 +23,7 @@ describe('with a URL', () => {
       intervalMs: 60_000,
       backupDelayMs: 5_000,
       fullIntervalMs: 86_400_000,
+      isCompacting: true,
       retention: {
         allMs: 3_600_000,
         hourlyMs: 7 * 86_400_000,
@@ -267,7 +268,8 @@ test.each([
   [{ 'control-store': 'true' }, null],
   [{ 'backup-delay': 'off' }, null],
   [{ 'snapshot-interval': '1m', 'backup-delay': '2s' }, 2_000],
-  [{ 'backup-max-requests': '43200' }, 60_000],
+  [{ 'backup-max-requests': '43200' }, 65_455],
+  [{ 'backup-max-requests': '43200', 'backup-compaction': 'false' }, 60_000],
 ])('with %o changes are stored after %s ms', async (flags, backupDelayMs) => {
   expect(await snapshotsOf(flags)).toMatchObject({ backupDelayMs });
 });

@@ -134,7 +134,7 @@ export class FollowingNode {
     this.keeper = new ContinuousBackup({
       clock: systemClock,
       files: segmentFilesIn(stateDir),
-      config: { backupDelayMs: delayMs },
+      config: { backupDelayMs: delayMs, isCompacting: false },
       open,
       onProblem,
     });

@@ -60,7 +60,7 @@ async function startChangeLog() {
   const keeper = new ContinuousBackup({
     clock: fastClock,
     files: segmentFilesIn(stateDir),
-    config: { backupDelayMs: 60_000 },
+    config: { backupDelayMs: 60_000, isCompacting: false },
     open: async () => ({ catalogue, keys: [] }),
     onProblem: () => undefined,
   });
