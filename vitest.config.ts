@@ -3,7 +3,10 @@ import { bundledSimulation } from './test/support/bundled-simulation.ts';
 import SlowestFirst from './test/support/slowest-first.ts';
 
 /** These files replace modules, so each needs its own process. Other pure tests share one. */
-const mockingTests = ['test/unit/{etcd/data-dir/check-data,preflight/free-space}.test.ts'];
+const mockingTests = [
+  'test/unit/{etcd/data-dir/check-data,preflight/free-space}.test.ts',
+  'test/unit/backup/restore/restore-test-timing.test.ts',
+];
 
 /**
  * `npm run test:faults`: tests that take minutes or need more than Node.js, git and apt. Every

@@ -301,6 +301,18 @@ export interface SnapshotReport {
   readonly changes?: ChangesReport;
   /** Reported by every node. Absent in reports of earlier versions. */
   readonly health?: BackupHealthReport;
+  /** Absent if this node does not write the backup, or does not know the change log's length. */
+  readonly restoreTime?: RestoreTimeReport;
+}
+
+export interface RestoreTimeReport {
+  /** The time to restore the latest revision on one node, from the download until etcd serves. */
+  readonly estimateMs: number;
+  /** The part of the estimate that a new snapshot would not save. */
+  readonly minimumMs: number;
+  readonly targetMs: number | null;
+  /** False if the estimate uses default speeds, because no restore test has measured them. */
+  readonly isCalibrated: boolean;
 }
 
 export interface BackupHealthReport {

@@ -1,5 +1,6 @@
 import type { ClusterView } from '../context.ts';
 import type { BackupView } from './context.ts';
+import { restoreTimeNeedsSnapshot } from './restore-time.ts';
 
 /** After this many changes, a new full snapshot saves a restore the time to replay them. */
 const maxChanges = 1_000_000;
@@ -89,5 +90,5 @@ export function changeLogIsSufficient(context: BackupView): boolean {
   if (ageMs >= (settings.snapshots?.fullIntervalMs ?? 0)) return false;
   const hasTooManyChanges = followed.revision - last.revision >= maxChanges;
   const hasTooManyBytes = (followed.storedBytes ?? 0) >= Math.max(maxBytes, 2 * last.storedBytes);
-  return !hasTooManyChanges && !hasTooManyBytes;
+  return !hasTooManyChanges && !hasTooManyBytes && !restoreTimeNeedsSnapshot(context);
 }

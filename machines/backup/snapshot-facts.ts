@@ -110,7 +110,7 @@ export interface StoredChanges {
 
 /** The lineage's latest restore test: a snapshot was restored into a scratch etcd and compared. */
 export interface SnapshotRestoreTest
-  extends Pick<RestoreTestRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs'> {
+  extends Pick<RestoreTestRecord, 'outcome' | 'sentence' | 'provenAt' | 'rtoMs' | 'measured'> {
   readonly snapshotId: string;
 }
 

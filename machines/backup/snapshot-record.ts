@@ -73,6 +73,14 @@ interface Content {
   readonly sha256: string;
 }
 
+/** The amounts that determine how long a restore takes. Sizes are as stored. */
+export interface RestoreWork {
+  readonly snapshotBytes: number;
+  /** The number of revisions to replay. */
+  readonly revisions: number;
+  readonly changeBytes: number;
+}
+
 /** The result of a restore test, stored as `e2d.proof-<utc>.json` alongside the snapshot. */
 export interface RestoreTestRecord {
   readonly version: 1;
@@ -85,6 +93,11 @@ export interface RestoreTestRecord {
   readonly revision: number | null;
   /** The time from the start of the download until etcd served. */
   readonly rtoMs: number | null;
+  /**
+   * What was restored in `rtoMs`, and how much of that time the replay took. Absent if the restore
+   * did not finish, and in results of earlier versions.
+   */
+  readonly measured?: RestoreWork & { readonly replayMs: number };
   readonly etcdVersion: string;
   /** Present if the snapshot's change log could not be verified with it, and says why. */
   readonly withoutChanges?: string;

@@ -11,6 +11,7 @@ import {
 } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { noBackup, type SnapshotFacts } from './facts.ts';
+import { restoreTimeNeedsSnapshot } from './restore-time.ts';
 import type { FollowedChanges, PruneResult, TakenSnapshot } from './snapshot-facts.ts';
 import { snapshotRequest } from './snapshot-inputs.ts';
 
@@ -106,6 +107,8 @@ export function nextSnapshotRequest(context: BackupContext): EffectInput<'takeSn
     ...snapshotRequest(context),
     ...(mayContinue && { mayContinue }),
     ...(changeLogIsEnabled(context) && { startsLog: true }),
+    ...(restoreTimeNeedsSnapshot(context) &&
+      because('S6', 'the estimated restore time is above --restore-time-target')),
     ...(replaces !== undefined && {
       replaces,
       ...because('S6', 'the change log has to restart, or a restore test failed'),

@@ -55,6 +55,8 @@ export interface SnapshotSettings {
   readonly backupDelayMs?: number;
   /** The interval between full snapshots during continuous backup. */
   readonly fullIntervalMs?: number;
+  /** A snapshot is taken early if a restore would take longer. Absent if there is no target. */
+  readonly restoreTimeTargetMs?: number;
   /** Snapshots follow a schedule, and `intervalMs` is its longest gap. */
   readonly isScheduled?: true;
   /** The interval between restore tests, or null if they do not run automatically. */

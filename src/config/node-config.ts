@@ -184,6 +184,8 @@ export interface SnapshotConfig {
   readonly backupDelayMs: number | null;
   /** The time between full snapshots while continuous backup is on. */
   readonly fullIntervalMs: number;
+  /** A full snapshot is taken early if a restore would take longer. Null means no target. */
+  readonly restoreTimeTargetMs: number | null;
   /** True to merge and index the change log in the background. */
   readonly isCompacting: boolean;
   readonly retention: SnapshotRetention;

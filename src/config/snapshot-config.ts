@@ -49,6 +49,7 @@ export function decideSnapshots(
     schedule: values['snapshot-schedule'] ?? null,
     backupDelayMs: decideDelay(values),
     fullIntervalMs: values['backup-full-interval'],
+    restoreTimeTargetMs: values['restore-time-target'] || null,
     isCompacting: values['backup-compaction'],
     retention: {
       allMs: values['snapshot-keep-all'],

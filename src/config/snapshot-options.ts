@@ -55,6 +55,13 @@ export const snapshotOptions = {
     help: 'interval between snapshots if continuous backup is on',
     default: '24h',
   }),
+  'restore-time-target': option(kinds.durationOrOff(1000, kinds.offOrZero), {
+    group: 'Backup',
+    help:
+      'continuous backup: take the next snapshot early if the estimated restore time is longer ' +
+      'than this, or off',
+    default: '5m',
+  }),
   'backup-max-requests': option(kinds.integer(1_000, 1_000_000_000), {
     group: 'Backup',
     help:

@@ -46,6 +46,9 @@ export function settingsOf(
         : {
             backupDelayMs: config.snapshots.backupDelayMs,
             fullIntervalMs: config.snapshots.fullIntervalMs,
+            ...(config.snapshots.restoreTimeTargetMs !== null && {
+              restoreTimeTargetMs: config.snapshots.restoreTimeTargetMs,
+            }),
           }),
       verifyIntervalMs: config.snapshots.verifyIntervalMs,
       presumeLostAfterMs: config.snapshots.presumeLostAfterMs,

@@ -347,6 +347,7 @@ function snapshotConfigOf(draft: SnapshotSettings): SnapshotConfig {
     readKeyFiles: [],
     backupDelayMs: draft.changes?.delayMs ?? null,
     fullIntervalMs: draft.changes?.fullIntervalMs ?? 24 * 3_600_000,
+    restoreTimeTargetMs: null,
     // Simulated segments have no bytes to merge.
     isCompacting: false,
     intervalMs,

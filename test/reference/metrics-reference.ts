@@ -30,6 +30,7 @@ const complete = {
     ...degraded.snapshots,
     intervalMs: 1,
     health: { behindMs: 0, limitMs: 1, restorableRevision: 1, checkedAgoMs: 0 },
+    restoreTime: { estimateMs: 1, minimumMs: 1, targetMs: 1, isCalibrated: true },
     changes: {
       revision: 1,
       behindMs: 0,

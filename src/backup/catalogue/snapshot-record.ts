@@ -66,6 +66,9 @@ const storedRestoreTestSchema = z.object({
   keys: count.nullable(),
   revision: count.nullable(),
   rtoMs: count.nullable(),
+  measured: z
+    .object({ snapshotBytes: count, revisions: count, changeBytes: count, replayMs: count })
+    .exactOptional(),
   etcdVersion: z.string(),
   withoutChanges: z.string().exactOptional(),
   isInconclusive: z.literal(true).exactOptional(),

@@ -1,9 +1,11 @@
 import {
+  changeLogIsEnabled,
   changeLogIsSufficient,
   peersWithoutChangeLog,
   whyChangeLogEnded,
 } from '../../../machines/backup/change-log.ts';
 import type { SnapshotFacts } from '../../../machines/backup/facts.ts';
+import { estimateRestoreTime } from '../../../machines/backup/restore-time.ts';
 import { timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -47,6 +49,8 @@ export function snapshotReport(
   const state = snapshotState(snapshot);
   const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
   const proof = restoreTestReport(backup, clock);
+  const hasChangeLog = changeLogIsEnabled(snapshot.context);
+  const restoreTime = estimateRestoreTime(snapshot.context, { hasChangeLog });
   return {
     storeUrl,
     state,
@@ -77,6 +81,7 @@ export function snapshotReport(
       verifyIntervalMs !== null &&
       proof.ageMs > 2 * verifyIntervalMs,
     ...(state === 'idle' ? {} : changesReport(snapshot.context, inputs)),
+    ...(state !== 'idle' && restoreTime && { restoreTime }),
     ...(inputs.backupHealth && { health: inputs.backupHealth }),
   };
 }
@@ -145,7 +150,19 @@ export function snapshotWarnings(report: SnapshotReport | null): readonly string
   if (retention !== null && retention.refusal !== null) {
     warnings.push(`no snapshots were pruned: ${retention.refusal}`);
   }
-  return warnings;
+  return [...warnings, ...restoreTimeWarnings(report)];
+}
+
+/** Default speeds are too rough to alarm an operator. */
+function restoreTimeWarnings({ restoreTime }: SnapshotReport): readonly string[] {
+  if (!restoreTime?.isCalibrated) return [];
+  const { minimumMs, targetMs } = restoreTime;
+  if (targetMs === null || minimumMs <= targetMs) return [];
+  return [
+    `--restore-time-target (${formatDuration(targetMs)}) cannot be met: even a new snapshot ` +
+      `takes about ${formatWholeSeconds(minimumMs + 999)} to restore. Raise the target, or ` +
+      'make the database smaller',
+  ];
 }
 
 function changesWarnings({ changes }: SnapshotReport): readonly string[] {

@@ -21,6 +21,8 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly binaries: () => Promise<EtcdBinaries>;
   /** An existing directory with space for twice the database. */
   readonly workDir: string;
+  /** Called once the snapshot is downloaded, if there are changes to replay. */
+  readonly onReplayStart?: () => void;
   readonly onReplay?: (revision: number) => void;
   /** True to keep the key history that the last hash of the live cluster covers. */
   readonly isToProve?: boolean;
@@ -61,6 +63,7 @@ export async function fetchPlan(
   const { revision: fileRevision } = await readDatabaseEnd(request.to);
   if (isPinned && fileRevision > revision) throw new SnapshotTooNewError(fileRevision);
   if (binaries === null || fileRevision >= revision) return snapshotOnly;
+  request.onReplayStart?.();
   const { digest, ...replayed } = await replay(legs, { ...request, hasTrailer }, binaries);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
@@ -83,8 +86,7 @@ async function replay(
   const firstRevision = legs[0]?.first ?? 0;
   async function* changes(): AsyncGenerator<StoredRevision> {
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
-    // A restore test must notice damaged originals, because every reader falls back to them.
-    for await (const change of backup.changes(legs, { onDigest, isOriginalsOnly: isToProve })) {
+    for await (const change of backup.changes(legs, { onDigest })) {
       last.seen = change.seen;
       if (change.liveHash && change.liveHash.revision >= firstRevision)
         last.liveHash = change.liveHash;

@@ -2,9 +2,10 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { LiveHash } from '../../../machines/backup/change-log-segments.ts';
 import { defectOf, needsNewerEtcd } from '../../../machines/backup/defects.ts';
+import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { RestoreTestRecord, RestoreWork } from '../../../machines/backup/snapshot-record.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
@@ -130,17 +131,19 @@ async function attempt(
     await rm(file, { force: true });
     const progress = onProgress === undefined ? {} : { onProgress };
     const request = { to: file, signal, ...progress };
-    const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries });
-    const { hasTrailer, hashKv, problem } = await retryOnCorruptDownload(fetch, { signal });
-    const fetchedMs = clock.nowMs() - begunMs;
+    const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries, clock });
+    const fetched = await retryOnCorruptDownload(fetch, { signal });
+    const { hasTrailer, hashKv, problem, measured, checkMs = 0 } = fetched;
+    const fetchedMs = clock.nowMs() - begunMs - checkMs;
     const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
     const { proveSnapshot } = await import('./offline/verify-snapshot.ts');
     const { outcome, sentence, keys, revision, servingMs } = await proveSnapshot(proof);
     const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
     const changes = problem === null ? {} : { withoutChanges: problem };
+    const timing = { rtoMs, ...(measured && rtoMs !== null && { measured }) };
     // A wrong hash is final and fails the snapshot too, because a restore would not notice it.
     const isFinal = servingMs !== null || problem !== null;
-    return { found: { outcome, sentence, keys, revision, rtoMs, ...changes }, isFinal };
+    return { found: { outcome, sentence, keys, revision, ...timing, ...changes }, isFinal };
   } catch (problem) {
     signal.throwIfAborted();
     if (isEnvironmentError(problem)) throw problem;
@@ -171,14 +174,16 @@ function recordedHashOf(entry: SnapshotEntry): LiveHash | null {
 }
 
 type RestoreTestFetchRequest = Omit<FetchPlanRequest, 'backup' | 'binaries'> &
-  Pick<RestoreTestDeps, 'binaries'>;
+  Pick<RestoreTestDeps, 'binaries' | 'clock'>;
 
-interface RestoreTestInput {
+interface RestoreTestInput extends Pick<RestoreTestRecord, 'measured'> {
   readonly hasTrailer: boolean;
   /** The latest hash of the live keys that was recorded. */
   readonly hashKv: LiveHash | null;
   /** Why the changes after the snapshot could not be included, or null if they were. */
   readonly problem: string | null;
+  /** The time spent on checks that a real restore does not make. */
+  readonly checkMs?: number;
 }
 
 /** Builds what a restore would build from this snapshot, and reports any refusal of the planner. */
@@ -190,20 +195,47 @@ async function fetchForRestoreTest(
   const backup = await BackupReader.open(request.snapshots, request);
   const { plan, problem } = await planRestoreTest(entry, backup);
   const binaries = async () => request.binaries;
+  const { clock } = request;
+  let replayStartMs: number | undefined;
   const planRequest = {
     ...request,
     backup,
     binaries,
     isToProve: true,
+    onReplayStart: () => {
+      replayStartMs = clock.nowMs();
+    },
     reserveBytes: reserveBytesFor(entry),
   };
   try {
     const { hasTrailer, liveHash } = await fetchPlan(plan, planRequest);
-    return { hasTrailer, hashKv: liveHash ?? recordedHashOf(entry), problem };
+    const endMs = clock.nowMs();
+    const replayed = replayStartMs === undefined ? [] : plan.legs;
+    // Every reader falls back to the original segments, so they must be intact too.
+    await backup.checkOriginals(replayed);
+    const replayMs = Math.round(endMs - (replayStartMs ?? endMs));
+    return {
+      hasTrailer,
+      hashKv: liveHash ?? recordedHashOf(entry),
+      problem,
+      measured: { ...workOf(entry.record.stored.sizeBytes, replayed), replayMs },
+      checkMs: clock.nowMs() - endMs,
+    };
   } catch (thrown) {
     // A broken change log does not mean that the snapshot is bad.
     if (!(thrown instanceof BrokenChangeLogError)) throw thrown;
     await rm(request.to, { force: true });
     return { ...(await fetchSnapshotOnly(entry, request)), problem: thrown.message };
   }
+}
+
+function workOf(snapshotBytes: number, legs: readonly ChangeRange[]): RestoreWork {
+  const segments = legs.flatMap(({ chain, first, last }) =>
+    chain.segments.filter((segment) => segment.last >= first && segment.first <= last),
+  );
+  return {
+    snapshotBytes,
+    revisions: legs.reduce((sum, { first, last }) => sum + last - first + 1, 0),
+    changeBytes: segments.reduce((sum, { storedBytes }) => sum + storedBytes, 0),
+  };
 }

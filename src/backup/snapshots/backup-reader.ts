@@ -178,6 +178,16 @@ export class BackupReader {
     }
   }
 
+  /**
+   * Throws `BrokenChangeLogError` if an original segment of these legs is damaged. `changes` does
+   * not notice that while it can read a merged copy instead.
+   */
+  async checkOriginals(legs: readonly ChangeRange[]): Promise<void> {
+    const compacted = legs.filter((leg) => this.#everListed.get(leg.snapshotId)?.merged.length);
+    for await (const _ of this.changes(compacted, { isOriginalsOnly: true }))
+      this.#signal.throwIfAborted();
+  }
+
   /** Like `changes`, with only the events of the selected keys, and no revision without any. */
   async *selectedChanges(
     legs: readonly ChangeRange[],

@@ -30,10 +30,12 @@ export function reportedRestoreTest(
   snapshotId: string,
   proof: RestoreTestRecord,
 ): SnapshotRestoreTest {
-  const { provenAt, rtoMs, withoutChanges } = proof;
+  const { provenAt, rtoMs, measured, withoutChanges } = proof;
   const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
   const sentence = `${prefix}${proof.sentence}`;
-  return { snapshotId, outcome: reportedTestOutcome(proof), sentence, provenAt, rtoMs };
+  const outcome = reportedTestOutcome(proof);
+  const calibration = measured && outcome !== 'failed' ? { measured } : {};
+  return { snapshotId, outcome, sentence, provenAt, rtoMs, ...calibration };
 }
 
 /** Returns a warning if the latest restore test failed, or null. */

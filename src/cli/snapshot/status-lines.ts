@@ -61,7 +61,7 @@ function describeHealth(health: BackupHealthReport): string {
  * older change logs and snapshots.
  */
 export function describeEarliestPoint(time: string | null): string | null {
-  return time === null ? null : `${time} onward (for all ranges, run "e2d snapshot list --ranges")`;
+  return time === null ? null : `${time} onward (see "e2d snapshot list --ranges")`;
 }
 
 /**
@@ -143,7 +143,7 @@ function describeRestoreTest(
     inconclusive: 'was inconclusive',
     failed: 'FAILED',
   }[outcome];
-  const rto = rtoSeconds === null ? '' : `; a restore takes ${rtoSeconds.toFixed(1)} s`;
+  const rto = rtoSeconds === null ? '' : `; the restore took ${rtoSeconds.toFixed(1)} s`;
   const overdue = proofOverdue ? '; the next restore test is overdue' : '';
   return (
     `restore test of ${snapshotId} ${result} ${formatAge(ageMs)} ago: ` +

@@ -77,6 +77,7 @@ function backupFacts(snapshots: SnapshotReport): Fact[] {
     ['Restorable from', describeEarliestPoint(snapshots.changes?.reachableFrom ?? null)],
     ['Last snapshot', describeLastSnapshot(snapshots)],
     ['Last restore test', describeRestoreTest(snapshots)],
+    ['Estimated restore time', describeRestoreTime(snapshots)],
   ];
 }
 
@@ -98,6 +99,17 @@ function describeRestoreTest({ state, proof, proofOverdue }: SnapshotReport): st
   if (state === 'idle' || proof === null) return null;
   const overdue = proofOverdue ? ' (the next one is overdue)' : '';
   return `${testOutcomes[proof.outcome]} ${formatAge(proof.ageMs)} ago${overdue}`;
+}
+
+function describeRestoreTime({ restoreTime }: SnapshotReport): string | null {
+  if (restoreTime === undefined) return null;
+  const { estimateMs, targetMs, isCalibrated } = restoreTime;
+  const notes = [
+    ...(targetMs === null ? [] : [`target ${formatAge(targetMs)}`]),
+    ...(isCalibrated ? [] : ['not calibrated by a restore test']),
+  ];
+  const estimate = formatAge(Math.ceil(estimateMs / 1_000) * 1_000);
+  return notes.length === 0 ? estimate : `${estimate} (${notes.join(', ')})`;
 }
 
 function describeCertificates({ certificates, etcd }: StatusReport): string {

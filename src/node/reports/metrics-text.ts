@@ -266,6 +266,7 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
     gauge('e2d_snapshot_behind_revisions', 'Number of revisions since the last snapshot.', behind),
     gauge('e2d_snapshot_retention_refused', 'Whether the last pruning was refused.', refused),
     ...restoreTestGauges(snapshots),
+    ...restoreTimeGauges(snapshots),
     ...healthGauges(snapshots),
     ...changesGauges(snapshots),
   ];
@@ -334,6 +335,28 @@ function restoreTestGauges({ proof, proofOverdue }: SnapshotReport): readonly Ga
       proof === null ? null : Number(proof.outcome === 'failed'),
     ),
     gauge('e2d_snapshot_proof_overdue', 'Whether a restore test is overdue.', Number(proofOverdue)),
+  ];
+}
+
+function restoreTimeGauges({ restoreTime }: SnapshotReport): readonly Gauge[] {
+  if (restoreTime === undefined) return [];
+  const { estimateMs, targetMs, isCalibrated } = restoreTime;
+  return [
+    gauge(
+      'e2d_restore_time_estimate_seconds',
+      'Estimated time to restore the latest revision on one node.',
+      seconds(estimateMs),
+    ),
+    gauge(
+      'e2d_restore_time_calibrated',
+      'Whether a restore test has calibrated the estimate.',
+      Number(isCalibrated),
+    ),
+    gauge(
+      'e2d_restore_time_target_seconds',
+      'A snapshot is taken early above this estimate.',
+      seconds(targetMs ?? undefined),
+    ),
   ];
 }
 

@@ -61,7 +61,7 @@ test('3c31f5e0 restores the latest revision from a compacted backup store', asyn
   await expectLatestRestored(program, 'earlier');
 });
 
-test('commands use the merged objects, but a restore test reads the originals', async () => {
+test('commands use the merged objects, but a restore test also checks the originals', async () => {
   await truncate(segmentFiles[100] ?? '', 30);
   await expectLatestRestored(testedE2d, 'current');
   expect(await snapshotCommand(testedE2d, 'get-key', '/once')).toMatchObject({ stdout: 'found\n' });

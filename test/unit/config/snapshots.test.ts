@@ -23,6 +23,7 @@ describe('with a URL', () => {
       intervalMs: 60_000,
       backupDelayMs: 5_000,
       fullIntervalMs: 86_400_000,
+      restoreTimeTargetMs: 300_000,
       isCompacting: true,
       retention: {
         allMs: 3_600_000,
@@ -272,4 +273,9 @@ test.each([
   [{ 'backup-max-requests': '43200', 'backup-compaction': 'false' }, 60_000],
 ])('with %o changes are stored after %s ms', async (flags, backupDelayMs) => {
   expect(await snapshotsOf(flags)).toMatchObject({ backupDelayMs });
+});
+
+test('--restore-time-target can be off', async () => {
+  const snapshots = await snapshotsOf({ 'restore-time-target': 'off' });
+  expect(snapshots).toMatchObject({ restoreTimeTargetMs: null });
 });

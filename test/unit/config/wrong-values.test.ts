@@ -195,6 +195,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
   ],
   'backup-delay': [['now', /a duration from 1s to 576h, .*, or off/]],
   'backup-full-interval': [['off', /a duration from 1s/]],
+  'restore-time-target': [['fast', /a duration from 1s to 576h, .*, or off/]],
   'backup-compaction': [['hourly', /true or false/]],
   'backup-max-requests': [['10', /a whole number from 1000/]],
   'snapshot-verify-interval': [

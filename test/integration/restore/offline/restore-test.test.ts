@@ -104,6 +104,7 @@ test('two results of the same second are both stored, and the later one counts',
   await prove(clock);
   const second = await prove(clock);
   expect(second).toMatchObject({ outcome: 'proven', revision: revision + 1 });
+  expect(second.measured?.revisions).toBe(1);
   expect(await results()).toHaveLength(2);
   expect((await entry()).proof).toEqual(second);
 });

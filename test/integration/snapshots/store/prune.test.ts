@@ -19,6 +19,7 @@ test('S19: pruning does not fail where unfinished uploads may not be listed', as
       readKeyFiles: [],
       backupDelayMs: null,
       fullIntervalMs: 24 * 3_600_000,
+      restoreTimeTargetMs: null,
       isCompacting: false,
       intervalMs: 60_000,
       retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },

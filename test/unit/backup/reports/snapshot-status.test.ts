@@ -80,6 +80,7 @@ describe('the snapshot status of a node', () => {
       verifyIntervalMs: day,
       proofOverdue: false,
       storeUrl: null,
+      restoreTime: { estimateMs: 1_000, minimumMs: 1_000, targetMs: null, isCalibrated: false },
     });
     expect(warningsOf(run)).toEqual([]);
   });

@@ -161,7 +161,7 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
       monthly: { requests: 518_400, bytes: 5_000_000 },
     };
     expect(lines({ state: 'resting', changes }).slice(-2)).toEqual([
-      '  restorable from 2026-11-14T00:00:00Z onward (for all ranges, run "e2d snapshot list --ranges")',
+      '  restorable from 2026-11-14T00:00:00Z onward (see "e2d snapshot list --ranges")',
       '  continuous backup needs 518,400 requests and 4.8 MiB a month at the rate of the last hour',
     ]);
     const proof = degraded.snapshots?.proof && {

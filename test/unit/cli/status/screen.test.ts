@@ -38,6 +38,7 @@ const snapshots: SnapshotReport = {
     monthly: { requests: 518_400, bytes: 5_000_000 },
   },
 };
+const restoreTime = { estimateMs: 41_200, minimumMs: 3_000, targetMs: 300_000, isCalibrated: true };
 const healthy: StatusReport = {
   ...degraded,
   node: { ...degraded.node, name: 'n1' },
@@ -46,7 +47,7 @@ const healthy: StatusReport = {
   leader: 'n1',
   members: [1, 2, 3].map((n) => ({ ...member, ...at(n), id: `m${n}`, leader: n === 1 })),
   peers: [2, 3].map((n) => ({ ...peer, ...at(n) })),
-  snapshots,
+  snapshots: { ...snapshots, restoreTime },
   certificates: [certificate('ca', 3_000 * dayMs), certificate('server', 300 * dayMs)],
   next: nothingToDo,
   safeToStopOne: { safe: true, reason: '3 of 3 voters are healthy' },
@@ -81,9 +82,10 @@ n3      follower  healthy  0    4711      25.0 MiB  https://10.0.0.3:2379
 
 Quorum: held for 1m1s (leader: n1)
 Backup: up to date (revision 4711)
-Restorable from: 2026-11-14T00:00:00Z onward (for all ranges, run "e2d snapshot list --ranges")
+Restorable from: 2026-11-14T00:00:00Z onward (see "e2d snapshot list --ranges")
 Last snapshot: 42s ago (revision 4700)
 Last restore test: passed 6h ago
+Estimated restore time: 42s (target 5m)
 Certificates: valid for 300d (server, the first to expire)
 Safe to stop one more member: yes
 This node: n1 (e2d 0.1.0, etcd 3.6.6)
@@ -98,6 +100,13 @@ test.each([
   const lines = render(report).trimEnd().split('\n');
   const rows = lines.reduce((sum, { length }) => sum + Math.max(1, Math.ceil(length / 80)), 0);
   expect(rows).toBeLessThan(24);
+});
+
+test('a restore time from default speeds is marked as not calibrated', () => {
+  const rough = { ...restoreTime, targetMs: null, isCalibrated: false };
+  expect(render({ ...healthy, snapshots: { ...snapshots, restoreTime: rough } })).toContain(
+    'Estimated restore time: 42s (not calibrated by a restore test)\n',
+  );
 });
 
 describe('the peer table', () => {

@@ -120,6 +120,15 @@ describe('the metrics', () => {
     });
   });
 
+  test('of the restore time', () => {
+    const restoreTime = { estimateMs: 41_200, minimumMs: 1, targetMs: 60_000, isCalibrated: true };
+    expect(withSnapshots({ restoreTime })).toMatchObject({
+      e2d_restore_time_estimate_seconds: 41.2,
+      e2d_restore_time_target_seconds: 60,
+      e2d_restore_time_calibrated: 1,
+    });
+  });
+
   test('of snapshots and restore tests', () => {
     const own = degraded.members[0]?.id ?? null;
     const snapshots = { ...known, intervalMs: 60_000 };
