@@ -1,17 +1,22 @@
 import {
   distinctUntilChanged,
+  filter,
   from,
+  ignoreElements,
   map,
   merge,
   NEVER,
   type Observable,
+  share,
   switchMap,
+  tap,
   throwError,
 } from 'rxjs';
 import { roundFreeBytes } from '../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
 import { probeOwn$ } from '../etcd/probes/probe-local-etcd.ts';
+import { watchClusterKeys$ } from '../etcd/probes/watch-cluster-keys.ts';
 import type { Observers } from '../runtime/driver.ts';
 import { probeTiming } from '../runtime/probe-timing.ts';
 import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
@@ -26,9 +31,21 @@ export function memberObservers(resources: ReadOnlyNodeResources) {
 
 function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   const verdictAt = dataVerdicts(resources);
-  return resources.ownEveryMs$.pipe(
+  const { own, config, scheduler, probeNow$: now$ } = resources;
+  const probes$ = resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
-    switchMap((intervalMs) => probeOwn$(resources.own, { ...probeTiming(resources), intervalMs })),
+    switchMap((intervalMs) => probeOwn$(own, { ...probeTiming(resources), intervalMs, now$ })),
+    share(),
+  );
+  // Nothing waits for an observing e2d, so it only polls.
+  const serves$ = probes$.pipe(
+    filter(({ probe }) => probe.linearizable === 'ok' && !config.observes),
+  );
+  const watching$ = watchClusterKeys$(own, { serves$, scheduler }).pipe(
+    tap(() => now$.next()),
+    ignoreElements(),
+  );
+  return merge(probes$, watching$).pipe(
     map(({ atMs, probe }) => ({
       type: 'etcd.probed',
       atMs,

@@ -1,4 +1,4 @@
-import { distinctUntilChanged, filter, map, type Observable, of, switchMap } from 'rxjs';
+import { distinctUntilChanged, filter, map, merge, type Observable, of, switchMap } from 'rxjs';
 import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
 import type { ClusterQuery } from '../../machines/lifecycle/choose-cluster.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
@@ -50,7 +50,7 @@ function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent>
         endpoint: firstAvailableLister(urls.map((url) => endpoints.at(url))),
         endpoints,
         everyMs$: resources.membersEveryMs$,
-        now$: livenessChanges$(resources),
+        now$: merge(livenessChanges$(resources), resources.probeNow$),
       }),
     ),
     map(({ atMs, members, asked, statuses, progress }) =>

@@ -1,4 +1,4 @@
-import { BehaviorSubject } from 'rxjs';
+import { BehaviorSubject, Subject } from 'rxjs';
 import type { DataOwner } from '../../machines/disk-facts.ts';
 import type { Member } from '../../machines/facts.ts';
 import { affiliationOf } from '../../machines/lifecycle/foreign-nodes.ts';
@@ -75,6 +75,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
     own: endpoints.at(config.urls.clientAdvertise),
     ownEveryMs$,
     membersEveryMs$,
+    probeNow$: new Subject(),
     listFrom$,
     etcd: null,
     underWay: null,

@@ -38,7 +38,8 @@ export function ownProbeEveryMs({ context }: NodeSnapshot): number {
 
 /**
  * Returns the probe interval for all members: `healthCheckIntervalMs` while all is healthy, at most
- * a second while anything is wrong, and less while the local member is a learner.
+ * a second while anything is wrong or the last probe names a former leader, and less while the
+ * local member is a learner.
  */
 export function membersProbeEveryMs(
   { context }: NodeSnapshot,
@@ -51,7 +52,9 @@ export function membersProbeEveryMs(
     observation?.members.some(({ id }) => !observation.statuses[id]?.leaderId) ?? true;
   const learner = observation?.members.some((member) => member.learner) ?? false;
   const alive = 1 + peers.filter(({ liveness }) => liveness === 'alive').length;
-  const isDegraded = hasUnhealthyMember || learner || alive < desiredSizeOf(identity);
+  const own = ownStatus(context);
+  const isOutdated = own !== null && observation?.statuses[own.memberId]?.leaderId !== own.leaderId;
+  const isDegraded = hasUnhealthyMember || learner || isOutdated || alive < desiredSizeOf(identity);
   return isDegraded ? Math.min(degradedProbeMs, healthCheckIntervalMs) : healthCheckIntervalMs;
 }
 

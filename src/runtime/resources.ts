@@ -1,4 +1,4 @@
-import type { BehaviorSubject, Observable, SchedulerLike } from 'rxjs';
+import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity, Member, Peer } from '../../machines/facts.ts';
 import { type ClusterAffiliation, isStranger } from '../../machines/lifecycle/foreign-nodes.ts';
@@ -40,6 +40,8 @@ export interface NodeResources<HostType extends ReadOnlyHost = Host> {
   /** The member probe interval in milliseconds. It is long while all is healthy. */
   readonly membersEveryMs$: Observable<number>;
   readonly ownEveryMs$: Observable<number>;
+  /** Makes the probes of the local etcd and of the members run at once. */
+  readonly probeNow$: Subject<void>;
   /** The client URLs to read the member list from: our own, unless our member is a learner. */
   readonly listFrom$: Observable<readonly string[]>;
   /** These are set once the host has been read. */

@@ -88,8 +88,8 @@ export function createEtcdEndpoint(
         tls: currentTls(),
         signal: withCloseSignal(signal),
       }),
-    watch: async ({ signal, from }) =>
-      watchAllKeys(target.url, { from, tls: currentTls(), signal: withCloseSignal(signal) }),
+    watch: async ({ signal, ...range }) =>
+      watchAllKeys(target.url, { ...range, tls: currentTls(), signal: withCloseSignal(signal) }),
     close() {
       closing.abort();
       connection.close();

@@ -131,7 +131,13 @@ export interface SnapshotStream {
 }
 
 export interface WatchOptions {
+  /** The first revision to watch, or 0 for the next one. */
   readonly from: number;
+  /**
+   * Watches only the keys under this prefix, which ends in a slash. Such a watch is for callers
+   * that also poll: it costs nothing while idle, and ends as soon as etcd begins to shut down.
+   */
+  readonly prefix?: string;
   /** Ends the watch and its connection. */
   readonly signal: AbortSignal;
 }
@@ -253,7 +259,7 @@ export interface EtcdEndpoint {
   snapshot(options: SnapshotOptions): Promise<SnapshotStream>;
 
   /**
-   * Watches all keys from a revision, over a separate connection. Fails with `compacted`, at the
+   * Watches keys from a revision, over a separate connection. Fails with `compacted`, at the
    * start or later, if history was compacted before it could be read.
    */
   watch(options: WatchOptions): Promise<AsyncIterable<WatchResponse>>;

@@ -23,14 +23,18 @@ export interface WatchResponse {
 const deletion = 1;
 const emptyPair = decodeMessage('KeyValue', Buffer.alloc(0));
 
-/** Encodes a request for all events on all keys, starting at a revision. */
+/** Encodes a request for the events from a revision on. `prefix` must end in a slash. */
 export function encodeWatch(
   from: number,
-  { inFragments }: { readonly inFragments: boolean },
+  { inFragments, prefix }: { readonly inFragments: boolean; readonly prefix?: string | undefined },
 ): Buffer {
   const allKeys = Buffer.of(0);
-  const range = { key: allKeys, rangeEnd: allKeys };
-  const create = { ...range, startRevision: from, progressNotify: true, fragment: inFragments };
+  const range =
+    prefix === undefined
+      ? { key: allKeys, rangeEnd: allKeys }
+      : { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix.slice(0, -1)}0`) };
+  const progressNotify = prefix === undefined;
+  const create = { ...range, startRevision: from, progressNotify, fragment: inFragments };
   return encodeMessage('WatchRequest', { create });
 }
 

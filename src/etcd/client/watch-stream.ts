@@ -1,16 +1,14 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
+import type { WatchOptions } from './endpoint.ts';
 import { CompactedFault, EtcdFault, errorAtEndpoint } from './etcd-error.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 import type { WatchResponse } from './watch-messages.ts';
 
-export interface WatchCall {
+export interface WatchCall extends WatchOptions {
   readonly tls?: EndpointTls | undefined;
-  /** The first revision to watch. */
-  readonly from: number;
-  readonly signal: AbortSignal;
 }
 
 /** gRPC's error for a message of 2 GiB or more, which etcd cannot send. */
@@ -47,7 +45,7 @@ export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerato
 
 async function* watchResponses(
   url: string,
-  { tls, from, signal }: WatchCall,
+  { tls, from, prefix, signal }: WatchCall,
   inFragments: boolean,
 ): AsyncGenerator<WatchResponse> {
   const { answersIn, encodeWatch } = await loadEtcd3();
@@ -57,10 +55,12 @@ async function* watchResponses(
   const session = dialHttp2(url, tls);
   const closeSession = () => session.destroy();
   signal.addEventListener('abort', closeSession, { once: true });
-  const stopPinging = keepPinging(session);
+  // etcd announces a graceful stop with GOAWAY, and then waits up to 7 s for open watches.
+  if (prefix !== undefined) session.once('goaway', closeSession);
+  const stopPinging = prefix === undefined ? keepPinging(session) : null;
   try {
     const request = grpcRequest(session, 'Watch/Watch', {
-      message: encodeWatch(from, { inFragments }),
+      message: encodeWatch(from, { inFragments, prefix }),
       stays: true,
     });
     session.on('error', (error) => request.destroy(error));
@@ -80,7 +80,7 @@ async function* watchResponses(
     if (error instanceof EtcdFault) throw errorAtEndpoint(url, error);
     throw watchError('the watch was interrupted.', error);
   } finally {
-    stopPinging();
+    stopPinging?.();
     signal.removeEventListener('abort', closeSession);
     session.destroy();
   }

@@ -8,6 +8,8 @@ export const requestsKey = '/_e2d/orders';
 export const controlKey = '/_e2d/control';
 export const lockKey = '/_e2d/membership/lock';
 export const changeKey = '/_e2d/membership/change';
+/** Written after a leaving member has transferred leadership, so that every node notices it. */
+export const handOverKey = '/_e2d/membership/handover';
 /** An operator's request that e2d changes nothing in the cluster. It expires with its lease. */
 export const pauseKey = '/_e2d/pause';
 /** The prefix for the result of each member's latest defragmentation. */

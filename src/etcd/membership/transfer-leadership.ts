@@ -6,6 +6,7 @@ import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { plainErrorOf } from '../client/etcd-error.ts';
+import { handOverKey } from './keys.ts';
 import { type MemberStatusResults, queryMembers } from './member-statuses.ts';
 
 /** One member's endpoint, and those of all members. */
@@ -16,11 +17,11 @@ export interface EtcdCluster {
 
 /**
  * If the local member is the leader, transfers leadership to the healthy voter with the longest
- * log, excluding `excluded`.
+ * log, excluding the members in `leaving`.
  */
 export async function transferOwnLeadership(
   { own, endpoints }: EtcdCluster,
-  excluded: readonly MemberId[],
+  leaving: readonly MemberId[],
   signal: AbortSignal,
 ): Promise<{ readonly moved: boolean }> {
   const callOptions = { signal, timeoutMs: 1_000 };
@@ -28,10 +29,18 @@ export async function transferOwnLeadership(
   if (leaderId !== memberId) return { moved: false };
   const { clusterId, members } = await own.memberList({ ...callOptions, linearizable: false });
   const others = votersOf(members).filter(({ id }) => id !== memberId);
-  const { statuses } = await queryMembers({ clusterId, members: others }, endpoints, callOptions);
-  const to = chooseNextLeader({ members, statuses }, memberId, excluded);
+  const { statuses, found } = await queryMembers(
+    { clusterId, members: others },
+    endpoints,
+    callOptions,
+  );
+  const to = chooseNextLeader({ members, statuses }, memberId, leaving);
   if (to === undefined) return { moved: false };
   await own.moveLeader(to.id, { signal, timeoutMs: 2_000 });
+  // The new leader's node removes the leaving members, and etcd has no event for an election. If
+  // this write fails, that node notices at its next probe.
+  const newLeader = leaving.length === 0 ? undefined : found.get(to.id);
+  await newLeader?.put(handOverKey, to.id, callOptions).catch(() => undefined);
   return { moved: true };
 }
 

@@ -1,10 +1,10 @@
-import { type Observable, of, type SchedulerLike } from 'rxjs';
+import { NEVER, type Observable, of, type SchedulerLike } from 'rxjs';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import { isEtcdAuthError, plainErrorOf, toEtcdFault } from '../client/etcd-error.ts';
 import { alarmKindOf } from '../membership/client-lockout.ts';
 import { desiredStateReader } from '../membership/pause.ts';
-import { abortable$, repeatProbe$ } from './repeat-probe.ts';
+import { abortable$, type ProbeSchedule, repeatProbe$ } from './repeat-probe.ts';
 
 /** A probe result, and when it completed on this node's monotonic clock. */
 export interface TimedProbe {
@@ -20,12 +20,16 @@ export interface ProbeTiming {
   readonly now: () => number;
 }
 
+interface OwnProbeOptions extends ProbeTiming, Pick<ProbeSchedule, 'now$'> {
+  readonly intervalMs: number;
+}
+
 /** Probes the local etcd repeatedly. Failures are emitted as values, and probes never overlap. */
 export function probeOwn$(
   endpoint: EtcdEndpoint,
-  { intervalMs, ...timing }: ProbeTiming & { readonly intervalMs: number },
+  { intervalMs, now$ = NEVER, ...timing }: OwnProbeOptions,
 ): Observable<TimedProbe> {
-  const cadence = { everyMs$: of(intervalMs), scheduler: timing.scheduler };
+  const cadence = { everyMs$: of(intervalMs), now$, scheduler: timing.scheduler };
   const { timeoutMs, now } = timing;
   const readWanted = desiredStateReader(endpoint, now);
   const probe = (signal: AbortSignal) =>

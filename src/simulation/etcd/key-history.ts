@@ -24,12 +24,13 @@ export class KeyHistory {
     this.#changes = this.#changes.filter((change) => change.revision >= revision);
   }
 
-  since(from: number): readonly WatchedEvent[] | EtcdFault {
+  since(from: number, prefix = ''): readonly WatchedEvent[] | EtcdFault {
     if (from < this.#compactedAt) {
       return new CompactedFault(this.#compactedAt);
     }
     return this.#changes
-      .filter(({ revision }) => revision >= from)
+      .slice(this.#changes.findLastIndex(({ revision }) => revision < from) + 1)
+      .filter(({ key }) => key.startsWith(prefix))
       .map((change) => ({ revision: change.revision, event: eventOf(change) }));
   }
 }

@@ -12,14 +12,14 @@ type Call = <T>(
 /** Longer than any run, because a watch lasts as long as its member. */
 const timeoutMs = 3_600_000;
 
-/** Watches all keys. A caller that does not ask for the next answer lags, like a slow reader. */
-export async function watch(call: Call, { from, signal }: WatchOptions) {
+/** Watches keys. A caller that does not ask for the next answer lags, like a slow reader. */
+export async function watch(call: Call, { from, prefix, signal }: WatchOptions) {
   const startWatch = local((member) => ({ member, revision: member.machine.revision }));
   const { member, revision } = await call(startWatch, { signal });
   async function* answers(): AsyncGenerator<WatchResponse> {
     yield { revision, events: [], isPartial: false };
-    for (let next = from; ; ) {
-      const answer = await call(eventsFrom(next, member), { signal, timeoutMs });
+    for (let next = from || revision + 1; ; ) {
+      const answer = await call(eventsFrom(next, member, prefix), { signal, timeoutMs });
       next = answer.revision + 1;
       yield answer;
     }
@@ -28,14 +28,23 @@ export async function watch(call: Call, { from, signal }: WatchOptions) {
 }
 
 /** Answers once there are events from this revision on. */
-function eventsFrom(from: number, watched: RaftMember): RequestHandler<WatchResponse> {
+function eventsFrom(
+  first: number,
+  watched: RaftMember,
+  prefix?: string,
+): RequestHandler<WatchResponse> {
   return (_net, member, reply) => {
     if (member !== watched)
       return reply(new EtcdFault('unavailable', 'The connection was closed.'));
+    let from = first;
     const replyWhenReady = () => {
       const { revision, history } = member.machine;
       if (revision < from) return member.whenApplied(member.applied + 1, replyWhenReady);
-      const events = history.since(from);
+      const events = history.since(from, prefix);
+      if (prefix !== undefined && !(events instanceof EtcdFault) && events.length === 0) {
+        from = revision + 1;
+        return member.whenApplied(member.applied + 1, replyWhenReady);
+      }
       reply(
         events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } },
       );

@@ -2,10 +2,10 @@ import { of, VirtualTimeScheduler } from 'rxjs';
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { createObservers } from '../../../src/node/observers.ts';
-import { ownProbeEveryMs } from '../../../src/runtime/probe-intervals.ts';
+import { membersProbeEveryMs, ownProbeEveryMs } from '../../../src/runtime/probe-intervals.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
-import { peer, settings } from '../../support/builders.ts';
-import { settledVoter } from '../../support/chart-run.ts';
+import { evidence, peer, settings, status, statuses } from '../../support/builders.ts';
+import { observed, probed, settledVoter } from '../../support/chart-run.ts';
 
 test('a single-member cluster polls its desired state more often, because no peer notifies it', () => {
   const alone = settledVoter(settings('a', { requiredSize: 1 }), { requiredSize: 1 });
@@ -18,6 +18,16 @@ test('a node polls sooner when a peer announces a new request', () => {
   const announcingPeer = peer('b', { lineage: quiet.context.identity.lineage, settingsMark: '0' });
   quiet.send({ type: 'gossip.changed', atMs: 0, peers: [announcingPeer] });
   expect(ownProbeEveryMs(quiet.snapshot)).toBeLessThan(quietMs);
+});
+
+test('the members are probed again when the local etcd names a new leader', () => {
+  const run = settledVoter();
+  const peers = ['b', 'c'].map((name) => peer(name, { lineage: run.context.identity.lineage }));
+  const seen = { members: evidence().members, statuses: statuses('a', 'b', 'c') };
+  run.send({ type: 'gossip.changed', atMs: 0, peers }).send(observed(0, seen));
+  expect(membersProbeEveryMs(run.snapshot, 60_000)).toBe(60_000);
+  run.send(probed({ status: status('a', { leaderId: 'mc' }) }));
+  expect(membersProbeEveryMs(run.snapshot, 60_000)).toBe(1_000);
 });
 
 test('an observer surveys other clusters once a second, and a normal node more often', () => {

@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as moment } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
@@ -28,4 +29,20 @@ test('aborting a watch while it connects causes no uncaught exception', async ()
   await moment();
   expect(connections).toBeGreaterThan(0);
   expect(uncaught).toEqual([]);
+});
+
+test('a watch on a prefix does not delay a graceful stop of the server', async ({ signal }) => {
+  const server = createHttp2Server().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const first = watchAllKeys(url, { from: 0, prefix: '/_e2d/', signal }).next();
+  const ended = expect(first).rejects.toMatchObject({ code: 'unavailable' });
+  const [stream] = await once(server, 'stream');
+  stream.on('error', () => undefined).respond({ 'content-type': 'application/grpc' });
+  const [request] = await once(stream, 'data');
+  expect(String(request)).toMatch(/\/_e2d\/.*\/_e2d0/s);
+  const closed = new Promise((resolve) => stream.session.once('close', resolve));
+  stream.session.goaway(0, 2 ** 31 - 1);
+  await Promise.all([ended, closed]);
 });
