@@ -108,11 +108,11 @@ function withKnownCause(
 
 /**
  * Returns true if the change would be wrong for a live member, so the leader must confirm that it
- * is dead. A stale learner is removed even if it is alive.
+ * is dead. A stale learner, or a member that was asked to leave, is removed even if it is alive.
  */
 export function assumesMemberIsDead(change: MembershipChange): boolean {
   if (change.kind === 'move') return change.isUnheard;
-  return change.kind === 'remove' && change.ground.kind !== 'staleLearner';
+  return change.kind === 'remove' && !['staleLearner', 'ordered'].includes(change.ground.kind);
 }
 
 /** S11: if the leader gives no evidence on the member to remove, asks the cloud instead. */

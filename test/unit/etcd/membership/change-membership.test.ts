@@ -202,9 +202,12 @@ describe('a membership change', () => {
       place: { peerUrl: peerUrlOf('a'), zone: 'x' },
       reason: { rule: 'S25', sentence: 'it is the next to leave' },
     } as const;
+    const raftProgress = vi.spyOn(deps.endpoint, 'raftProgress');
     const outcome = await effects.changeMembership(request, new AbortController().signal);
     expect(outcome).toMatchObject({ kind: 'done' });
     expect(asked).toEqual(['remove md']);
+    // No rule for a requested removal needs the samples, which take a second.
+    expect(raftProgress).not.toHaveBeenCalled();
   });
 
   test('S13: without a cluster record, no node joins beyond the size that a member announces', async () => {
