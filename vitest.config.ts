@@ -4,7 +4,7 @@ import SlowestFirst from './test/support/slowest-first.ts';
 
 /** These files replace modules, so each needs its own process. Other pure tests share one. */
 const mockingTests = [
-  'test/unit/{etcd/data-dir/check-data,preflight/free-space}.test.ts',
+  'test/unit/{etcd/data-dir/check-data,etcd/process/node-processes,preflight/free-space}.test.ts',
   'test/unit/backup/restore/restore-test-timing.test.ts',
 ];
 

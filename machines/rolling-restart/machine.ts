@@ -23,6 +23,7 @@ import {
   upgradeNeedsSnapshot,
 } from './decisions.ts';
 import { binaryRequest, lockRequest, releaseRequest, storageRequest } from './effect-inputs.ts';
+import { versionTrialMs } from './progress.ts';
 import {
   becomeBusy,
   becomeIdle,
@@ -82,8 +83,7 @@ const chart = chartSetup({
     certificateRetry: restartRetryMs,
     cutOffPause: 10_000,
     turnDeadline: 60_000,
-    // A new version must serve for this long before the next member restarts.
-    trial: 10_000,
+    trial: versionTrialMs,
   },
 });
 

@@ -1,5 +1,5 @@
 import type { ClusterView, NodeContext } from '../context.ts';
-import type { EtcdSettings } from '../desired-state.ts';
+import type { ClusterDesiredState, EtcdSettings } from '../desired-state.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
 import { ownStatus } from '../member/status.ts';
 import { healthyVoters, isNodeOfMember, memberName } from '../quorum.ts';
@@ -138,13 +138,20 @@ function cannotRun({ version }: EtcdSettings, context: SettingsView): boolean {
   return versionConflictOfMember(version, running, all) !== null;
 }
 
+interface DesiredView {
+  readonly identity: ClusterDesiredState;
+}
+
+/** A new version must serve for this long before the next member restarts (S23). */
+export const versionTrialMs = 10_000;
+
 /** Returns the etcd version that is requested for all members, or null. */
-export function requestedVersion({ identity }: Pick<NodeContext, 'identity'>): string | null {
+export function requestedVersion({ identity }: DesiredView): string | null {
   return identity.wantedSettings === undefined ? null : (nextSettings(identity).version ?? null);
 }
 
 /** The requested version differs from the previous one. */
-export function versionChanges(context: Pick<NodeContext, 'identity'>): boolean {
+export function versionChanges(context: DesiredView): boolean {
   const version = requestedVersion(context);
   return version !== null && version !== context.identity.settings?.version;
 }

@@ -33,7 +33,11 @@ export function membershipEffects(resources: NodeResources) {
       ),
     leaveCluster: ({ name }, signal) => leaveCluster(resources, name, signal),
     concludeSize: async ({ size }, signal) => {
-      const deps = { endpoint: own, nodeName: lockHolderName(resources) };
+      const deps = {
+        endpoint: own,
+        nodeName: lockHolderName(resources),
+        processes: host.processes,
+      };
       await concludeSize(deps, { size, at: clock.wallTime() }, signal);
       return null;
     },

@@ -29,6 +29,7 @@ export function lockDeps(
     policy,
     ...(place && { place }),
     nodeName: lockHolderName(resources),
+    processes: resources.host.processes,
     peers: () => peersOf(resources),
     isTerminated: async (name: string, until: AbortSignal) => {
       const machine = machines.get(name);

@@ -8,6 +8,7 @@ import { pause } from '../clock/pause.ts';
 import { repairClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
 import { orderDeparture } from '../etcd/membership/cluster-requests.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
+import { releaseAbandonedLock } from './release-abandoned-lock.ts';
 
 /** Writes the cluster record if there is none, and returns the authoritative one (S22). */
 export async function recordCluster(
@@ -46,7 +47,8 @@ const recordCheckIntervalMs = 5_000;
 
 /**
  * Checks the cluster record periodically, and returns it once it had to be rewritten. A failed
- * check is retried, because other code monitors whether etcd responds.
+ * check is retried, because other code monitors whether etcd responds. It also releases a lock that
+ * this node's previous process left behind.
  */
 export async function keepRecord(
   resources: NodeResources,
@@ -57,6 +59,8 @@ export async function keepRecord(
   const isWrong = (standing: ClusterRecord) =>
     isOutdated(standing, record) ||
     isForeignRecord(standing, resources.belonging, peersOf(resources));
+  // If this fails, the lock expires with its lease.
+  releaseAbandonedLock(resources, record, signal).catch(() => undefined);
   for (;;) {
     await pause(recordCheckIntervalMs, clock, signal);
     const renewed = await repairClusterRecord(own, record, isWrong, { signal }).catch(() => null);

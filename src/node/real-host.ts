@@ -12,6 +12,7 @@ import { LogPositionRecorder } from '../disk/log-position-recorder.ts';
 import { markerLocationOf } from '../disk/machine-marker.ts';
 import { realDiskHost } from '../disk/real-disk-host.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { nodeProcesses } from '../etcd/process/node-processes.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import type { Log } from '../log/create-log.ts';
 import { EtcdSelector } from '../member/etcd-selector.ts';
@@ -72,6 +73,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
     shutdown: snapshots
       ? realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
       : undefined,
+    processes: nodeProcesses(config.urls.peerAdvertise),
     unheard: unheardFile(stateDir),
     readTlsListing: () => readTlsListing(stateDir),
     writeTlsListing: (listing) => writeTlsListing(stateDir, listing),

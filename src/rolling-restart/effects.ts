@@ -33,7 +33,11 @@ export function rollingRestartEffects(resources: NodeResources) {
     },
     concludeSettings: async ({ settings }, signal) => {
       if (settings.version !== undefined) await cancelDowngrade(own, { signal });
-      const deps = { endpoint: own, nodeName: lockHolderName(resources) };
+      const deps = {
+        endpoint: own,
+        nodeName: lockHolderName(resources),
+        processes: host.processes,
+      };
       await concludeSettings(deps, { settings, at: clock.wallTime() }, signal);
       return null;
     },

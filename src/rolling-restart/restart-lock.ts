@@ -6,7 +6,7 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdFault, plainErrorOf } from '../etcd/client/etcd-error.ts';
 import { observe } from '../etcd/membership/change-membership.ts';
 import {
-  attemptLock,
+  attemptRecoverableLock,
   type MembershipDeps,
   stepOptionsOf,
   stepTimeoutMs,
@@ -43,7 +43,7 @@ export async function takeTurn(deps: RestartLockDeps): Promise<RestartLockOutcom
   const bounds = stepOptionsOf(deps);
   try {
     const lockOptions = { ...bounds, ttlSeconds: restartLockTtlSeconds };
-    const attempt = await attemptLock('restart', deps, lockOptions);
+    const attempt = await attemptRecoverableLock('restart', deps, lockOptions);
     if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
     const { leaseId } = attempt.lock;
     if (leaseId === null) return { kind: 'refused', refusal: restartLockUnavailable };

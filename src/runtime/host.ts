@@ -39,6 +39,7 @@ import type {
 import type { LogOwner } from '../backup/change-log/continuous-backup.ts';
 import type { ObjectStore } from '../backup/store/object-store.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { NodeProcesses } from '../etcd/membership/abandoned-lock.ts';
 import type { ProcessCondition } from '../etcd/process/process-condition.ts';
 import type { ShutdownHost } from '../shutdown/shutdown-host.ts';
 
@@ -205,6 +206,8 @@ export interface Host {
   readonly dispute?: DisputeStore;
   /** The latest free space on the data disk, or null if unknown. Absent for an observing e2d. */
   readonly disk?: { freeBytes(): number | null };
+  /** Absent on a host that cannot prove that an earlier e2d has exited. */
+  readonly processes?: NodeProcesses;
   /** Returns a new random node id: 12 hexadecimal digits. */
   newNodeId(): string;
   /**

@@ -99,6 +99,10 @@ export interface Machine {
   etcdSettings: string | undefined;
   /** The failed settings that its etcd fell back from, as recorded in the pid file. */
   etcdFallback: FailedSettings | undefined;
+  /** Every e2d process that has run here, oldest first. */
+  readonly lives: readonly E2dProcess[];
+  /** The number of processes that ran before the last boot, which the kernel has forgotten. */
+  readonly livesBeforeBoot: number;
   killE2d(): void;
 }
 

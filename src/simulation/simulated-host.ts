@@ -16,6 +16,7 @@ import {
   versionConflictWithCluster,
 } from '../../machines/versions/version-conflicts.ts';
 import { seenByRestore } from '../backup/snapshots/read-store.ts';
+import type { NodeProcesses } from '../etcd/membership/abandoned-lock.ts';
 import type {
   CertificateManager,
   ChosenSnapshot,
@@ -57,6 +58,15 @@ export class SimulatedHost implements Host {
     read: async () => this.#process.machine.unheard,
     write: async (etcds) => {
       this.#process.machine.unheard = etcds;
+    },
+  };
+
+  /** As on a real host, only processes on this machine and since its last boot are recognized. */
+  readonly processes: NodeProcesses = {
+    ownId: async () => idOf(this.#process),
+    hasExited: async (id) => {
+      const { lives, livesBeforeBoot } = this.#process.machine;
+      return lives.slice(livesBeforeBoot).some((life) => life.time.hasEnded && idOf(life) === id);
     },
   };
 
@@ -372,6 +382,11 @@ function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): Et
   const reason = { kind, sentence: `etcd exited immediately (${kind})` };
   const exited = world.passed(100).then(() => ({ requested: false, reason }));
   return { pid: 1, exited, stop: () => exited, release: () => undefined };
+}
+
+function idOf(life: E2dProcess): string {
+  const { name, address, lives } = life.machine;
+  return `${name}@${address}/${lives.indexOf(life)}`;
 }
 
 function unknownDataResult(problem: string): HostCheck {

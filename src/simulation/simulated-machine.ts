@@ -45,6 +45,7 @@ export class SimulatedMachine implements Machine {
   readonly random: SeededRandom;
   readonly disk = new EtcdDisk();
   readonly lives: SimulatedE2dProcess[] = [];
+  livesBeforeBoot = 0;
   etcd: EtcdProcess | null = null;
   /** True if e2d's state directory is on the data disk, and is unmounted with it. */
   isStateOnDisk = false;
@@ -194,6 +195,7 @@ export class SimulatedMachine implements Machine {
     this.#holdCount += 1;
     this.killE2d();
     this.killEtcd();
+    this.livesBeforeBoot = this.lives.length;
     return () => this.#release();
   }
 

@@ -13,6 +13,10 @@ const inModel = (test: string) => ({
   file: 'test/unit/simulation/etcd/membership.test.ts',
   test,
 });
+const inTakeover = (test: string) => ({
+  file: 'test/unit/etcd/membership/abandoned-lock.test.ts',
+  test,
+});
 const inData = (test: string) => ({ file: 'test/unit/etcd/data-dir/move-aside.test.ts', test });
 const inIdentity = (test: string) => ({
   file: 'test/unit/etcd/data-dir/identity-file.test.ts',
@@ -148,6 +152,39 @@ export const etcdGuards: readonly Guard[] = [
     find: 'timer = clock.setTimeout(() => limit.abort(), leftMs)',
     without: 'timer = clock.setTimeout(() => {}, leftMs)',
     caughtBy: inChange('work that takes too long is given up before the lock ends'),
+  },
+  {
+    id: 'S14-takeover-on-same-machine',
+    rule: 'S14',
+    guard: 'only a process of the same boot, PID namespace and peer URL can be proven dead',
+    prevents: 'A cloned machine takes the lock from a holder that still runs.',
+    file: 'src/etcd/process/node-processes.ts',
+    find: ' || scope !== (await identifySelf())?.scope',
+    without: '',
+    caughtBy: {
+      file: 'test/unit/etcd/process/node-processes.test.ts',
+      test: 'a clone or another container has no proof that the holder has exited',
+    },
+  },
+  {
+    id: 'S14-takeover-after-the-change',
+    rule: 'S14',
+    guard: 'a dead holder’s lock is taken over only once its last change is visible',
+    prevents: 'A second change begins while etcd still applies the first.',
+    file: 'src/etcd/membership/abandoned-lock.ts',
+    find: 'await mayHaveChangeInFlight(endpoint, lock.leaseId, bounds)',
+    without: 'false',
+    caughtBy: inTakeover('a lock is not taken over while its change may be in flight'),
+  },
+  {
+    id: 'S14-takeover-of-restart-lock',
+    rule: 'S14',
+    guard: 'a dead holder’s restart lock passes only to another restart',
+    prevents: 'A member is removed while a new etcd version is on trial.',
+    file: 'src/etcd/membership/locked-work.ts',
+    find: " && (!abandoned.isForRestart || purpose === 'restart')",
+    without: '',
+    caughtBy: inTakeover('a restart lock passes only to another restart'),
   },
   {
     id: 'S11-list-is-checked',

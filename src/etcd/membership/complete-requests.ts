@@ -1,10 +1,15 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { learnersOf } from '../../../machines/quorum.ts';
 import { writeSettingsReached, writeSizeReached } from './cluster-requests.ts';
-import { attemptLock, type LockedWork, type MembershipDeps, stepOptionsOf } from './locked-work.ts';
+import {
+  attemptRecoverableLock,
+  type LockedWork,
+  type MembershipDeps,
+  stepOptionsOf,
+} from './locked-work.ts';
 import { releaseLock } from './membership-lock.ts';
 
-type Deps = Pick<MembershipDeps, 'endpoint' | 'nodeName'>;
+type Deps = Pick<MembershipDeps, 'endpoint' | 'nodeName' | 'processes'>;
 
 /**
  * Records that the cluster has reached the desired size, if it has. It takes the lock, because a
@@ -44,7 +49,7 @@ async function withLockIfFree(
   work: (callOptions: LockedWork['bounds']) => Promise<unknown>,
 ): Promise<void> {
   const callOptions = stepOptionsOf({ signal });
-  const attempt = await attemptLock('complete a request', deps, callOptions);
+  const attempt = await attemptRecoverableLock('complete a request', deps, callOptions);
   if (attempt.kind === 'busy') return;
   try {
     await work(callOptions);

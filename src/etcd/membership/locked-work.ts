@@ -10,9 +10,11 @@ import { startPolling } from '../../clock/polling.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
+import { findAbandonedLock, type NodeProcesses } from './abandoned-lock.ts';
 import {
   acquireLock,
   type LockAttempt,
+  type LockOptions,
   lockedWorkLimitMs,
   type MembershipLock,
   releaseLock,
@@ -35,6 +37,8 @@ export interface ClusterDeps {
   readonly isTerminated?: (name: string, signal: AbortSignal) => Promise<boolean>;
   /** This node's name, which other nodes see as the lock holder. */
   readonly nodeName: string;
+  /** Absent outside a node. Locks of dead holders then always have to expire. */
+  readonly processes?: NodeProcesses | undefined;
   readonly clock: Timers;
   readonly signal?: AbortSignal | undefined;
 }
@@ -95,7 +99,7 @@ export async function underLock(
     kind: 'failed',
     fault: limit.signal.aborted ? lockTimeoutError.fault() : plainErrorOf(error),
   });
-  const acquired = await attemptLock(purpose, deps, bounds).catch(failed);
+  const acquired = await attemptRecoverableLock(purpose, deps, bounds).catch(failed);
   if (acquired.kind === 'busy') return { kind: 'busy', holder: acquired.holder.node };
   if (acquired.kind === 'failed') return acquired;
   const locked = { deps, lock: acquired.lock, bounds };
@@ -109,11 +113,36 @@ export async function underLock(
 export async function attemptLock(
   purpose: string,
   { endpoint, nodeName }: Pick<MembershipDeps, 'endpoint' | 'nodeName'>,
-  options: Parameters<typeof acquireLock>[2],
+  { process, ...options }: LockOptions & { readonly process?: string },
 ): Promise<LockAttempt> {
   // A read completes as soon as there is a new leader, but a write to a lost leader just times out.
   await endpoint.linearizableRead({ ...options, timeoutMs: leaderTimeoutMs });
-  return acquireLock(endpoint, { node: nodeName, change: purpose }, options);
+  return acquireLock(endpoint, { node: nodeName, change: purpose, process }, options);
+}
+
+/**
+ * Like `attemptLock`, but this node's next process may take the lock over if this one dies, and
+ * this one takes it over from its predecessor. Use it only for work that a successor can prove to
+ * be over (S14). That excludes a defragmentation, which etcd continues without its caller.
+ */
+export async function attemptRecoverableLock(
+  purpose: string,
+  deps: Pick<MembershipDeps, 'endpoint' | 'nodeName' | 'processes'>,
+  options: LockOptions,
+): Promise<LockAttempt> {
+  const { endpoint, processes } = deps;
+  const process = (await processes?.ownId()) ?? null;
+  if (processes === undefined || process === null) return attemptLock(purpose, deps, options);
+  const attempt = (replaces = '0') => attemptLock(purpose, deps, { ...options, process, replaces });
+  const first = await attempt();
+  if (first.kind === 'held' || !(await processes.hasExited(first.holder.process ?? '')))
+    return first;
+  const abandoned = await findAbandonedLock(endpoint, processes, options);
+  // A restart lock passes only to another restart of the same member.
+  const mayTakeOver = abandoned !== null && (!abandoned.isForRestart || purpose === 'restart');
+  const second = mayTakeOver ? await attempt(abandoned.leaseId) : first;
+  // The lock may have been released in the meantime.
+  return second.kind === 'held' ? second : attempt();
 }
 
 /**

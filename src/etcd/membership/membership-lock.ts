@@ -34,7 +34,12 @@ const lockTtlSeconds = 10;
 export const lockedWorkLimitMs = 8_000;
 
 const displayText = z.string().regex(namePattern);
-const holderSchema = z.object({ node: displayText, change: displayText });
+const holderSchema = z.object({
+  node: displayText,
+  change: displayText,
+  /** The holder's id from `NodeProcesses`. Without it, the lock is never taken over. */
+  process: displayText.optional(),
+});
 
 /** The node that holds the lock, and the change that it holds it for. */
 export type LockHolder = Readonly<z.infer<typeof holderSchema>>;
@@ -68,6 +73,13 @@ export interface CountedReplacement {
   readonly leaseId: LeaseId;
 }
 
+export interface LockOptions extends CallOptions {
+  /** How long the lock outlives its holder. */
+  readonly ttlSeconds?: number;
+  /** Takes the lock only if it still has this lease, instead of only if it is free. */
+  readonly replaces?: LeaseId;
+}
+
 export type LockAttempt =
   | { readonly kind: 'held'; readonly lock: MembershipLock }
   | { readonly kind: 'busy'; readonly holder: LockHolder };
@@ -95,13 +107,14 @@ const unlessHeld = {
 export async function acquireLock(
   endpoint: EtcdEndpoint,
   holder: LockHolder,
-  { ttlSeconds = lockTtlSeconds, ...options }: CallOptions & { readonly ttlSeconds?: number },
+  { ttlSeconds = lockTtlSeconds, replaces = '0', ...options }: LockOptions,
 ): Promise<LockAttempt> {
   try {
     const leaseId = await endpoint.grantLease(ttlSeconds, options);
     const put: Operation = { kind: 'put', key: lockKey, value: JSON.stringify(holder), leaseId };
+    const conditions = [{ key: lockKey, leaseId: replaces }];
     const transaction = endpoint.transact(
-      { ...unlessHeld, success: [...readOperations, put] },
+      { ...unlessHeld, conditions, success: [...readOperations, put] },
       options,
     );
     const response = await transaction.catch(async (error: unknown) => {
