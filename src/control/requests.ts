@@ -39,8 +39,10 @@ const requestSchema = z.object({
    * can read.
    */
   token: z.string().max(256).optional(),
-  /** For `inspect`: return only what happened after this step number. */
+  /** For `inspect` and `progress`: the last step number that the caller knows. */
   since: z.int().nonnegative().optional(),
+  /** For `progress`: the longest wait, which must be below the connection's idle timeout. */
+  waitMs: z.int().nonnegative().max(5_000).optional(),
   /** For `bundle`: how far back to collect, or else the event log segment to send. */
   sinceMs: z.int().nonnegative().optional(),
   segment: name.optional(),

@@ -27,6 +27,7 @@ export const organizations = { viewer: 'e2d:viewers', operator: 'e2d:operators' 
 const readOnlyMethods: ReadonlySet<string> = new Set([
   'status',
   'inspect',
+  'progress',
   'bundle',
   'standing',
   'holdsKubernetes',

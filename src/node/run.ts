@@ -41,6 +41,7 @@ import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
+import { ProgressSignal } from './progress-signal.ts';
 import { createRealHost, type RealHost, type RealHostParts } from './real-host.ts';
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
@@ -144,12 +145,14 @@ async function runChart(
   const settings = settingsOf(config, { ...randomStartValues(), ...machine?.place });
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
+  const progress = new ProgressSignal(systemClock);
   const logStep = logSteps(log, ({ snapshot }) => host.snapshots?.health.noteStep(snapshot) ?? []);
   const record = (entry: DriverEntry) => {
     journal.record(entry);
     inspection.note(entry);
     logStep(entry);
     control.noteStep(entry);
+    progress.note(entry);
     metrics.note(entry.snapshot.context);
   };
   const reach = owned.add(
@@ -186,6 +189,7 @@ async function runChart(
   const methods = {
     status,
     ...clusterMethods(resources, driver),
+    progress: (parameters: ControlParameters) => progress.wait(parameters),
     preflight: preflightMethod(host, stop.orderly),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
     ...restoreMethods(driver, host, config),

@@ -18,8 +18,10 @@ const maxResponseBytes = 16 * 1024 * 1024;
 
 export interface ControlRequest {
   readonly method: string;
-  /** For `inspect`: return only what happened after this step number. */
+  /** For `inspect` and `progress`: the last step number that the caller knows. */
   readonly since?: number;
+  /** For `progress`: the longest wait. */
+  readonly waitMs?: number;
   /** For `bundle`: how far back to collect, or else the event log segment to send. */
   readonly sinceMs?: number;
   readonly segment?: string;

@@ -9,12 +9,11 @@ import {
   settingsHash,
 } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { pauseUntilProgress } from '../client/await-progress.ts';
 import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { LockWatch } from './lock-watch.ts';
 import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
@@ -91,10 +90,11 @@ export interface AwaitedRequest {
  */
 export async function waitForRestarts(
   { edition, flags = {}, version }: AwaitedRequest,
-  { known: { everywhere, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
+  { known: { everywhere, askAgain, address }, bounds, invocation: { terminal } }: ClusterCall,
 ): Promise<void> {
   let lastMessage = '';
   const watch = new OperatorWatch();
+  const pause = pauseUntilProgress(address, { longestMs: pollIntervalMs, signal: bounds.signal });
   const lock = new LockWatch(terminal.err);
   for (;;) {
     const orders = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
@@ -128,7 +128,7 @@ export async function waitForRestarts(
     }
     watch.check(report, unmanagedMember(report));
     await lock.check(everywhere, bounds);
-    await pause(pollIntervalMs, systemClock, bounds.signal).catch(() => {
+    await pause().catch(() => {
       throw new E2dError('Stopped waiting. The restarts continue in the background.', {
         code: 'E2D_INTERRUPTED',
         remedy: 'Run "e2d cluster show" to see the progress.',

@@ -6,7 +6,6 @@ import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { learnersOf, memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -14,6 +13,7 @@ import { readClusterRequests, requestResize } from '../../etcd/membership/cluste
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
+import { pauseUntilProgress } from '../client/await-progress.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
@@ -93,10 +93,15 @@ const pollIntervalMs = 1_000;
 /** Shows each step as it completes. The request continues even if this command exits. */
 async function waitForSize(
   size: number,
-  { known: { everywhere: clients, askAgain }, bounds, invocation: { terminal } }: ClusterCall,
+  {
+    known: { everywhere: clients, askAgain, address },
+    bounds,
+    invocation: { terminal },
+  }: ClusterCall,
 ): Promise<void> {
   let lastMessage = '';
   const watch = new OperatorWatch();
+  const pause = pauseUntilProgress(address, { longestMs: pollIntervalMs, signal: bounds.signal });
   const lock = new LockWatch(terminal.err);
   for (;;) {
     // Query every member, because any of them may be the one that is removed.
@@ -117,7 +122,7 @@ async function waitForSize(
     const report = await askAgain();
     watch.check(report, null, found && report && missingNode(found, report));
     await lock.check(clients, bounds);
-    await pause(pollIntervalMs, systemClock, bounds.signal).catch(() => {
+    await pause().catch(() => {
       throw new E2dError('Stopped waiting. The resize continues in the background.', {
         code: 'E2D_INTERRUPTED',
         remedy:

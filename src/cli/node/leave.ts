@@ -5,7 +5,6 @@ import { checkDeparture } from '../../../machines/preflight/membership.ts';
 import { healthyVoters, memberName, quorumMargin, votersOf } from '../../../machines/quorum.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { orderDeparture, readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
@@ -14,6 +13,7 @@ import {
   probeCluster,
 } from '../../etcd/membership/transfer-leadership.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
+import { pauseUntilProgress } from '../client/await-progress.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { type Bounds, type ClusterContext, inCluster } from '../cluster/cluster-session.ts';
 import { LockWatch } from '../cluster/lock-watch.ts';
@@ -132,10 +132,11 @@ interface Watch {
 
 async function waitForRemoval(
   member: Member,
-  { known: { everywhere: asked, askAgain }, clearBlocker, needsMe, lock }: Watch,
+  { known: { everywhere: asked, askAgain, address }, clearBlocker, needsMe, lock }: Watch,
   bounds: Bounds,
 ): Promise<void> {
   const watch = new OperatorWatch();
+  const pause = pauseUntilProgress(address, { longestMs: 500, signal: bounds.signal });
   for (;;) {
     // A failure here is retried at the next poll.
     await clearBlocker().catch(() => undefined);
@@ -151,7 +152,7 @@ async function waitForRemoval(
     const report = needsMe ? null : await askAgain();
     watch.check(report, unmanagedMember(report, memberName(member)));
     await lock.check(asked, bounds);
-    await pause(500, systemClock, bounds.signal).catch(() => {
+    await pause().catch(() => {
       const name = memberName(member);
       throw needsMe
         ? new E2dError(

@@ -1,4 +1,3 @@
-import { setTimeout as pause } from 'node:timers/promises';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { isTransientControlError } from '../client/control-client.ts';
@@ -11,7 +10,8 @@ export interface FollowOptions {
   readonly signal: AbortSignal;
   /** How long to follow the restore. The restore itself continues after that. */
   readonly waitMs: number;
-  readonly pauseMs?: number;
+  /** Waits between two reports. */
+  readonly pause: () => Promise<void>;
   readonly nowMs?: () => number;
 }
 
@@ -26,7 +26,7 @@ const unknownOutcomeGraceMs = 30_000;
  * Throws `E2D_RESTORE_FAILED`, or `E2D_RESTORE_UNFINISHED` if `waitMs` runs out.
  */
 export async function followRestore(options: FollowOptions): Promise<InspectReport> {
-  const { watch, print, signal, waitMs, pauseMs = 300, nowMs = () => performance.now() } = options;
+  const { watch, print, signal, waitMs, pause, nowMs = () => performance.now() } = options;
   const endMs = nowMs() + waitMs;
   let lastResponseMs = nowMs();
   let isUnresponsive = false;
@@ -66,7 +66,7 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
     }
     if (nowMs() >= endMs)
       throw report === null ? unresponsiveError(unknownReason) : unfinishedError(watch, report);
-    await pause(pauseMs, undefined, { signal }).catch(() => undefined);
+    await pause().catch(() => undefined);
   }
 }
 

@@ -8,6 +8,7 @@ import {
   askRestoreBlocker,
   controlAddressOf,
 } from '../client/ask-reports.ts';
+import { pauseUntilProgress } from '../client/await-progress.ts';
 import { askNode } from '../client/control-client.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -121,6 +122,7 @@ export async function executeRestore(
   await followRestore({
     watch,
     ask: (since) => askInspection(node, { since, timeoutMs, signal }),
+    pause: pauseUntilProgress(node, { longestMs: 300, signal }),
     print,
     signal,
     waitMs,

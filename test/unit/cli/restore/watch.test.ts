@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import type { NodeEffects } from '../../../../machines/effects.ts';
 import type { OperatorRestoreRequest, Peer } from '../../../../machines/facts.ts';
@@ -413,7 +414,7 @@ describe('following a restore', () => {
     print: () => undefined,
     signal: new AbortController().signal,
     waitMs: 1_000,
-    pauseMs: 1,
+    pause: () => nextTurn(),
   });
 
   test('tolerates an e2d that is briefly unreachable', async () => {
@@ -441,7 +442,7 @@ describe('following a restore', () => {
       return Promise.reject(new E2dError('gone', { code: 'E2D_NOT_RUNNING' }));
     };
     const print = (line: string) => void printed.push(line);
-    const following = { ...options(running()), ask, print, pauseMs: 0, waitMs: 3_600_000 };
+    const following = { ...options(running()), ask, print, waitMs: 3_600_000 };
     await expect(followRestore({ ...following, nowMs: () => nowMs })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
       message: expect.stringContaining('is not responding'),
@@ -467,7 +468,7 @@ describe('following a restore', () => {
     const following = followRestore({
       ...options(running()),
       signal: ended.signal,
-      pauseMs: 60_000,
+      pause: () => pause(60_000, undefined, { signal: ended.signal }),
     });
     ended.abort(new Error('enough'));
     await expect(following).rejects.toMatchObject({
@@ -483,7 +484,7 @@ describe('following a restore', () => {
     const verdict = { kind: 'outcomeUnknown', message: 'a runs as before' } as const;
     const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
     let nowMs = 0;
-    const following = { ...options(running()), watch, pauseMs: 0, waitMs: 3_600_000 };
+    const following = { ...options(running()), watch, waitMs: 3_600_000 };
     const tick = () => {
       nowMs += 5_000;
       return nowMs;
@@ -508,7 +509,7 @@ describe('following a restore', () => {
       if (nowMs > 6_000) throw new E2dError('gone', { code: 'E2D_NOT_RUNNING' });
       return run.report();
     };
-    const following = { ...options(run), watch, ask, pauseMs: 0, waitMs: 3_600_000 };
+    const following = { ...options(run), watch, ask, waitMs: 3_600_000 };
     await expect(followRestore({ ...following, nowMs: () => nowMs })).rejects.toMatchObject({
       code: 'E2D_RESTORE_UNFINISHED',
       message: expect.stringContaining('is unknown: e2d has exited (the disk is full).'),

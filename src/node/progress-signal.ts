@@ -1,0 +1,40 @@
+import type { Timers } from '../clock/clock.ts';
+import type { ControlParameters } from '../control/requests.ts';
+import type { DriverEntry } from '../runtime/driver.ts';
+
+/** Lets a command wait until this node has done or learned something, instead of polling it. */
+export class ProgressSignal {
+  readonly #clock: Timers;
+  readonly #waiters = new Set<() => void>();
+  /** The number of the last step that was not routine. */
+  #seq = 0;
+  #memberCount: number | undefined;
+
+  constructor(clock: Timers) {
+    this.#clock = clock;
+  }
+
+  note({ seq, event, effects, snapshot }: DriverEntry): void {
+    const memberCount = snapshot.context.observation?.members.length;
+    const isRoutine =
+      effects.length === 0 && event.type !== 'gossip.changed' && memberCount === this.#memberCount;
+    if (isRoutine) return;
+    this.#seq = seq;
+    this.#memberCount = memberCount;
+    for (const wake of this.#waiters) wake();
+  }
+
+  /** Resolves to that step's number as soon as it differs from `since`, or after `waitMs`. */
+  async wait({ since, waitMs = 0 }: Pick<ControlParameters, 'since' | 'waitMs'>): Promise<number> {
+    if (since !== this.#seq) return this.#seq;
+    return new Promise((resolve) => {
+      const wake = () => {
+        this.#waiters.delete(wake);
+        this.#clock.clearTimeout(timer);
+        resolve(this.#seq);
+      };
+      const timer = this.#clock.setTimeout(wake, waitMs);
+      this.#waiters.add(wake);
+    });
+  }
+}
