@@ -114,3 +114,19 @@ export function installRequest({ identity }: RestoreContext): EffectInput<'insta
     ...because('S4', `plan ${plan.id} is committed, and its snapshot is staged on this node`),
   };
 }
+
+/**
+ * In a rollback all members stop at once. etcd then waits up to 7 s for its clients' watches, and
+ * as long again to transfer leadership to a member that is stopping too. Neither helps a cluster
+ * that is being replaced, and a killed etcd has every acknowledged write in its WAL.
+ */
+const rollbackGraceMs = 1_000;
+
+export function stopRequest({ identity, settings }: RestoreContext): EffectInput<'stopEtcd'> {
+  const { replaces, isRebuild, copy } = identity.plan?.plan.snapshot ?? {};
+  const isRollback = replaces !== undefined && isRebuild !== true && copy === undefined;
+  return {
+    graceMs: isRollback ? rollbackGraceMs : settings.stopGraceMs,
+    ...because('S4', 'all nodes have staged the snapshot, and the plan is committed'),
+  };
+}

@@ -1,5 +1,4 @@
 import { type Chart, supervised } from '../../runtime/chart-setup.ts';
-import { because } from '../../runtime/effect-input.ts';
 import { withData, withError, withField, withOutput } from '../../runtime/params.ts';
 import { savePlanStepRequest } from '../plan-steps.ts';
 import { restoreContext } from './context.ts';
@@ -13,6 +12,7 @@ import {
   lastBackupRequest,
   lossRequest,
   stageRequest,
+  stopRequest,
   withdrawalRequest,
 } from './effect-inputs.ts';
 import { onCommittedFailed, onFailed, watchServingEtcd, whenEtcdExits } from './failures.ts';
@@ -302,10 +302,7 @@ const active = restoreSetup.createStateConfig({
       invoke: {
         id: 'stopReplacedEtcd',
         src: 'stopEtcd',
-        input: ({ context }) => ({
-          graceMs: context.settings.stopGraceMs,
-          ...because('S4', 'all nodes have staged the snapshot, and the plan is committed'),
-        }),
+        input: ({ context }) => stopRequest(context),
         onDone: { target: 'installing', actions: 'send etcd.stopped' },
         onError: onCommittedFailed,
       },

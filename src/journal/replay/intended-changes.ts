@@ -103,6 +103,20 @@ export const intendedChanges: readonly IntendedChange[] = [
       };
     },
   },
+  {
+    id: 'rollback-grace',
+    revision: 2,
+    reason: 'In a rollback, the replaced etcd gets one second to stop before it is killed (S4).',
+    undo: (step) => {
+      const stop = started(step, 'stopReplacedEtcd');
+      if (stop === null) return null;
+      const input = { ...Object(stop.input), graceMs: step.snapshot.context.settings.stopGraceMs };
+      return {
+        ...step,
+        effects: step.effects.map((one) => (one === stop ? { ...stop, input } : one)),
+      };
+    },
+  },
 ];
 
 type Effect = Entry['effects'][number];

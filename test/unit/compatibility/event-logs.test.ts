@@ -32,7 +32,12 @@ test('the event logs of 3c31f5e0 are compared to the end, past an intended chang
   expect(JSON.parse(out).runs).toMatchObject(
     readFixture('3c31f5e0', 'contents.json').eventLogs.map(({ events }: { events: string[] }) => ({
       entries: events.length,
-      intendedChanges: [{ id: 'stop-report' }],
+      intendedChanges: [
+        ...(events.includes('xstate.done.actor.stopReplacedEtcd')
+          ? [{ id: 'rollback-grace' }]
+          : []),
+        { id: 'stop-report' },
+      ],
     })),
   );
 });

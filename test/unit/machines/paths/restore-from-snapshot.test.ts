@@ -15,6 +15,7 @@ import {
   probed,
   settledVoter,
 } from '../../../support/chart-run.ts';
+import { expectIntendedChange, replacing } from '../../../support/intended-change.ts';
 
 const choice: PinnedSnapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
 const rollbackRequest = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
@@ -826,6 +827,13 @@ describe('a rollback of a running cluster', () => {
     // From here on etcd is being replaced, so it does not matter whether it still runs.
     run.send({ type: 'etcd.exited', atMs: 0, reason: { kind: 'killed', sentence: 'it was' } });
     expect(run.state).toBe(restoring('staging'));
+  });
+
+  test('gives the replaced etcd only a second to stop', () => {
+    const run = stoppingEtcd();
+    expect(run.input('stopEtcd', 'stopReplacedEtcd').graceMs).toBe(1_000);
+    const older = replacing('"graceMs":1000,', `"graceMs":${run.context.settings.stopGraceMs},`);
+    expectIntendedChange('rollback-grace', run, older, 1);
   });
 
   test('stops etcd once all is ready and pinned, and only then moves data', () => {
