@@ -14,6 +14,7 @@ import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { Connection } from '../../etcd/client/connection.ts';
 import { etcdArguments } from '../../etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../../etcd/flags/etcd-environment.ts';
+import { flagsOfEnvironment, parseExtraArguments } from '../../etcd/flags/extra-arguments.ts';
 import { classifyExit } from '../../etcd/process/classify-exit.ts';
 
 /** A binary, and the operator's flags and variables that it will be launched with. */
@@ -45,7 +46,7 @@ export async function startWithFlags(
   const folder = await makeScratchDirectory(workDir);
   try {
     // The running etcd holds the extra ports, and the scratch etcd must not be reachable.
-    const args = scratchArguments(trial)
+    const args = [...scratchArguments(trial), ...fastElectionFlags(trial)]
       .filter((arg) => !/^--listen-(?:metrics|client-http)-urls=/.test(arg))
       .map(withAbsolutePaths);
     const passEnv = trial.passEnv.filter((name) => !name.startsWith('ETCD_LISTEN_'));
@@ -81,6 +82,20 @@ function scratchArguments({ binaries, extraArgs, passEnv }: TestLaunch): readonl
     extraArgs,
     passEnv,
   }).map((arg) => (arg.startsWith('--data-dir=') ? `--data-dir=${dataDir}` : arg));
+}
+
+/**
+ * Even a single member waits up to a second for its election. The timeouts are shortened only if
+ * the operator has set neither, because they would otherwise be part of the test.
+ */
+export function fastElectionFlags({
+  extraArgs,
+  passEnv,
+}: Omit<TestLaunch, 'binaries'>): readonly string[] {
+  const timeouts = { 'heartbeat-interval': 10, 'election-timeout': 100 };
+  const given = parseExtraArguments(extraArgs).flags.map(({ flag }) => flag);
+  if ([...given, ...flagsOfEnvironment(passEnv)].some((flag) => flag in timeouts)) return [];
+  return Object.entries(timeouts).map(([flag, ms]) => `--${flag}=${ms}`);
 }
 
 /** The real etcd runs in e2d's working directory, but the scratch etcd runs in its own. */
