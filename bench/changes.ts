@@ -3,18 +3,16 @@
  * and with it unavailable.
  */
 import { rename } from 'node:fs/promises';
-import { setTimeout as pause } from 'node:timers/promises';
 import { Etcd3 } from 'etcd3';
 import { TestCluster } from '../test/support/cluster.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
 import { parseRuns, printTable, type Row } from './compare.ts';
 import { cpuSeconds, residentMb } from './process-use.ts';
+import { writeSteadily } from './write-load.ts';
 
 const windowSeconds = 20;
 const keysPerSecond = 10_000;
-const keysPerRequest = 100;
-const value = Buffer.alloc(100, 'v');
 
 const windows = parseRuns(process.argv, 3);
 const { folder, shelf, remove } = fileTestStore();
@@ -46,7 +44,7 @@ async function measure(name: string): Promise<Row[]> {
   const [cpu, memory]: [number[][], number[][]] = [[], []];
   for (let window = 0; window < windows; window += 1) {
     const before = pids.map(cpuSeconds);
-    const seconds = await write();
+    const seconds = await writeSteadily(client, { keysPerSecond, seconds: windowSeconds });
     cpu.push(pids.map((pid, at) => (100 * (cpuSeconds(pid) - (before[at] ?? 0))) / seconds));
     memory.push(pids.map(residentMb));
     const rate = Math.round((windowSeconds * keysPerSecond) / seconds);
@@ -73,17 +71,4 @@ async function measure(name: string): Promise<Row[]> {
       met: (e2d) => e2d <= 256,
     },
   ];
-}
-
-/** Writes for one window, and returns the elapsed seconds. */
-async function write(): Promise<number> {
-  const startedAtMs = performance.now();
-  for (let done = 0; done < windowSeconds * keysPerSecond; done += keysPerRequest) {
-    await pause(Math.max(0, startedAtMs + (1_000 * done) / keysPerSecond - performance.now()));
-    const success = Array.from({ length: keysPerRequest }, (_, at) => ({
-      request_put: { key: Buffer.from(`/bench/${(done + at) % keysPerSecond}`), value },
-    }));
-    await client.kv.txn({ compare: [], success, failure: [] });
-  }
-  return (performance.now() - startedAtMs) / 1_000;
 }

@@ -1,0 +1,93 @@
+/**
+ * Runs 3 nodes with continuous backup at 1,000 writes a second, and checks that e2d's memory, file
+ * descriptors and state directory stay flat. It compares the last sixth of the run with the second
+ * sixth, after the warm-up. `--minutes N` sets the duration (default 60).
+ */
+import { readdirSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { Etcd3 } from 'etcd3';
+import { TestCluster } from '../test/support/cluster.ts';
+import { fileTestStore } from '../test/support/shelf.ts';
+import type { TestNode } from '../test/support/test-node.ts';
+import { median, printTable, type Row } from './compare.ts';
+import { residentMb } from './process-use.ts';
+import { writeSteadily } from './write-load.ts';
+
+const flagIndex = process.argv.indexOf('--minutes');
+const minutes = flagIndex < 0 ? 60 : Number(process.argv[flagIndex + 1]);
+if (!(minutes > 0)) throw new Error('--minutes must be a positive number');
+const sampleCount = 60;
+
+function megabytesIn(directory: string, except?: string): number {
+  const bytes = readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile() && entry.parentPath !== except)
+    .map(({ parentPath, name }) => statSync(join(parentPath, name), { throwIfNoEntry: false }))
+    .reduce((sum, file) => sum + (file?.size ?? 0), 0);
+  return bytes / 2 ** 20;
+}
+
+function sampleOf({ e2dPid, eventsFolder, host }: TestNode) {
+  if (e2dPid === null) throw new Error(`e2d of ${host} has exited`);
+  return {
+    memory: residentMb(e2dPid),
+    descriptors: readdirSync(`/proc/${e2dPid}/fd`).length,
+    state: megabytesIn(dirname(eventsFolder), eventsFolder),
+    events: megabytesIn(eventsFolder),
+  };
+}
+
+type Sample = ReturnType<typeof sampleOf>;
+
+/** Only one node writes the backup, so each node is compared with itself. */
+function rowsOf(name: string, samples: readonly Sample[]): Row[] {
+  const sixth = sampleCount / 6;
+  const sides = (field: keyof Sample) => ({
+    e2d: samples.slice(-sixth).map((sample) => sample[field]),
+    reference: samples.slice(sixth, 2 * sixth).map((sample) => sample[field]),
+  });
+  const flat = (slack: number) => ({
+    goal: `at most 1.1 times, plus ${slack}`,
+    met: (late: number, early: number) => late <= 1.1 * early + slack,
+  });
+  return [
+    { measure: `${name}: resident memory`, unit: 'MB', ...sides('memory'), ...flat(2) },
+    { measure: `${name}: file descriptors`, unit: 'open', ...sides('descriptors'), ...flat(2) },
+    { measure: `${name}: state without the event log`, unit: 'MB', ...sides('state'), ...flat(1) },
+    {
+      measure: `${name}: event log`,
+      unit: 'MB',
+      ...sides('events'),
+      goal: 'within its limit of 64 MB',
+      met: (late) => late <= 64,
+    },
+  ];
+}
+
+const { shelf, remove } = fileTestStore();
+const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags: shelf.access });
+const client = new Etcd3({ hosts: cluster.nodes.map(({ endpoint }) => endpoint) });
+try {
+  await cluster.startHealthy();
+  await shelf.hasSnapshot(0, { cluster });
+  const history: Sample[][] = [];
+  while (history.length < sampleCount) {
+    await writeSteadily(client, { keysPerSecond: 1_000, seconds: (minutes * 60) / sampleCount });
+    const samples = cluster.nodes.map(sampleOf);
+    history.push(samples);
+    const memory = median(samples.map((sample) => sample.memory)).toFixed(0);
+    console.error(`sample ${history.length} of ${sampleCount}: ${memory} MB`);
+  }
+  await cluster.isHealthy();
+  printTable(
+    cluster.nodes.flatMap(({ name, host }, at) =>
+      rowsOf(
+        name ?? host,
+        history.flatMap((samples) => samples[at] ?? []),
+      ),
+    ),
+  );
+} finally {
+  client.close();
+  await cluster.destroy();
+  remove();
+}
