@@ -40,7 +40,11 @@ printTable([
     measure: '3 empty nodes until all answer',
     unit: 's',
     ...measurements,
-    goal: 'at most 1.3 times',
-    met: (e2d, reference) => e2d <= 1.3 * reference,
+    goal: 'at most 1.2 times',
+    met: (e2d, reference) => e2d <= 1.2 * reference,
+    requiredWaits: [
+      'S7: all nodes acknowledge one plan, and sync each step to disk before they announce it',
+      'etcd: the first election, and 1 to 2 s more if that fails (also in the reference)',
+    ],
   },
 ]);

@@ -13,6 +13,8 @@ export interface Row {
   /** Null if the goal is absolute. */
   readonly reference: readonly number[] | null;
   readonly goal: string;
+  /** The waits in the measured time that a safety rule or etcd requires. */
+  readonly requiredWaits?: readonly string[];
   /** Checks the medians against the goal. */
   readonly met: (e2d: number, reference: number) => boolean;
 }
@@ -59,6 +61,12 @@ export async function measureAlternately(
   return samples;
 }
 
+export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const startedAtMs = performance.now();
+  await work();
+  return (performance.now() - startedAtMs) / 1_000;
+}
+
 export function median(samples: readonly number[]): number {
   const sorted = [...samples].sort((a, b) => a - b);
   const middle = Math.floor(sorted.length / 2);
@@ -84,6 +92,10 @@ export function printTable(rows: readonly Row[]): void {
   console.log('| measure | e2d | reference | ratio | goal | met |');
   console.log('| --- | --- | --- | --- | --- | --- |');
   console.log(lines.join('\n'));
+  for (const { measure, requiredWaits = [] } of rows) {
+    if (requiredWaits.length > 0) console.log(`\nRequired waits (${measure}):`);
+    for (const wait of requiredWaits) console.log(`- ${wait}`);
+  }
 }
 
 function formatSummary(samples: readonly number[]): string {

@@ -77,6 +77,11 @@ async function compare(role: Role): Promise<Row> {
       ...measurements,
       goal: 'at most 1 s more',
       met: (e2d, other) => e2d <= other + 1,
+      requiredWaits: [
+        'S12: 1 s between two samples of the leader, to show that the old member does not follow',
+        'S13: the learner stays close to the leader for 0.1 s',
+        ...(role === 'leader' ? ['etcd: an election of 1 to 2 s (also in the reference)'] : []),
+      ],
     };
   } finally {
     await cluster.destroy();

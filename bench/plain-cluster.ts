@@ -176,6 +176,20 @@ export async function transferLeadershipByScript({ nodes }: PlainCluster): Promi
   await etcdctl(`${leader.host}:2379`, 'move-leader', next.id);
 }
 
+/** Removes the leader without an election, as an operator would. */
+export async function removeLeaderByScript(cluster: PlainCluster): Promise<void> {
+  const leader = await findNodeWithRole(cluster.nodes, 'leader');
+  const { memberId } = await leader.gateway.status();
+  await transferLeadershipByScript(cluster);
+  const others = cluster.nodes.filter((node) => node !== leader);
+  await etcdctl(others.map(({ host }) => `${host}:2379`).join(','), 'member', 'remove', memberId);
+}
+
+/** Saves a snapshot of the first member to `file`. */
+export async function saveByScript({ nodes }: PlainCluster, file: string): Promise<void> {
+  await etcdctl(`${nodes[0]?.host}:2379`, 'snapshot', 'save', file);
+}
+
 /** Does a rolling restart with the etcd in `binDir`, leader last, as an operator would. */
 export async function restartByScript(cluster: PlainCluster, binDir: string): Promise<void> {
   const leader = await findNodeWithRole(cluster.nodes, 'leader');

@@ -2,6 +2,7 @@
  * Compares a rolling patch upgrade of three members with a script that does the same. e2d also
  * watches each member for ten seconds before it continues with the next.
  */
+import { versionTrialMs } from '../machines/rolling-restart/progress.ts';
 import { cacheDirOf } from '../src/etcd/binaries/cache.ts';
 import { locateEtcd } from '../src/etcd/binaries/locate.ts';
 import { TestCluster } from '../test/support/cluster.ts';
@@ -10,7 +11,8 @@ import { measureAlternately, parseRuns, printTable } from './compare.ts';
 import { PlainCluster, restartByScript } from './plain-cluster.ts';
 import { e2dTuningFlags } from './tuning.ts';
 
-const healthCheckSeconds = 30;
+/** The last member is not watched, because no other member waits for it. */
+const observationSeconds = (2 * versionTrialMs) / 1_000;
 const versions = ['3.5.16', '3.5.30'] as const;
 const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
 const cacheDir = cacheDirOf({ env });
@@ -60,8 +62,13 @@ try {
       measure: 'rolling patch upgrade of three members',
       unit: 's',
       ...measurements,
-      goal: `at most 1.3 times, plus ${healthCheckSeconds} s of health checks`,
-      met: (e2d, other) => e2d <= 1.3 * other + healthCheckSeconds,
+      goal: `at most ${observationSeconds} s more for observation, and 2 s for each member`,
+      met: (e2d, other) => e2d <= other + observationSeconds + 3 * 2,
+      requiredWaits: [
+        `S23: the first two members serve for ${observationSeconds / 2} s each before the next`,
+        'S27: a test instance of etcd before the request, after the download, and before each stop',
+        'S14: each member serves again before the next one stops (also in the reference)',
+      ],
     },
   ]);
 } finally {
