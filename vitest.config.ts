@@ -1,12 +1,14 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { bundledSimulation } from './test/support/bundled-simulation.ts';
 import SlowestFirst from './test/support/slowest-first.ts';
 
 /** These files replace modules, so each needs its own process. Other pure tests share one. */
-const mockingTests = [
-  'test/unit/{etcd/data-dir/check-data,etcd/process/node-processes,preflight/free-space}.test.ts',
-  'test/unit/backup/restore/restore-test-timing.test.ts',
-];
+const mockingTests = readdirSync(join(import.meta.dirname, 'test/unit'), { recursive: true })
+  .map((path) => `test/unit/${path}`)
+  .filter((path) => path.endsWith('.test.ts'))
+  .filter((path) => readFileSync(join(import.meta.dirname, path), 'utf8').includes('vi.mock('));
 
 /**
  * `npm run test:faults`: tests that take minutes or need more than Node.js, git and apt. Every
