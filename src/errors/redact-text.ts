@@ -6,12 +6,16 @@ const userPart = /(^(?=[^/:]*:(?!\/\/))|\/\/)([^/?#:]*:.*|[^/?#]*)@(.*)/s;
 
 /** Redacts the user, password, query and fragment of a URL, also if the URL is malformed. */
 export function withoutUser(url: string): string {
-  return url
-    .replace(userPart, (_, start: string, user: string, rest: string) =>
-      // That `@` may also be part of the query.
-      /[?#]/.test(user) ? `${start}***` : `${start}***@${rest}`,
-    )
-    .replace(/(:\/\/[^?#]*[?#]).*$/s, '$1***');
+  // Without an `@` ahead, the search for a user part would take quadratic time.
+  const end = url.lastIndexOf('@') + 1;
+  const [match, start = '', user = '', rest = ''] = userPart.exec(url.slice(0, end)) ?? [];
+  const before = url.slice(0, end - (match?.length ?? 0));
+  // That `@` may also be part of the query.
+  const after = /[?#]/.test(user) ? '' : `@${rest}${url.slice(end)}`;
+  const shown = match === undefined ? url : `${before}${start}***${after}`;
+  return shown.replace(/(:\/\/[^?#]*)(?:([?#]).*)?/s, (all, path: string, mark?: string) =>
+    mark === undefined ? all : `${path}${mark}***`,
+  );
 }
 
 /** Tells whether a text is a PEM private key, or a key in base64 or hexadecimal. */
