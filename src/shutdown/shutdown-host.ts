@@ -44,7 +44,7 @@ export async function readBackupEnd(
   const plan = await backup.plan({ kind: 'latest', from: newest.id }, seeker);
   const revision = Math.max(newest.record.revision, plan.revision ?? 0);
   if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
-  const { entry, legs } = plan;
+  const { entry, ranges } = plan;
   const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
-  return { newest, revision, isRestorable: !hasFailed || legs.length === 0 };
+  return { newest, revision, isRestorable: !hasFailed || ranges.length === 0 };
 }

@@ -25,10 +25,10 @@ export function changesAfter(
   const end = largest(written, history.snapshots[0]?.record.revision ?? 0);
   let steps: readonly (ChangeRange | Gap)[] = [];
   for (let at = revision; at < end; ) {
-    const legs = rangesAfter({ id: '', revision: at }, runs, end);
-    const reached = legs.at(-1)?.last ?? at;
+    const ranges = rangesAfter({ id: '', revision: at }, runs, end);
+    const reached = ranges.at(-1)?.last ?? at;
     at = runs.reduce((to, { first }) => (first > reached ? Math.min(to, first - 1) : to), end);
-    steps = steps.concat(legs, at > reached ? [{ kind: 'gap', from: reached + 1, to: at }] : []);
+    steps = steps.concat(ranges, at > reached ? [{ kind: 'gap', from: reached + 1, to: at }] : []);
   }
   return steps;
 }

@@ -141,7 +141,7 @@ export function snapshotOnlyPlan(entry: SnapshotEntry): RestorePlan {
   return {
     kind: 'plan',
     entry,
-    legs: [],
+    ranges: [],
     revision: null,
     isPinned: false,
     skipped: [],
@@ -283,11 +283,11 @@ export function orphanLogs({ lineage, snapshots }: History, { entries, logs }: S
  * an operator may ignore it. S15: the segments that do join are offered first, as they lose least.
  */
 function conflictIn(
-  { entry, legs, revision }: RestorePlan,
+  { entry, ranges, revision }: RestorePlan,
   { logs }: StoreContents,
 ): Refusal | null {
   if (entry.kind !== 'e2d' || revision === null) return null;
-  const conflicts = legs
+  const conflicts = ranges
     .flatMap(({ snapshotId }) => logs.get(snapshotId)?.breaks ?? [])
     .filter(
       ({ kind, from, to }) => kind !== 'missing' && to > entry.record.revision && from <= revision,

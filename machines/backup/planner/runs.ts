@@ -29,7 +29,7 @@ export function runsOf(
 /** A snapshot, and how far the stored changes lead from it. */
 export interface ReplayPath {
   readonly entry: E2dEntry;
-  readonly legs: readonly ChangeRange[];
+  readonly ranges: readonly ChangeRange[];
   readonly revision: number;
 }
 
@@ -38,8 +38,8 @@ export function replayPathFrom(
   runs: readonly ChangeRange[],
   upTo = Infinity,
 ): ReplayPath {
-  const legs = rangesAfter(entry.record, runs, upTo);
-  return { entry, legs, revision: legs.at(-1)?.last ?? entry.record.revision };
+  const ranges = rangesAfter(entry.record, runs, upTo);
+  return { entry, ranges, revision: ranges.at(-1)?.last ?? entry.record.revision };
 }
 
 /** Follows a snapshot's own log, and then any other run of the same history that continues it. */
@@ -48,7 +48,7 @@ export function rangesAfter(
   runs: readonly ChangeRange[],
   upTo: number,
 ): readonly ChangeRange[] {
-  const legs: ChangeRange[] = [];
+  const ranges: ChangeRange[] = [];
   for (let { revision } = snapshot; revision < upTo; ) {
     const first = revision + 1;
     const usable = runs.filter((run) => run.first <= first && run.last >= first);
@@ -56,9 +56,9 @@ export function rangesAfter(
     const run = own ?? usable.toSorted((a, b) => b.last - a.last)[0];
     if (run === undefined) break;
     revision = Math.min(run.last, upTo);
-    legs.push({ ...run, first, last: revision });
+    ranges.push({ ...run, first, last: revision });
   }
-  return legs;
+  return ranges;
 }
 
 /** Returns the newest revision that a log shows to have been stored; 0 if it is empty. */

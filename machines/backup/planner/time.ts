@@ -26,10 +26,14 @@ export function boundsAt(timeMs: number, view: View, { times }: StoreContents): 
   const around = view.runs.flatMap((run) => segmentsAround(timeMs, run));
   const unread = around.filter(({ key }) => !times.has(key));
   if (unread.length > 0) return { kind: 'unread', timesOf: unread };
-  const fromContent = around.flatMap(({ key, leg }) =>
+  const fromContent = around.flatMap(({ key, range }) =>
     (times.get(key) ?? []).flatMap(({ fromMs, toMs }, index): Evidence[] => [
-      { revision: leg.first + index, reachedMs: toMs, heldMs: -Infinity },
-      { revision: leg.first + index - 1, reachedMs: Infinity, heldMs: Math.min(fromMs, toMs - 1) },
+      { revision: range.first + index, reachedMs: toMs, heldMs: -Infinity },
+      {
+        revision: range.first + index - 1,
+        reachedMs: Infinity,
+        heldMs: Math.min(fromMs, toMs - 1),
+      },
     ]),
   );
   const evidence = [...fromNames(view), ...fromContent];
@@ -87,5 +91,5 @@ function segmentsAround(timeMs: number, run: ChangeRange): readonly SegmentRange
   const beyond = later.findIndex(({ seenMs }) => seenMs > timeMs);
   return later
     .slice(0, beyond < 0 ? undefined : beyond + 1)
-    .map(({ key, first, last }) => ({ key, leg: { ...run, first, last } }));
+    .map(({ key, first, last }) => ({ key, range: { ...run, first, last } }));
 }

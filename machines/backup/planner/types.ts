@@ -73,14 +73,14 @@ export interface ChangeRange {
 /** One whole segment. */
 export interface SegmentRange {
   readonly key: string;
-  readonly leg: ChangeRange;
+  readonly range: ChangeRange;
 }
 
 /** A snapshot and the changes to replay on it. */
 export interface RestorePlan {
   readonly kind: 'plan';
   readonly entry: SnapshotEntry;
-  readonly legs: readonly ChangeRange[];
+  readonly ranges: readonly ChangeRange[];
   /** The revision to restore; null if the request was for the snapshot as it is. */
   readonly revision: number | null;
   /** True if the snapshot must be rejected when its database turns out to be past `revision`. */

@@ -48,12 +48,12 @@ export function planFor(target: Target, view: View): RestorePlan | null {
   const { revision, previous, preferred, isPinned } = target;
   const { snapshots } = view.history;
   const earlier = new Set(snapshots.slice(snapshots.indexOf(previous)));
-  const rank = ({ entry, legs }: ReplayPath) =>
+  const rank = ({ entry, ranges }: ReplayPath) =>
     (entry.id === preferred ? 8 : 0) +
     (haveSameUsers(entry, previous) ? 4 : 0) +
     (earlier.has(entry) ? 2 : 0) +
     // A snapshot's own log is tied to it by a running hash.
-    (legs.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
+    (ranges.every(({ snapshotId }) => snapshotId === entry.id) ? 1 : 0);
   const [best] = view.bases
     .map((entry) => replayPathFrom(entry, view.runs, revision))
     .filter((path) => path.revision === revision)
@@ -64,7 +64,7 @@ export function planFor(target: Target, view: View): RestorePlan | null {
         `Users or roles changed between snapshot ${best.entry.id} and this point, and the change log holds only keys. The restore has that snapshot's users and roles.`,
       ]
     : [];
-  const failure = best.legs.length > 0 ? best.entry.proof?.withoutChanges : undefined;
+  const failure = best.ranges.length > 0 ? best.entry.proof?.withoutChanges : undefined;
   if (failure !== undefined)
     warnings.push(`The last restore test of these changes failed: ${failure}`);
   return { kind: 'plan', ...best, isPinned, skipped: [], warnings };

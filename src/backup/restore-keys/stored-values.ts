@@ -16,7 +16,7 @@ export interface StoredValues {
   readonly values: ReadonlyMap<string, StoredValue>;
 }
 
-/** Reads the selected keys of a plan. `changes` replaces the plan's legs, if already read. */
+/** Reads the selected keys of a plan. `changes` replaces the plan's ranges, if already read. */
 export async function readStoredValues(
   plan: RestorePlan,
   selector: Selector,
@@ -28,7 +28,7 @@ export async function readStoredValues(
     context,
     (file, revision) => readVersionsAt(file, { revision, isWanted: selector.matches }),
   );
-  const later = changes ?? context.backup.selectedChanges(plan.legs, selector.selection);
+  const later = changes ?? context.backup.selectedChanges(plan.ranges, selector.selection);
   for await (const { revision: modRevision, events } of later) {
     for (const event of events) {
       const key = latin1Of(event.key);

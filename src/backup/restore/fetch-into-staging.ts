@@ -23,7 +23,7 @@ export async function fetchIntoStaging(
   const staged = await staging.contentFromSource(name);
   if (staged !== null) return staged;
   await staging.requireRoom(
-    restoreSpaceForEntry(plan.entry, { withChanges: plan.legs.length > 0 }),
+    restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 }),
   );
   const workDir = staging.folder;
   const to = join(workDir, 'fetched');

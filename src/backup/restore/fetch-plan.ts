@@ -47,8 +47,8 @@ export async function fetchPlan(
   plan: RestorePlan,
   request: FetchPlanRequest,
 ): Promise<FetchedPlan> {
-  const { entry, revision, legs, isPinned } = plan;
-  const binaries = legs.length === 0 ? null : await request.binaries();
+  const { entry, revision, ranges, isPinned } = plan;
+  const binaries = ranges.length === 0 ? null : await request.binaries();
   if (binaries !== null) refuseNewerSnapshot(entry, binaries);
   await rm(request.to, { force: true });
   const { contentSha256, hasTrailer } = await fetchSnapshot(entry, request.snapshots, request);
@@ -64,7 +64,7 @@ export async function fetchPlan(
   if (isPinned && fileRevision > revision) throw new SnapshotTooNewError(fileRevision);
   if (binaries === null || fileRevision >= revision) return snapshotOnly;
   request.onReplayStart?.();
-  const { digest, ...replayed } = await replay(legs, { ...request, hasTrailer }, binaries);
+  const { digest, ...replayed } = await replay(ranges, { ...request, hasTrailer }, binaries);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
@@ -72,7 +72,7 @@ export async function fetchPlan(
 }
 
 async function replay(
-  legs: readonly ChangeRange[],
+  ranges: readonly ChangeRange[],
   request: FetchPlanRequest & { readonly hasTrailer: boolean },
   binaries: EtcdBinaries,
 ) {
@@ -83,10 +83,10 @@ async function replay(
     seen: null,
     liveHash: null,
   };
-  const firstRevision = legs[0]?.first ?? 0;
+  const firstRevision = ranges[0]?.first ?? 0;
   async function* changes(): AsyncGenerator<StoredRevision> {
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
-    for await (const change of backup.changes(legs, { onDigest })) {
+    for await (const change of backup.changes(ranges, { onDigest })) {
       last.seen = change.seen;
       if (change.liveHash && change.liveHash.revision >= firstRevision)
         last.liveHash = change.liveHash;
@@ -108,7 +108,7 @@ async function replay(
     onWarning: (message) => warnings.push(message),
     ...(onReplay === undefined ? {} : { onProgress: onReplay }),
   });
-  const targetRevision = legs.at(-1)?.last;
+  const targetRevision = ranges.at(-1)?.last;
   if (reachedRevision !== targetRevision)
     throw new Error(
       `S26: the replay ended at revision ${reachedRevision}, not at ${targetRevision}.`,

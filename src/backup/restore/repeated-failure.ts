@@ -44,12 +44,12 @@ export class RepeatedFailure {
 
 async function findNewestWorkingPoint(
   lastGoodRevision: number,
-  { legs }: RestorePlan,
+  { ranges }: RestorePlan,
   attempt: Attempt,
 ) {
   let revision = lastGoodRevision;
   let failedReplays = 0;
-  while (failedReplays < maxFailedReplays && revision >= (legs[0]?.first ?? 1)) {
+  while (failedReplays < maxFailedReplays && revision >= (ranges[0]?.first ?? 1)) {
     try {
       return await attempt(revision);
     } catch (error) {

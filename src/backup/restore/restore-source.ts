@@ -52,7 +52,7 @@ interface FetchedSource {
 /** Returns the disk space that a restore from a source needs. */
 export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<number> {
   if (source.kind === 'store') {
-    return restoreSpaceForEntry(source.plan.entry, { withChanges: source.plan.legs.length > 0 });
+    return restoreSpaceForEntry(source.plan.entry, { withChanges: source.plan.ranges.length > 0 });
   }
   const { size } = await stat(source.path).catch((cause) => {
     throw unreadableFileError(source.path, textOf(cause), cause);

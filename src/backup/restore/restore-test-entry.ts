@@ -210,7 +210,7 @@ async function fetchForRestoreTest(
   try {
     const { hasTrailer, liveHash } = await fetchPlan(plan, planRequest);
     const endMs = clock.nowMs();
-    const replayed = replayStartMs === undefined ? [] : plan.legs;
+    const replayed = replayStartMs === undefined ? [] : plan.ranges;
     // Every reader falls back to the original segments, so they must be intact too.
     await backup.checkOriginals(replayed);
     const replayMs = Math.round(endMs - (replayStartMs ?? endMs));
@@ -229,13 +229,13 @@ async function fetchForRestoreTest(
   }
 }
 
-function workOf(snapshotBytes: number, legs: readonly ChangeRange[]): RestoreWork {
-  const segments = legs.flatMap(({ chain, first, last }) =>
+function workOf(snapshotBytes: number, ranges: readonly ChangeRange[]): RestoreWork {
+  const segments = ranges.flatMap(({ chain, first, last }) =>
     chain.segments.filter((segment) => segment.last >= first && segment.first <= last),
   );
   return {
     snapshotBytes,
-    revisions: legs.reduce((sum, { first, last }) => sum + last - first + 1, 0),
+    revisions: ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0),
     changeBytes: segments.reduce((sum, { storedBytes }) => sum + storedBytes, 0),
   };
 }

@@ -39,8 +39,8 @@ export const anyEtcdVersion = '3.9999.0';
 type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
 
 export interface ChangesOptions {
-  /** Gets the running hash of a leg. Its last value for each leg is the hash at the leg's end. */
-  readonly onDigest?: (leg: ChangeRange, digest: string) => void;
+  /** Gets the running hash of a range. Its last value for each range is the hash at the range's end. */
+  readonly onDigest?: (range: ChangeRange, digest: string) => void;
   /** Skips segments that an index rules out. The caller still has to filter the events. */
   readonly filter?: KeyFilter | undefined;
   /** True to read the original segments, and none of their copies in merged objects. */
@@ -102,7 +102,8 @@ export class BackupReader {
   async #read(unread: Unread): Promise<void> {
     if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
     else if ('logsOf' in unread) for (const entry of unread.logsOf) await this.logOf(entry);
-    else for (const { key, leg } of unread.timesOf) this.#times.set(key, await this.#timesOf(leg));
+    else
+      for (const { key, range } of unread.timesOf) this.#times.set(key, await this.#timesOf(range));
   }
 
   /** Lists the change logs of a lineage, from a snapshot id on. */
@@ -144,10 +145,10 @@ export class BackupReader {
     return log;
   }
 
-  async #timesOf(leg: ChangeRange): Promise<readonly WriteTimeRange[]> {
+  async #timesOf(range: ChangeRange): Promise<readonly WriteTimeRange[]> {
     const times: WriteTimeRange[] = [];
     try {
-      for await (const { seen } of this.changes([leg])) times.push(seen);
+      for await (const { seen } of this.changes([range])) times.push(seen);
       return times;
     } catch (error) {
       if (error instanceof BrokenChangeLogError) return [];
@@ -155,48 +156,50 @@ export class BackupReader {
     }
   }
 
-  /** Yields the revisions of these legs in order. */
+  /** Yields the revisions of these ranges in order. */
   async *changes(
-    legs: readonly ChangeRange[],
+    ranges: readonly ChangeRange[],
     { onDigest, filter, isOriginalsOnly }: ChangesOptions = {},
   ): AsyncGenerator<StoredRevision> {
-    for (const leg of legs) {
-      const log = this.#everListed.get(leg.snapshotId);
-      const from = leg.chain.segments.find(({ last }) => last >= leg.first);
+    for (const range of ranges) {
+      const log = this.#everListed.get(range.snapshotId);
+      const from = range.chain.segments.find(({ last }) => last >= range.first);
       if (log === undefined || from === undefined)
         throw new Error('The change log in the restore plan was never listed.');
       // A log is checked from its snapshot on. A later part can only be checked against its names.
       const isFromStart = from.first === log.start.revision + 1;
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
-      const mark = leg.chain.segments.find(({ last }) => last >= leg.last)?.after ?? '';
-      const readOptions = { signal: this.#signal, from, to: leg.last, ...(hash && { hash }) };
-      const chain = { ...log, ...leg.chain, merged: isOriginalsOnly ? [] : log.merged };
+      const mark = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';
+      const readOptions = { signal: this.#signal, from, to: range.last, ...(hash && { hash }) };
+      const chain = { ...log, ...range.chain, merged: isOriginalsOnly ? [] : log.merged };
       for await (const change of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
-        onDigest?.(leg, hash?.digest ?? mark);
-        if (change.revision >= leg.first) yield change;
+        onDigest?.(range, hash?.digest ?? mark);
+        if (change.revision >= range.first) yield change;
       }
     }
   }
 
   /**
-   * Throws `BrokenChangeLogError` if an original segment of these legs is damaged. `changes` does
+   * Throws `BrokenChangeLogError` if an original segment of these ranges is damaged. `changes` does
    * not notice that while it can read a merged copy instead.
    */
-  async checkOriginals(legs: readonly ChangeRange[]): Promise<void> {
-    const compacted = legs.filter((leg) => this.#everListed.get(leg.snapshotId)?.merged.length);
+  async checkOriginals(ranges: readonly ChangeRange[]): Promise<void> {
+    const compacted = ranges.filter(
+      (range) => this.#everListed.get(range.snapshotId)?.merged.length,
+    );
     for await (const _ of this.changes(compacted, { isOriginalsOnly: true }))
       this.#signal.throwIfAborted();
   }
 
   /** Like `changes`, with only the events of the selected keys, and no revision without any. */
   async *selectedChanges(
-    legs: readonly ChangeRange[],
+    ranges: readonly ChangeRange[],
     selection: KeySelection,
     hints: LookupHints = {},
   ): AsyncGenerator<StoredRevision> {
     const isSelected = matcherOf(selection);
     const filter = selection.prefixes.includes('') ? undefined : { ...hints, matches: isSelected };
-    for await (const change of this.changes(legs, { filter })) {
+    for await (const change of this.changes(ranges, { filter })) {
       const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
       if (events.length > 0) yield { ...change, events };
     }

@@ -42,8 +42,8 @@ export function nameOfPoint({ entry, revision }: RestorePoint): string {
 }
 
 /** Returns a name that means this plan's state, whatever is stored later. */
-export function nameOfPlan({ entry, revision, legs, isPinned }: RestorePlan): string {
-  const isSnapshotOnly = revision === null || (legs.length === 0 && !isPinned);
+export function nameOfPlan({ entry, revision, ranges, isPinned }: RestorePlan): string {
+  const isSnapshotOnly = revision === null || (ranges.length === 0 && !isPinned);
   return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision);
 }
 
@@ -131,8 +131,8 @@ function lastReachable(
   return largest(earlier, damage.safe);
 }
 
-function segmentAfter(revision: number, { legs }: RestorePlan): string | undefined {
-  const range = legs.find(({ last }) => last > revision);
+function segmentAfter(revision: number, { ranges }: RestorePlan): string | undefined {
+  const range = ranges.find(({ last }) => last > revision);
   return range?.chain.segments.find(({ last }) => last > revision && last >= range.first)?.key;
 }
 

@@ -40,7 +40,7 @@ export async function keysAt(
   const keys = await withSnapshotFile(plan, context, (file, revision) =>
     readKeysAt(file, { revision, markOf: digestOf }),
   );
-  for await (const { events } of context.backup.changes(plan.legs)) {
+  for await (const { events } of context.backup.changes(plan.ranges)) {
     for (const event of events) {
       const key = Buffer.from(event.key).toString('latin1');
       if (event.kind === 'put') keys.set(key, digestOf(event.value));

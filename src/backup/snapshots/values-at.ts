@@ -15,7 +15,7 @@ export async function valuesAt(
   const values = new Map<string, Buffer>();
   if (keys.length === 0) return values;
   const [wanted, unchanged] = [new Set(keys), new Set(keys)];
-  for await (const { events } of context.backup.selectedChanges(plan.legs, selection)) {
+  for await (const { events } of context.backup.selectedChanges(plan.ranges, selection)) {
     for (const event of events) {
       const key = latin1Of(event.key);
       unchanged.delete(key);

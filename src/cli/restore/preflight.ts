@@ -57,7 +57,10 @@ export async function preflightRestore(
   );
 }
 
-export function backupSource(entry: SnapshotEntry, legs: RestorePlan['legs'] = []): RestoreSource {
+export function backupSource(
+  entry: SnapshotEntry,
+  ranges: RestorePlan['ranges'] = [],
+): RestoreSource {
   const version =
     entry.kind === 'e2d'
       ? entry.record.etcdVersion
@@ -66,7 +69,7 @@ export function backupSource(entry: SnapshotEntry, legs: RestorePlan['legs'] = [
         : entry.etcdVersion;
   return {
     name: `Snapshot ${entry.id}`,
-    neededBytes: restoreSpaceForEntry(entry, { withChanges: legs.length > 0 }),
+    neededBytes: restoreSpaceForEntry(entry, { withChanges: ranges.length > 0 }),
     etcdVersion: /^\d+\.\d+/.test(version) ? version : null,
   };
 }

@@ -51,18 +51,18 @@ export interface PlanPreview {
 }
 
 export async function previewPlan(plan: RestorePlan, backup: BackupReader): Promise<PlanPreview> {
-  const { entry, revision, legs } = plan;
+  const { entry, revision, ranges } = plan;
   if (entry.kind !== 'e2d' || revision === null) return { shown: entry };
   const shown = { ...entry, id: nameOfPlan(plan), record: { ...entry.record, revision } };
-  const leg = legs.at(-1);
-  if (leg === undefined) return { shown };
+  const range = ranges.at(-1);
+  if (range === undefined) return { shown };
   // A segment's name has the time of its last revision, even if the plan uses another copy.
-  const { mark } = leg.chain.points.find((point) => point.revision === revision) ?? {};
-  const listed = backup.contents.logs.get(leg.snapshotId)?.listed ?? [];
+  const { mark } = range.chain.points.find((point) => point.revision === revision) ?? {};
+  const listed = backup.contents.logs.get(range.snapshotId)?.listed ?? [];
   const copies = listed.filter(({ after }) => after === mark);
-  const ending = [...leg.chain.segments, ...copies].find(({ last }) => last === revision);
+  const ending = [...range.chain.segments, ...copies].find(({ last }) => last === revision);
   let changedAtMs = ending?.seenMs ?? 0;
-  const toRead = changedAtMs === 0 ? [{ ...leg, first: revision }] : [];
+  const toRead = changedAtMs === 0 ? [{ ...range, first: revision }] : [];
   for await (const { seen } of backup.changes(toRead)) changedAtMs = seen.toMs;
   return { shown, changedAtMs };
 }

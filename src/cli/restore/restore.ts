@@ -155,7 +155,7 @@ export async function findInBackup(
     undoesRestore,
     latest: latestLineage(report.cluster, entries).lineage,
   };
-  const source = backupSource(shown, plan.legs);
+  const source = backupSource(shown, plan.ranges);
   return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
 }
 

@@ -108,7 +108,7 @@ export async function plannedSources(
     const sources = sourcesOf({ ...listing, entries }, search, keyIds);
     const sourceOf = (id: string) =>
       plan.kind === 'plan' && id === entry?.id
-        ? backupSource(entry, plan.legs)
+        ? backupSource(entry, plan.ranges)
         : sources.sourceOf(id);
     return { ...sources, sourceOf };
   };

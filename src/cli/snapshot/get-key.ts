@@ -76,7 +76,7 @@ function valueAt(
   return runWithPlan(backupHistory.backup, queryFor(at, backupHistory, '--at'), async (plan) => {
     printWarnings(plan.warnings, backupHistory.invocation);
     let value: Buffer | null | undefined;
-    const changes = backupHistory.backup.selectedChanges(plan.legs, only(key), {
+    const changes = backupHistory.backup.selectedChanges(plan.ranges, only(key), {
       isLastOnly: true,
     });
     for await (const { events } of changes) {

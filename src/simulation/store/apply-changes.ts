@@ -11,7 +11,7 @@ import type { StoredBody } from './stored-snapshot.ts';
 const defaultLeaseSeconds = 60;
 
 /**
- * Reads the changes of one leg of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
+ * Reads the changes of one range of a restore plan. Throws `E2D_CHAIN_BROKEN` like the real reader.
  */
 export async function readChangeLogRange(
   { snapshotId, chain, first, last }: ChangeRange,

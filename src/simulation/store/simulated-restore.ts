@@ -134,7 +134,7 @@ export async function fetchPlanned(
 }
 
 async function fetchContent(
-  { entry, legs }: RestorePlan,
+  { entry, ranges }: RestorePlan,
   backup: BackupReader,
   parts: RestoreContext,
 ): Promise<Keyspace> {
@@ -143,8 +143,8 @@ async function fetchContent(
   if (body.kind !== 'data' || body.damage !== null) {
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });
   }
-  if (legs.length === 0) return body.keyspace;
-  const changes = await Promise.all(legs.map((leg) => readChangeLogRange(leg, backup, read)));
+  if (ranges.length === 0) return body.keyspace;
+  const changes = await Promise.all(ranges.map((range) => readChangeLogRange(range, backup, read)));
   return applyChanges(body.keyspace, changes.flat());
 }
 

@@ -115,7 +115,7 @@ describe('a compacted change log', () => {
     const reader = await BackupReader.open(view, { signal });
     const seeker = { lineages: [], etcdVersion: '3.9.0' };
     for (const { revision } of backup.written) {
-      const { legs } = await requirePlan(reader, {
+      const { ranges } = await requirePlan(reader, {
         request: { kind: 'revision', revision },
         seeker,
       });
@@ -123,7 +123,7 @@ describe('a compacted change log', () => {
         const [changes, from] = [[] as StoredRevision[], backup.objects.calls.length];
         let digest = '';
         const onDigest = (_: unknown, latest: string) => (digest = latest);
-        for await (const one of reader.changes(legs, { onDigest, isOriginalsOnly }))
+        for await (const one of reader.changes(ranges, { onDigest, isOriginalsOnly }))
           changes.push(one);
         const usesMerged = backup.objects.calls.slice(from).some((call) => /merged/.test(call));
         expect(usesMerged).toBe(!isOriginalsOnly && revision > 12);

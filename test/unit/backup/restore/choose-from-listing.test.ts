@@ -97,9 +97,9 @@ test('S28: a requested restore that meets a damaged segment names a command that
   await withLog.log(only, 30);
   withLog.objects.put(withLog.segmentKey(only, 21), 'damaged');
   const backup = await withLog.reader();
-  const admit = async ({ entry: { id }, legs }) => {
+  const admit = async ({ entry: { id }, ranges }) => {
     let revision = 0;
-    for await (const change of backup.changes(legs)) revision = change.revision;
+    for await (const change of backup.changes(ranges)) revision = change.revision;
     return { choice: { id, sha256: 'b'.repeat(64), revision }, passedOver: [] };
   };
   const restore = (snapshotId: string) =>

@@ -33,9 +33,9 @@ async function storedTwice(damaged: readonly (readonly [number, number])[]) {
     failure: new RepeatedFailure(),
     membersIn: async () => [],
     refuseWhileAnswering: async () => undefined,
-    admit: async ({ entry: { id }, legs }) => {
+    admit: async ({ entry: { id }, ranges }) => {
       let revision = 0;
-      for await (const change of backup.changes(legs)) revision = change.revision;
+      for await (const change of backup.changes(ranges)) revision = change.revision;
       return { choice: { id, sha256: 'b'.repeat(64), revision }, passedOver: [] };
     },
   };

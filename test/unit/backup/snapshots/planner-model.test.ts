@@ -182,9 +182,9 @@ test.each(seeds)(
       isLineageCertain: seed % 2 === 0,
       etcdVersion: '3.6.14',
     };
-    const writesOf = async ({ entry, legs }: RestorePlan) => {
+    const writesOf = async ({ entry, ranges }: RestorePlan) => {
       let writes = entry.kind === 'e2d' ? world.stateOf(entry.record.revision)?.writes : undefined;
-      for await (const { events } of backup.changes(legs)) {
+      for await (const { events } of backup.changes(ranges)) {
         for (const event of events)
           if (event.kind === 'put') writes += Buffer.from(event.value).toString();
       }

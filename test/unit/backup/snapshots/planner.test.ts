@@ -106,7 +106,7 @@ describe('a plan', () => {
     const backup = await store.reader();
     const read = await runWithPlan(backup, { request: revision(33), seeker }, async (plan) => {
       const revisions: number[] = [];
-      for await (const change of backup.changes(plan.legs)) revisions.push(change.revision);
+      for await (const change of backup.changes(plan.ranges)) revisions.push(change.revision);
       return revisions;
     });
     expect(read).toEqual(Array.from({ length: 13 }, (_, index) => 21 + index));
