@@ -248,13 +248,8 @@ import { createRequire } from 'node:module';
 createRequire(import.meta.url)('./code-cache.cjs').load('main.cjs');
 `;
 
-/**
- * Runs the startup code that needs no etcd, and saves V8's code cache. A fixed hash seed makes the
- * cache reproducible. The flag is then reset, because V8 rejects a cache made with other flags.
- */
-const seed = '--hash-seed=7';
+/** Runs the startup code that needs no etcd, and saves V8's code cache. */
 const warmUp = (/** @type {readonly string[]} */ names) => `
-require('node:v8').setFlagsFromString('--hash-seed=0');
 const { keepCode, load } = require('./code-cache.cjs');
 process.on('exit', keepCode);
 process.argv = [process.execPath, 'main.js', 'simulate', '--seed', '7'];
@@ -275,7 +270,7 @@ await removeOld([...names, ...code]);
 await writeNpmIgnore([...names, ...code]);
 // A code cache left by the previous build would change the one that V8 generates now.
 await Promise.all(code.map((name) => rm(join(folder, name), { force: true })));
-execFileSync(process.execPath, [seed, '--eval', warmUp(names)], {
+execFileSync(process.execPath, ['--eval', warmUp(names)], {
   cwd: folder,
   stdio: 'ignore',
 });

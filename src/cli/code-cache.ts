@@ -66,7 +66,7 @@ function readCodeCache(filename: string): Buffer | null {
   }
 }
 
-/** A smaller file compiles quickly, and its cache can differ between two builds. */
+/** A smaller file compiles quickly. */
 const smallestCachedBytes = 50_000;
 
 /** Writes a code cache next to each loaded file. It covers every function that has run so far. */

@@ -34,6 +34,8 @@ function createArchive(directory: string): Buffer {
     '--create',
     ...reproducibleFlags,
     '--mode=u+rwX,go=rX',
+    // V8's code cache contains the build directory, and differs from one run to the next.
+    '--exclude=*.code',
     '--directory',
     directory,
     '.',

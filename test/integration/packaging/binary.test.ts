@@ -1,5 +1,13 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -55,6 +63,7 @@ test('the single-file build runs a cluster on a machine without Node.js or etcd'
   const etcdBinary = readlinkSync(`/proc/${etcd}/exe`);
   expect(etcdBinary).toContain(`${home}/.cache/e2d-`);
   const read = (path: string) => readFileSync(join(etcdBinary, '../../program', path), 'utf8');
+  expect(readdirSync(join(etcdBinary, '../../program/dist/src/cli')).join()).not.toMatch(/\.code/);
   expect(read('LICENSE')).toContain('Apache License');
   expect(read('dist/licences.txt')).toMatch(/^xstate \d.*^etcd$.*^Node\.js$/ms);
 });
