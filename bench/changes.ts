@@ -15,7 +15,7 @@ const windowSeconds = 20;
 const keysPerSecond = 10_000;
 
 const windows = parseRuns(process.argv, 3);
-const { folder, shelf, remove } = fileTestStore();
+const { directory, shelf, remove } = fileTestStore();
 const cluster = new TestCluster({ size: 1, defaultTimeouts: true, flags: shelf.access });
 const node = cluster.node(0);
 const client = new Etcd3({ hosts: node.endpoint });
@@ -23,9 +23,11 @@ try {
   await cluster.startHealthy();
   await shelf.hasSnapshot(0, { cluster });
   const rows = await measure('stored');
-  await rename(folder, `${folder}.away`);
+  await rename(directory, `${directory}.away`);
   rows.push(
-    ...(await measure('backup store unreachable').finally(() => rename(`${folder}.away`, folder))),
+    ...(await measure('backup store unreachable').finally(() =>
+      rename(`${directory}.away`, directory),
+    )),
   );
   const { revision } = await node.gateway.status();
   await waitUntil(async () => (await node.report()).snapshots?.changes?.revision === revision, {

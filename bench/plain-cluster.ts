@@ -27,10 +27,15 @@ export class PlainMember {
   readonly #flags: readonly string[];
   #etcd: ChildProcess | null = null;
 
-  constructor(options: { host: string; name: string; folder: string; flags: readonly string[] }) {
+  constructor(options: {
+    host: string;
+    name: string;
+    directory: string;
+    flags: readonly string[];
+  }) {
     this.host = options.host;
     this.name = options.name;
-    this.#directory = options.folder;
+    this.#directory = options.directory;
     this.#flags = options.flags;
     this.gateway = new EtcdGateway(`${options.host}:2379`);
   }
@@ -112,7 +117,7 @@ export class PlainCluster {
       return new PlainMember({
         host: block.next(),
         name,
-        folder: join(this.#directory, name),
+        directory: join(this.#directory, name),
         flags,
       });
     });
@@ -232,8 +237,8 @@ async function etcdctl(endpoints: string, ...args: string[]): Promise<string> {
 }
 
 function binaryPath(name: string): string {
-  const folder = process.env['E2D_ETCD_BIN_DIR'];
-  return folder === undefined ? name : join(folder, name);
+  const directory = process.env['E2D_ETCD_BIN_DIR'];
+  return directory === undefined ? name : join(directory, name);
 }
 
 function withoutEtcdVariables(): NodeJS.ProcessEnv {

@@ -52,7 +52,7 @@ function dayAfter({ revision, takenAt }: SnapshotRecord): StoredRevision[] {
   });
 }
 
-const { folder, shelf, remove } = fileTestStore();
+const { directory, shelf, remove } = fileTestStore();
 const cluster = new TestCluster({ size: 1, defaultTimeouts: true });
 const node = cluster.node(0);
 const client = new Etcd3({ hosts: node.endpoint });
@@ -68,7 +68,7 @@ try {
   }
   const flags = [...shelf.access, '--host', node.host];
   const record = (await callE2dJson('snapshot', 'save', ...flags))['record'] as SnapshotRecord;
-  await storeChanges(folder, record, dayAfter(record), rate * segmentSeconds);
+  await storeChanges(directory, record, dayAfter(record), rate * segmentSeconds);
   const seconds: number[] = [];
   for (let run = parseRuns(process.argv, 3); run > 0; run -= 1) {
     await client.delete().prefix('/registry/configmaps/shop/');

@@ -26,13 +26,13 @@ function megabytesIn(directory: string, except?: string): number {
   return bytes / 2 ** 20;
 }
 
-function sampleOf({ e2dPid, eventsFolder, host }: TestNode) {
+function sampleOf({ e2dPid, eventsDir, host }: TestNode) {
   if (e2dPid === null) throw new Error(`e2d of ${host} has exited`);
   return {
     memory: residentMb(e2dPid),
     descriptors: readdirSync(`/proc/${e2dPid}/fd`).length,
-    state: megabytesIn(dirname(eventsFolder), eventsFolder),
-    events: megabytesIn(eventsFolder),
+    state: megabytesIn(dirname(eventsDir), eventsDir),
+    events: megabytesIn(eventsDir),
   };
 }
 

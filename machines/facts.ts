@@ -230,7 +230,7 @@ export interface PinnedSnapshot {
   /** The end of this node's log before the rebuild. The operator did not discard later entries. */
   readonly logEnd?: LogEnd;
   /**
-   * An operator requested it, so even nodes that doubt their listing of the backup store follow.
+   * An operator requested it, so even nodes that distrust their listing of the backup store follow.
    */
   readonly isOrdered?: true;
   /** An operator restored it manually on each node, without agreement from other nodes. */

@@ -24,7 +24,7 @@ export function shadowChangeOf(
   input: unknown,
   names: ShadowNames,
 ): ShadowChange | null {
-  const wording = name in declarations ? declarations[name as keyof NodeEffects].wish : undefined;
+  const wording = name in declarations ? declarations[name as keyof NodeEffects].shadow : undefined;
   if (wording === undefined) return null;
   // The event log holds exactly the input that the effect was given.
   const { words, removes } = wording as ShadowWording<unknown>;

@@ -75,6 +75,7 @@ export interface ReasonReport {
 
 export interface WaitReport {
   readonly rule: RuleId | null;
+  /** The message for the operator. */
   readonly sentence: string;
   /** What an operator can do, as text. Null while the wait is expected to end automatically. */
   readonly command: string | null;
@@ -99,6 +100,7 @@ interface EtcdReport {
   readonly alarms: readonly string[] | null;
   /** The members that the data on disk lists. Present only while etcd itself lists none. */
   readonly membersInData?: readonly Pick<MemberReport, 'id' | 'name' | 'peerUrl'>[];
+  /** The database size compared with the quota. */
   readonly room: QuotaUsageReport | null;
   /** Absent in reports of earlier versions. */
   readonly crashes?: CrashReport;
@@ -272,8 +274,10 @@ export interface SnapshotReport {
   readonly last: LastSnapshotReport | null;
   /** The number of consecutive failed attempts. `fault` is the latest error message. */
   readonly failures: number;
+  /** The last error, or null. */
   readonly fault: string | null;
   readonly retention: RetentionReport | null;
+  /** The result of the latest restore test. */
   readonly proof: RestoreTestReport | null;
   /** Why the last restore test could not be completed. This says nothing about the snapshot. */
   readonly proofFault: string | null;
@@ -292,6 +296,7 @@ export interface SnapshotReport {
    * are absent until this node has read the backup store, and in reports of earlier versions.
    */
   readonly newestAgeMs?: number | null;
+  /** The time since a snapshot last passed a restore test. */
   readonly provenAgeMs?: number | null;
   /** The time since this node last read the backup store. */
   readonly storeReadMs?: number;
@@ -336,6 +341,7 @@ export interface ChangesReport {
   /** The same as `health.behindMs`, or 0 while that is unknown. */
   readonly behindMs: number;
   readonly failures: number;
+  /** The last error, or null. */
   readonly fault: string | null;
   /** Why the change log cannot continue until the next snapshot, as a clause. Null while it can. */
   readonly ended: string | null;
@@ -370,6 +376,7 @@ export interface RetentionReport {
 export interface RestoreTestReport {
   readonly snapshotId: string;
   readonly outcome: SnapshotRestoreTest['outcome'];
+  /** The message for the operator. */
   readonly sentence: string;
   /** In UTC, by the clock of the node that ran the restore test. */
   readonly provenAt: string;

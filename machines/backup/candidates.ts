@@ -80,7 +80,7 @@ export function candidatesFor(request: CandidatesRequest): Candidates {
 }
 
 /**
- * S1: finds the obstructed snapshots that may still be intact. One may be truncated, which an
+ * S1: finds the skipped snapshots that may still be intact. One may be truncated, which an
  * upload never causes but an unfinished copy of the backup store does. Or this node may be unable
  * to open it, because rebuilt machines can have an older etcd or lack the current key.
  */

@@ -54,11 +54,11 @@ export function recordFollowedChanges(
   context: BackupContext,
   followed: FollowedChanges,
 ): BackupUpdate {
-  const { snapshotId, ended: sentence, restorableUpTo, isSuperseded } = followed;
+  const { snapshotId, ended: message, restorableUpTo, isSuperseded } = followed;
   // This node then looks up the newest change log, as when it first takes over.
   if (isSuperseded) return { backup: { ...context.backup, last: null } };
   const loss = restorableUpTo === undefined ? {} : { restorableUpTo };
-  const ended = sentence && { snapshotId, sentence, ...loss };
+  const ended = message && { snapshotId, sentence: message, ...loss };
   return withChangeFacts(context, { followed, ...(ended && { ended }) });
 }
 

@@ -13,12 +13,17 @@ export interface SnapshotFacts {
   readonly last: TakenSnapshot | null;
   /** The number of consecutive failures to take a snapshot or to prune. */
   readonly failures: number;
+  /** The last error, or null. */
   readonly fault: ErrorInfo | null;
+  /** When old snapshots were last pruned. */
   readonly thinnedAtMs: number | null;
+  /** The result of the last pruning. */
   readonly thinning: PruneResult | null;
+  /** The result of the latest restore test. */
   readonly proof: SnapshotRestoreTest | null;
   /** The newest snapshot, if a restore test is due. Null if the last test is recent enough. */
   readonly toProve: string | null;
+  /** Why the last restore test could not be completed. */
   readonly proofFault: ErrorInfo | null;
   /** How many snapshots in a row had to be replaced soon after they were taken. */
   readonly replacements?: number;
@@ -32,10 +37,12 @@ export interface ChangeFacts {
   readonly stored?: StoredChanges;
   /** The latest snapshot whose change log could not continue, with the reason as a clause. */
   readonly ended?: Pick<FollowedChanges, 'snapshotId' | 'restorableUpTo'> & {
+    /** The message for the operator. */
     readonly sentence: string;
   };
   /** The number of consecutive failed uploads. */
   readonly failures: number;
+  /** The error. */
   readonly fault?: ErrorInfo;
 }
 

@@ -22,15 +22,15 @@ export function historiesOfLineage(
   const lineages = snapshotsByLineage(entries);
   const lived: History[] = [];
   const visited = new Set<string>();
-  let heir: E2dEntry | undefined;
+  let successor: E2dEntry | undefined;
   let name: string | null | undefined = lineage;
   while (typeof name === 'string' && !visited.has(name)) {
     visited.add(name);
     const own: readonly E2dEntry[] = lineages.get(name) ?? [];
     for (let remaining = own.filter((entry) => !isVersionCopy(entry)); remaining.length > 0; ) {
       const snapshots = latestHistory(remaining);
-      lived.push({ lineage: name, snapshots, ...(heir && { heir }) });
-      heir = snapshots.at(-1);
+      lived.push({ lineage: name, snapshots, ...(successor && { heir: successor }) });
+      successor = snapshots.at(-1);
       remaining = remaining.slice(snapshots.length);
     }
     const parent = own[0]?.record.parent;

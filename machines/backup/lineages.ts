@@ -5,6 +5,7 @@ import { areInSameHistory, byTime, type E2dEntry, snapshotsByLineage } from './s
 /** A snapshot, with a message that says why it may or may not be restored. */
 export interface RankedSnapshot {
   readonly entry: SnapshotEntry;
+  /** Explains its rank. */
   readonly sentence: string;
 }
 
@@ -221,15 +222,15 @@ function successorOf(lineages: Lineages, name: string): string {
 function rankSnapshots(lineages: Lineages, leaf: string, known: boolean): RankedSnapshot[] {
   const order: RankedSnapshot[] = [];
   let restoredFrom: Lineage['parent'] = null;
-  let sentence = known
+  let message = known
     ? `It belongs to this cluster's lineage ${leaf}.`
     : `It belongs to lineage ${leaf}, the latest in the backup store.`;
   for (const name of pathOf(lineages, leaf)) {
     const lineage = lineages.get(name);
     const within = snapshotsUpTo(restoredFrom, lineage?.entries ?? []);
-    for (const entry of within) order.push({ entry, sentence });
+    for (const entry of within) order.push({ entry, sentence: message });
     restoredFrom = lineage?.parent ?? null;
-    sentence =
+    message =
       `It belongs to lineage ${restoredFrom?.lineage}, from which lineage ${name} was restored ` +
       `at revision ${restoredFrom?.revision}.`;
   }
@@ -267,7 +268,7 @@ function whyOutside(entry: SnapshotEntry, leaf: string, path: ReadonlySet<string
 }
 
 function withoutLineage(entries: readonly SnapshotEntry[]): CurrentLineage {
-  const sentence = 'Like all snapshots in the backup store, it has no recorded lineage.';
-  const order = [...entries].sort(byTime).map((entry) => ({ entry, sentence }));
+  const message = 'Like all snapshots in the backup store, it has no recorded lineage.';
+  const order = [...entries].sort(byTime).map((entry) => ({ entry, sentence: message }));
   return { kind: 'one', lineage: null, order, outside: [] };
 }

@@ -4,8 +4,8 @@ import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { isNodeOfMember } from '../quorum.ts';
 
 /**
- * The steward takes the snapshots once it is a settled voter. Another node takes over if the
- * steward is missing, has no backup store, or fails to take them.
+ * The managing node takes the snapshots once it is a settled voter. Another node takes over if the
+ * managing node is missing, has no backup store, or fails to take them.
  */
 export function snapshotsAreOurs(context: ClusterView): boolean {
   const able = context.peers.filter(

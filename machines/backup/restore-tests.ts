@@ -61,9 +61,9 @@ export function recordRestoreTests(
 
 export function recordRestoreTest(
   context: BackupContext,
-  proof: SnapshotRestoreTest,
+  restoreTest: SnapshotRestoreTest,
 ): BackupUpdate {
-  return withSnapshotFacts(context, { proof, toProve: null, proofFault: null });
+  return withSnapshotFacts(context, { proof: restoreTest, toProve: null, proofFault: null });
 }
 
 export function recordRestoreTestError(

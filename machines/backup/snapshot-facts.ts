@@ -21,6 +21,7 @@ export type StoreFact =
 /** The result of listing the backup store, with a message that describes it. */
 export interface StoreReading {
   readonly fact: Exclude<StoreFact, 'none' | 'unread'>;
+  /** The message for the operator. */
   readonly sentence: string;
   /** A digest of the whole listing. Nodes that share a backup store get the same digest. */
   readonly content?: string;

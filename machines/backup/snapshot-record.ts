@@ -84,6 +84,7 @@ export interface RestoreWork {
 /** The result of a restore test, stored as `e2d.proof-<utc>.json` alongside the snapshot. */
 export interface RestoreTestRecord {
   readonly version: 1;
+  /** When the restore test ran. */
   readonly provenAt: string;
   /** `inconclusive` means that etcd serves the data, but the recorded hash cannot be compared. */
   readonly outcome: 'proven' | 'inconclusive' | 'failed';

@@ -25,6 +25,7 @@ export interface RotationInPhase {
 export interface MemberRotationReport {
   /** The rotation and phase of the report. Null if there is no readable report. */
   readonly reportedIn: RotationInPhase | null;
+  /** The progress that the member has reported. */
   readonly standing: RotationProgress | null;
   /** The member's certificates from the old CA that can be reissued now. */
   readonly reissuable: readonly ToReissue[];

@@ -36,6 +36,7 @@ export type ControlStep =
   | {
       readonly kind: 'restore';
       readonly command: ControlCommand;
+      /** The operator's request. */
       readonly order: OperatorRestoreRequest;
     };
 

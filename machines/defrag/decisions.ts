@@ -37,9 +37,9 @@ export function shutOutIsAbandoned(context: DefragContext): boolean {
   if (plan !== null && plan.stage !== 'launched') return false;
   return !peers.some((peer) => {
     const isGone = peer.liveness === 'failed' || peer.liveness === 'left';
-    const isStranger = lineage !== null && peer.lineage !== null && peer.lineage !== lineage;
+    const isForeignNode = lineage !== null && peer.lineage !== null && peer.lineage !== lineage;
     const isBound = peer.plan !== null && peer.plan.id !== plan?.plan.id;
-    return !isGone && !isStranger && (isBound || peer.status === 'restoring');
+    return !isGone && !isForeignNode && (isBound || peer.status === 'restoring');
   });
 }
 

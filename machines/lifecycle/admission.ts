@@ -91,7 +91,7 @@ function decideOwnEntry(facts: LifecycleFacts, answer: ReachableAnswer, entry: M
  * Tells whether a listed member ran on this machine. Addresses get reused, so only the machine that
  * was the member can say that its data is lost. A named node is recognised by its name. An unnamed
  * node lost its generated name with the disk. A member with an empty name has never started, and is
- * a free seat for the machine at this address. Either the cluster was bootstrapped with it, or it
+ * a free place for the machine at this address. Either the cluster was bootstrapped with it, or it
  * admitted this node and e2d exited before recording that.
  */
 function ranOnThisMachine({ id, name }: Member, { data, identity }: LifecycleFacts): boolean {
@@ -134,16 +134,16 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
       facts: cite(facts, { members: answer.members.length }),
     };
   }
-  const seats = desiredSizeOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
-  const cited = cite(facts, { members: answer.members.length, seats });
-  if (answer.members.length >= seats) {
-    const growth = `. To grow the cluster, run "e2d cluster set --size ${seats + 2}"`;
+  const desiredSize = desiredSizeOf(sizeOfCluster(answer, facts.peers) ?? facts.identity);
+  const cited = cite(facts, { members: answer.members.length, seats: desiredSize });
+  if (answer.members.length >= desiredSize) {
+    const growth = `. To grow the cluster, run "e2d cluster set --size ${desiredSize + 2}"`;
     return {
       kind: 'wait',
       rule: 'S11',
       reason:
-        `the cluster already has all ${seats} members. This node is on standby until a member ` +
-        `is removed${seats < 7 ? growth : ''}`,
+        `the cluster already has all ${desiredSize} members. This node is on standby until a member ` +
+        `is removed${desiredSize < 7 ? growth : ''}`,
       facts: cited,
     };
   }
@@ -185,7 +185,7 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
     path: 'join',
     rule: 'S13',
     reason:
-      `the cluster has ${answer.members.length} of ${seats} members, and none at this node's ` +
+      `the cluster has ${answer.members.length} of ${desiredSize} members, and none at this node's ` +
       'peer URL. Joining as a learner',
     facts: cited,
   };

@@ -91,7 +91,7 @@ export function areRelatedLineages(a: Ancestry, b: Ancestry): boolean {
  * Tells whether two lineages may both claim to be the same cluster: one descends from the other, or
  * both were built to replace a third. Manually restored copies do not affect each other.
  */
-export function mayContend(a: Ancestry, b: Ancestry): boolean {
+export function mayConflict(a: Ancestry, b: Ancestry): boolean {
   return (
     areRelatedLineages(a, b) || (a.isHeir === true && b.isHeir === true && haveCommonOrigin(a, b))
   );

@@ -5,7 +5,7 @@ import { runCommand, takeAction } from '../remedy.ts';
 import { type Ancestry, descentOf, haveCommonOrigin } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { Decision } from './decision.ts';
-import { isStranger } from './foreign-nodes.ts';
+import { isForeignNode } from './foreign-nodes.ts';
 import { cite, type LifecycleFacts, lostMemberOf, namesOf } from './lifecycle-facts.ts';
 
 /** A node that is looking for its cluster. */
@@ -102,7 +102,7 @@ export function waitForOwnCluster(
   const clusterPeers = peers
     .filter((peer) => peer.clusterId === lost.clusterId)
     // The peer's plan, such as a rebuild, is ignored.
-    .filter((peer) => isStranger({ ...peer, plan: null }, answering));
+    .filter((peer) => isForeignNode({ ...peer, plan: null }, answering));
   const holders = clusterPeers.filter(
     (peer) => peer.data === 'readable' && !peer.wasRemoved && !peer.mayBeCopy,
   );

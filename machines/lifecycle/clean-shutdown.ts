@@ -53,7 +53,7 @@ function usableShutdown(facts: LifecycleFacts): CleanShutdown | null {
   return isOurs ? shutdown : null;
 }
 
-/** The value of `membersPresumedLost` once these members have been silent after this shutdown. */
+/** The value of `membersPresumedLost` once these members stay unreachable after this shutdown. */
 export function unreachableSinceKey(missing: string, shutdownNumber: number): string {
   return `${missing}, silent since shutdown ${shutdownNumber}`;
 }
@@ -66,7 +66,7 @@ interface Missing {
   readonly cited: CitedFacts;
 }
 
-/** S29: new machines restore once the members of a cleanly stopped cluster have stayed silent. */
+/** S29: new machines restore once the members of a cleanly stopped cluster stay unreachable. */
 export function restoreAfterShutdown(
   facts: LifecycleFacts,
   { situation, missing, cited }: Missing,

@@ -200,16 +200,16 @@ function askAboutContents(facts: LifecycleFacts, situation: string): Decision | 
  */
 function askAboutNewest(facts: LifecycleFacts, situation: string): Decision | null {
   if (isRestoreRequested(facts)) return null;
-  const doubters = bootstrapPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
-  if (facts.store !== 'inDoubt' && doubters.length === 0) return null;
-  const doubt =
+  const peersMissingSnapshot = bootstrapPeers(facts).filter(({ storeIsInDoubt }) => storeIsInDoubt);
+  if (facts.store !== 'inDoubt' && peersMissingSnapshot.length === 0) return null;
+  const storeProblem =
     facts.store === 'inDoubt'
       ? (facts.storeSentence ?? 'the newest snapshot is missing')
-      : `a newer snapshot, known to ${namesOf(doubters)}, cannot be read from the backup store`;
+      : `a newer snapshot, known to ${namesOf(peersMissingSnapshot)}, cannot be read from the backup store`;
   return {
     kind: 'ask',
     rule: 'S1',
-    reason: `${situation}, but ${doubt}`,
+    reason: `${situation}, but ${storeProblem}`,
     ...advise(
       takeAction(
         'repair-backup-store',
@@ -319,9 +319,9 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const { machine, machineIsUnknown } = facts;
   const data = dataClaim(facts.data, identity);
   const own = { ...identity, data, lostMember, machine, machineIsUnknown };
-  const founders = [own, ...bootstrapPeers(facts)];
+  const initialNodes = [own, ...bootstrapPeers(facts)];
   const inPlaceOf = ({ id = '', name, peerUrls }: Voter) =>
-    founders.filter((node) => {
+    initialNodes.filter((node) => {
       if (node === own && id === lostMember) return true;
       const isAtSameAddress = peerUrls.includes(node.peerUrl) && !isLoopbackPeerUrl(node.peerUrl);
       // A new machine may have the address of one that is only switched off. A member that never
@@ -335,7 +335,7 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const voters = lastVoters(origin, facts.data);
   const areSuccessors =
     voters.every((voter) => inPlaceOf(voter).length === 0) &&
-    founders.every(({ data }) => data === 'lost') &&
+    initialNodes.every(({ data }) => data === 'lost') &&
     wasMemberAfter(origin, facts);
   if (areSuccessors) return [];
   return voters.filter((voter) => !inPlaceOf(voter).some((node) => mayShareMachine(node, voter)));

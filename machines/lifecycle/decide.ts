@@ -151,7 +151,7 @@ function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
   return { kind: 'ask', rule: 'S23', reason: conflict.sentence, ...advice, facts: cited };
 }
 
-/** S3: old data is moved aside only once the cluster has a free seat for this node. */
+/** S3: old data is moved aside only once the cluster has a free place for this node. */
 function rejoinAfterRemoval(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { identity } = facts;
   const id = identity.memberId;
@@ -378,8 +378,10 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
       : `all ${requiredSize} nodes are present and none has data`;
   const discoveryWait = isRestoreRequested(facts) ? null : waitForDiscovery(facts, situation);
   if (discoveryWait !== null) return discoveryWait;
-  const unheard = isRestoreRequested(facts) ? null : askAboutEtcdWithoutGossip(facts, situation);
-  if (unheard !== null) return unheard;
+  const withoutGossip = isRestoreRequested(facts)
+    ? null
+    : askAboutEtcdWithoutGossip(facts, situation);
+  if (withoutGossip !== null) return withoutGossip;
   switch (facts.store) {
     case 'none':
     case 'empty':

@@ -1,5 +1,5 @@
 import type { ClusterAnswer, ClusterId, Identity, Peer } from '../facts.ts';
-import { type Ancestry, descentOf, haveCommonOrigin, mayContend } from './ancestry.ts';
+import { type Ancestry, descentOf, haveCommonOrigin, mayConflict } from './ancestry.ts';
 import { isRebuiltFrom } from './decide-restore.ts';
 import type { LifecycleFacts } from './lifecycle-facts.ts';
 
@@ -11,12 +11,12 @@ export interface ClusterAffiliation extends Ancestry {
 /**
  * S22: tells whether a peer is known to belong to an unrelated cluster: it is not ours, and neither
  * descends from the other. Clusters that share a gossip network must not affect each other. A peer
- * that may be one of ours is not a stranger (S1).
+ * that may be one of ours is not foreign (S1).
  */
-export function isStranger(peer: Peer, own: ClusterAffiliation): boolean {
+export function isForeignNode(peer: Peer, own: ClusterAffiliation): boolean {
   if (own.clusterId === null || peer.clusterId === null || peer.plan !== null) return false;
   if (peer.clusterId === own.clusterId || peer.lineage === null) return false;
-  return peer.lineage !== own.lineage && !mayContend(peer, own);
+  return peer.lineage !== own.lineage && !mayConflict(peer, own);
 }
 
 /** Returns the cluster that a node remembers or, if it remembers none, the one that answers it. */

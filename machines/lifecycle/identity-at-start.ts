@@ -17,6 +17,7 @@ export interface ConfiguredNode {
 interface RefusedStart {
   readonly kind: 'refused';
   readonly code: 'E2D_IDENTITY_CHANGED' | 'E2D_TLS_MIGRATION';
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy: string;
 }

@@ -33,6 +33,7 @@ export interface LifecycleFacts {
   readonly removedByCluster: boolean;
   readonly answer: ClusterAnswer;
   readonly peers: readonly Peer[];
+  /** The etcds at addresses where gossip sees no node. */
   readonly unheard: EtcdWithoutGossip;
   /** A message for each `--peer-discovery` source that has not returned the other nodes. */
   readonly undiscovered: readonly string[];

@@ -90,11 +90,11 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
   if (data.kind !== 'readable' || data.reached === undefined) return null;
   const { logEnd, reached } = data;
   const cited = { logEnd: logEnd?.index ?? null, reached };
-  const sentence =
+  const message =
     `this node's data is an older copy: its raft log ends at entry ${cited.logEnd} instead of ` +
     `${reached}`;
   if (answer.kind !== 'answers') {
-    return mayVoteAgain(facts) ? null : waitForMissingEntries(facts, sentence, cited);
+    return mayVoteAgain(facts) ? null : waitForMissingEntries(facts, message, cited);
   }
   const decision = decideAdmission(facts, answer);
   if (decision.kind !== 'act') return decision;
@@ -102,13 +102,13 @@ export function decideWithOlderData(facts: LifecycleFacts): Decision | null {
     ...decision,
     moveAside: 'removed',
     rule: 'S2',
-    reason: `${sentence}. The copy is moved aside, and this node rejoins`,
+    reason: `${message}. The copy is moved aside, and this node rejoins`,
   };
 }
 
 function waitForMissingEntries(
   facts: LifecycleFacts,
-  sentence: string,
+  message: string,
   cited: CitedFacts,
 ): Decision {
   const common = { rule: 'S2', facts: cite(facts, cited) } as const;
@@ -121,7 +121,7 @@ function waitForMissingEntries(
       kind: 'ask',
       ...common,
       reason:
-        `${sentence}. A machine that was replaced by ${names} (new, without data) may have the ` +
+        `${message}. A machine that was replaced by ${names} (new, without data) may have the ` +
         'missing entries',
       ...advise(takeAction('start-members', 'Bring that machine or its disk back.'), recoverIfLost),
     };
@@ -130,13 +130,13 @@ function waitForMissingEntries(
     ? {
         kind: 'ask',
         ...common,
-        reason: `${sentence}. Another disk is lost, and no other node has the missing entries`,
+        reason: `${message}. Another disk is lost, and no other node has the missing entries`,
         ...advise(takeAction('repair-disk', 'Attach the lost disk again.'), recoverIfLost),
       }
     : {
         kind: 'wait',
         ...common,
-        reason: `${sentence}. Waiting for the other members, which have the missing entries`,
+        reason: `${message}. Waiting for the other members, which have the missing entries`,
         remedies: [
           takeAction('start-members', 'Start the other members.'),
           runCommand(['recover'], { when: 'If they are permanently lost' }),

@@ -64,14 +64,15 @@ export interface RestoreProgress {
   readonly choice: PinnedSnapshot | null;
   /** True once this node has tried to fetch the snapshot that another one is about to choose. */
   readonly hasFetched: boolean;
+  /** The operator's request. */
   readonly order: OperatorRestoreRequest | null;
 }
 
 export function planStep(facts: PlanFacts): PlanStep {
   const step = nextStep(facts);
-  const flaw = 'plan' in step ? planProblem(step.plan, facts.identity) : null;
-  if (flaw === null) return step;
-  const reason = `plan ${'plan' in step ? step.plan.id : ''} is invalid: ${flaw}`;
+  const problem = 'plan' in step ? planProblem(step.plan, facts.identity) : null;
+  if (problem === null) return step;
+  const reason = `plan ${'plan' in step ? step.plan.id : ''} is invalid: ${problem}`;
   return step.kind === 'commit' ? { kind: 'release', reason } : { kind: 'wait', reason };
 }
 
@@ -119,8 +120,8 @@ function stepUnbound(facts: PlanFacts): PlanStep {
       reason: 'the other nodes follow a plan that does not include this node',
     };
   }
-  const hasOrder = restore !== null && restore.order !== null;
-  if (first.nodeId !== identity.nodeId && !hasOrder) {
+  const isRequested = restore !== null && restore.order !== null;
+  if (first.nodeId !== identity.nodeId && !isRequested) {
     return restore?.hasFetched === false
       ? { kind: 'fetch' }
       : { kind: 'wait', reason: `waiting for ${first.name} to propose a plan` };

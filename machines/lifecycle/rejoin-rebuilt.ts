@@ -89,8 +89,8 @@ export function hasReplacedOurCluster(
   { clusterId, members, record }: ReplacementCluster | ReachableAnswer,
 ): boolean {
   const wasMember = data.kind === 'readable' && data.ranLast?.clusterId === clusterId;
-  const absentees = sourcesThatMissedWrites({ identity, data }, { members, record });
-  if (!wasMember && absentees.length > 0) return false;
+  const staleSources = sourcesThatMissedWrites({ identity, data }, { members, record });
+  if (!wasMember && staleSources.length > 0) return false;
   const isDiscarded = wasDiscardedFor(record, lineageOfNode(identity));
   const isListed = memberAt(members, identity.peerUrl) !== undefined;
   return isDiscarded || wasMember || isListed || hasOurMachines(data, members);
@@ -165,11 +165,11 @@ function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
 function askWhichOfTwo(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { clusterId, members } = answer;
   const names = members.map(memberName).join(', ');
-  const absentees = sourcesThatMissedWrites(facts, answer);
+  const staleSources = sourcesThatMissedWrites(facts, answer);
   const why =
-    absentees.length === 0
+    staleSources.length === 0
       ? 'It accepts writes on other machines, so it is either a replacement or a copy'
-      : `It lacks the writes made while ${absentees.map(memberName).join(' and ')} could not ` +
+      : `It lacks the writes made while ${staleSources.map(memberName).join(' and ')} could not ` +
         'be reached';
   return {
     kind: 'ask',

@@ -1,6 +1,6 @@
 import type { Identity, Peer } from '../facts.ts';
 import { runsWithQuorum } from '../quorum.ts';
-import { type Ancestry, descendsFrom, descentOf, mayContend } from './ancestry.ts';
+import { type Ancestry, descendsFrom, descentOf, mayConflict } from './ancestry.ts';
 
 /** The facts about a node's own cluster when it meets another one of the same origin. */
 export interface Succession {
@@ -25,7 +25,7 @@ export function rivalsOf({ identity, peers }: Succession): readonly Peer[] {
       peer.liveness === 'alive' &&
       peer.clusterId !== null &&
       peer.clusterId !== clusterId &&
-      (peer.status === 'running' ? mayContend(peer, own) : isReplacementWithoutQuorum(peer, own)),
+      (peer.status === 'running' ? mayConflict(peer, own) : isReplacementWithoutQuorum(peer, own)),
   );
 }
 

@@ -180,12 +180,12 @@ export function isLostAgain({
   const isAfterDataLoss =
     snapshot !== undefined && snapshot.replaces === undefined && !snapshot.isByHand;
   if (stage !== 'launched' || identity.memberId !== null || !isAfterDataLoss) return false;
-  const seeking = bootstrapPeers({ identity, peers }).filter(
+  const bootstrapping = bootstrapPeers({ identity, peers }).filter(
     (peer) => peer.status === 'surveying' && (peer.plan === null || peer.plan.stage === 'launched'),
   );
   const lost = members.filter(
     (member) =>
-      member.nodeId !== identity.nodeId && seeking.some((peer) => isSameNodeAs(peer, member)),
+      member.nodeId !== identity.nodeId && bootstrapping.some((peer) => isSameNodeAs(peer, member)),
   );
   const isLost = members.length - lost.length < quorumOf(members.length);
   return isLost && !peers.some(runsWithQuorum);

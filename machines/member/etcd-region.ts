@@ -283,7 +283,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         meta: { rule: 'S2' },
       },
       {
-        guard: { type: 'exitIsObstructed', params: ({ event }) => event.reason.kind },
+        guard: { type: 'exitHasExternalCause', params: ({ event }) => event.reason.kind },
         target: '.obstructed',
         actions: withField('recordExit', 'reason'),
       },

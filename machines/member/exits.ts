@@ -38,7 +38,7 @@ const blockingExits: readonly EtcdExitKind[] = [
   'data-dir-permissions',
 ];
 
-export function exitIsObstructed(_: MemberContext, kind: EtcdExitKind): boolean {
+export function exitHasExternalCause(_: MemberContext, kind: EtcdExitKind): boolean {
   return blockingExits.includes(kind);
 }
 

@@ -98,7 +98,7 @@ export function processWasStalled(_: unknown, delayMs: number): boolean {
 /**
  * A rival cluster is alive, and this member has already recorded that it will not step down for it.
  */
-export function rivalsAreWithstood(context: MemberContext): boolean {
+export function rivalsAreRecorded(context: MemberContext): boolean {
   const { withstood = [] } = context.identity;
   return (
     rivalsAreAlive(context) && rivalsOf(context).some((one) => descendsFromAny(one, withstood))

@@ -5,8 +5,8 @@ import { chartSetup } from '../runtime/chart-setup.ts';
 import { memberContext } from './context.ts';
 import {
   countCrash,
+  exitHasExternalCause,
   exitIs,
-  exitIsObstructed,
   launchIsUnused,
   recordExit,
   restartBackoffMs,
@@ -68,7 +68,7 @@ import {
   processWasStalled,
   rivalsAreAlive,
   rivalsAreGone,
-  rivalsAreWithstood,
+  rivalsAreRecorded,
   rivalsWereMissed,
 } from './other-clusters.ts';
 import {
@@ -115,7 +115,7 @@ export const memberSetup = chartSetup({
     exitIs,
     launchIsUnused,
     exitRefusesSettings,
-    exitIsObstructed,
+    exitHasExternalCause,
     clusterWasReplaced,
     oldClusterNeedsUs,
     memberHasSecondDisk,
@@ -135,7 +135,7 @@ export const memberSetup = chartSetup({
     etcdAnswers,
     etcdIsUnresponsive,
     processWasStalled,
-    rivalsAreWithstood,
+    rivalsAreRecorded,
     rivalsAreAlive,
     rivalsWereMissed,
     rivalsAreGone,

@@ -28,7 +28,7 @@ export const splitBrainRegion = memberSetup.createStateConfig({
     undisputed: {
       description: 'Gossip shows no second cluster, and this cluster does not serve yet.',
       always: [
-        { guard: 'rivalsAreWithstood', target: 'contested', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreRecorded', target: 'contested', meta: { rule: 'S15' } },
         { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
         { guard: 'isSettled', target: 'recent' },
       ],
@@ -37,7 +37,7 @@ export const splitBrainRegion = memberSetup.createStateConfig({
       description: 'Gossip shows no second cluster. This cluster has only just gained quorum.',
       always: [
         { guard: 'quorumIsLost', target: 'undisputed' },
-        { guard: 'rivalsAreWithstood', target: 'contested', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreRecorded', target: 'contested', meta: { rule: 'S15' } },
         { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
       ],
       after: { establishment: { target: 'established' } },

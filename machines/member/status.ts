@@ -1,7 +1,7 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { Identity, Member, MemberStatus, Peer } from '../facts.ts';
 import { isBoundByRollback } from '../lifecycle/rollback.ts';
-import { isSteward } from '../membership/steward.ts';
+import { isManagingNode } from '../membership/managing-node.ts';
 import type { SeenPause } from '../pause-facts.ts';
 import { committedIndex, isListedAt, runsWithQuorum } from '../quorum.ts';
 
@@ -134,7 +134,7 @@ export function isResponsibleNode(context: ClusterView, peers = context.peers): 
   const { memberId, leaderId } = status;
   if (observation === null) return leaderId === memberId;
   const own = { name: identity.name, memberId };
-  return isSteward({ own, leaderId, members: observation.members, peers });
+  return isManagingNode({ own, leaderId, members: observation.members, peers });
 }
 
 export function etcdIsNotRunning({

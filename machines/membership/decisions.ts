@@ -36,7 +36,7 @@ export function removalNeedsSnapshot(context: MembershipContext): boolean {
   return context.settings.snapshots !== null && removalIsDue(context);
 }
 
-/** All members are voters and the cluster has its desired size, which the steward must record. */
+/** All members are voters and the cluster has its desired size, which must be recorded. */
 export function sizeIsReached(context: MembershipContext): boolean {
   const { identity, observation } = context;
   if (observation === null || !isResponsibleNode(context)) return false;
@@ -44,7 +44,7 @@ export function sizeIsReached(context: MembershipContext): boolean {
   return members.length === identity.wantedSize && learnersOf(members).length === 0;
 }
 
-/** Every member runs with the requested settings, which the steward must record. */
+/** Every member runs with the requested settings, which must be recorded. */
 export function settingsAreReached(context: MembershipContext): boolean {
   return isResponsibleNode(context) && allRunAsRequested(context);
 }

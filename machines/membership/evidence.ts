@@ -23,6 +23,7 @@ export type MembershipChange =
   | {
       readonly kind: 'remove';
       readonly memberId: MemberId;
+      /** The reason for the removal. */
       readonly ground: RemovalReason;
     };
 

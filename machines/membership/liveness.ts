@@ -106,7 +106,7 @@ export function followsLeader(id: MemberId, raft: RaftProgressPair): boolean {
  * Tells whether other members can reach a member that this node cannot. Either the reachable voters
  * name it as their leader, or the leader reports that it follows.
  */
-export function isHeardByOthers(
+export function isSeenByOthers(
   id: MemberId,
   { statuses, raft }: Pick<ClusterEvidence, 'statuses' | 'raft'>,
 ): boolean {

@@ -52,8 +52,8 @@ const chart = chartSetup({
 });
 
 /**
- * The steward removes members that are permanently gone, learners that never caught up, and members
- * beyond the desired size.
+ * The managing node removes members that are permanently gone, learners that never caught up, and
+ * members beyond the desired size.
  */
 const active = chart.createStateConfig({
   description: 'Watches the other members, and removes one only under rules S10 to S14.',

@@ -24,8 +24,8 @@ export interface SizePlan {
  * according to S25. The node that carries it out plans again before each step.
  */
 export function planSize(facts: ResizeFacts, standingBy: readonly string[]): SizePlan {
-  const seats = desiredSizeOf(facts);
-  const joining = Math.max(0, seats - facts.members.length);
+  const desiredSize = desiredSizeOf(facts);
+  const joining = Math.max(0, desiredSize - facts.members.length);
   const { members } = facts;
   const margin = marginOf(facts);
   const steps = [...joins(members.length, margin, joining, standingBy), ...leaves(facts)];

@@ -18,7 +18,7 @@ import type { ClusterEvidence, MembershipChange, MembershipPolicy } from './evid
 import {
   aliveInGossip,
   followsLeader,
-  isHeardByOthers,
+  isSeenByOthers,
   isSilent,
   nodeWithDataOf,
   servingVoters,
@@ -113,7 +113,7 @@ function refuseWithoutQuorum(evidence: ClusterEvidence): Refusal | null {
 
 function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | null {
   const { members } = evidence;
-  const seats = desiredSizeOf(evidence);
+  const desiredSize = desiredSizeOf(evidence);
   const taken = memberAt(members, peerUrl);
   if (taken) {
     return {
@@ -121,10 +121,10 @@ function refuseAddition(peerUrl: string, evidence: ClusterEvidence): Refusal | n
       sentence: `member ${memberName(taken)} already has the peer URL ${peerUrl}`,
     };
   }
-  if (members.length >= seats) {
+  if (members.length >= desiredSize) {
     return {
       rule: 'S13',
-      sentence: `the cluster already has all ${seats} members (${members.length} listed)`,
+      sentence: `the cluster already has all ${desiredSize} members (${members.length} listed)`,
     };
   }
   const misplaced =
@@ -169,10 +169,10 @@ function refuseWhileAddressIsShared(members: readonly Member[]): Refusal | null 
       members.slice(0, at).some((one) => isListedAt(one, url)),
     );
     if (url === undefined) continue;
-    const sentence =
+    const message =
       `two members are listed at ${url}, and the one that has moved must be updated or removed ` +
       'first';
-    return { rule: 'S13', sentence };
+    return { rule: 'S13', sentence: message };
   }
   return null;
 }
@@ -336,13 +336,13 @@ function refuseForeignAddress(
   }
   const node = nodeWithDataOf(member, peers);
   if (node) {
-    const sentence =
+    const message =
       `the data of member ${memberName(member)} is on ${node.name}, which is now at ` +
       `${node.peerUrl}`;
-    return { rule: 'S12', sentence };
+    return { rule: 'S12', sentence: message };
   }
   // A host name may pass to a new machine while the old one, unreachable from here, still votes.
-  if (isHeardByOthers(member.id, { statuses, raft })) {
+  if (isSeenByOthers(member.id, { statuses, raft })) {
     return {
       rule: 'S12',
       sentence:

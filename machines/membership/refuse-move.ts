@@ -23,19 +23,19 @@ export function refuseMove(
   if (isListedAt(member, peerUrl)) return hazard;
   const listed = member.peerUrls.join(', ');
   if (isUnheard && (statuses[memberId] || (raft && followsLeader(memberId, raft)))) {
-    const sentence =
+    const message =
       `member ${memberName(member)} is running at ${listed}, so the data at ` +
       `${peerUrl} is a copy`;
-    return { rule: 'S22', sentence };
+    return { rule: 'S22', sentence: message };
   }
   if (isUnheard && raft === null) {
-    const sentence = `cannot ask the leader whether member ${memberName(member)} runs elsewhere`;
-    return { rule: 'S11', sentence };
+    const message = `cannot ask the leader whether member ${memberName(member)} runs elsewhere`;
+    return { rule: 'S11', sentence: message };
   }
   const node = members.length === 1 ? undefined : nodeOf(member, evidence);
   if (node !== undefined && hasData(node)) {
-    const sentence = `${node.name} is alive in gossip at ${node.peerUrl}, and may be member ${memberName(member)}`;
-    return { rule: 'S11', sentence };
+    const message = `${node.name} is alive in gossip at ${node.peerUrl}, and may be member ${memberName(member)}`;
+    return { rule: 'S11', sentence: message };
   }
   return refuseTakenAddress(member, peerUrl, evidence) ?? hazard;
 }

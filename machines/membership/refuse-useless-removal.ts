@@ -20,11 +20,11 @@ export type MembershipView = ClusterDesiredState &
 export function refuseUselessRemoval(
   member: Member,
   gone: number,
-  seats: MembershipView,
+  view: MembershipView,
 ): Required<Refusal> | null {
-  const voters = votersOf(seats.members).length;
+  const voters = votersOf(view.members).length;
   if (quorumOf(voters - gone) < quorumOf(voters)) return null;
-  if (seats.peers.some((peer) => canReplace(peer, member, seats))) return null;
+  if (view.peers.some((peer) => canReplace(peer, member, view))) return null;
   const name = memberName(member);
   return {
     rule: 'S11',
@@ -42,8 +42,8 @@ export function refuseUselessRemoval(
 }
 
 /** Tells whether a peer is waiting to join the cluster, and could replace this member. */
-function canReplace(peer: Peer, member: Member, seats: MembershipView): boolean {
-  const others = seats.members.filter((one) => one !== member);
+function canReplace(peer: Peer, member: Member, view: MembershipView): boolean {
+  const others = view.members.filter((one) => one !== member);
   // A copy of this member's disk waits for an operator, but joins once the member is removed.
   const isReady = !peer.needsOperator || peer.mayBeCopy === true;
   const wantsToJoin = peer.liveness === 'alive' && peer.status === 'surveying';
@@ -51,9 +51,9 @@ function canReplace(peer: Peer, member: Member, seats: MembershipView): boolean 
     wantsToJoin &&
     isReady &&
     peer.data !== 'unknown' &&
-    (isMeantFor(peer, seats) || peer.lostMember === member.id) &&
-    !hasDataOfDepartedMember(peer, seats) &&
-    !hasIncompatiblePinnedVersion(peer, seats) &&
+    (isMeantFor(peer, view) || peer.lostMember === member.id) &&
+    !hasDataOfDepartedMember(peer, view) &&
+    !hasIncompatiblePinnedVersion(peer, view) &&
     !others.some((one) => one.name === peer.name || isNodeOfMember(peer, one)) &&
     refuseOtherScheme(others, peer.peerUrl) === null
   );

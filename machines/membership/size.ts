@@ -16,7 +16,7 @@ import type { ClusterEvidence } from './evidence.ts';
 import { servingVoters } from './liveness.ts';
 import { zoneOf } from './zones.ts';
 
-/** Returns the number of seats in the cluster: the desired size, or else the current one. */
+/** Returns the target member count: the desired size, or else the current one. */
 export function desiredSizeOf({
   requiredSize,
   wantedSize = requiredSize,
@@ -104,7 +104,7 @@ export type ResizeFacts = ClusterDesiredState &
 
 /**
  * Tells whether a member that was asked to leave may go now. A member that is being replaced waits
- * until every seat is filled, so that two such members are never gone at once. A member that leaves
+ * until the cluster is full, so that two such members are never gone at once. A member that leaves
  * on exit goes only while its node is stopping.
  */
 function mayLeaveNow(member: Member, facts: ResizeFacts): boolean {
@@ -193,7 +193,7 @@ export function leaderIsToLeave(facts: ResizeFacts): boolean {
 export function refuseDeparture(member: Member, evidence: ClusterEvidence): Refusal | null {
   const { members, isLocked } = evidence;
   const next = departingMember(evidence);
-  const refused = (sentence: string): Refusal => ({ rule: 'S25', sentence });
+  const refused = (message: string): Refusal => ({ rule: 'S25', sentence: message });
   if (next === undefined) {
     return refused(`none of the ${members.length} members is due to leave now`);
   }

@@ -10,6 +10,7 @@ import { type MembershipView, refuseUselessRemoval } from './refuse-useless-remo
  */
 export interface Suspicion {
   readonly memberId: MemberId;
+  /** The reason for the removal. */
   readonly ground: 'gone' | 'staleLearner';
   readonly sinceMs: number;
   readonly lastMs: number;

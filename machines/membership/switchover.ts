@@ -22,6 +22,7 @@ export interface SwitchoverRefusal {
     | 'onlyVoter'
     | 'unhealthy'
     | 'lagging';
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy: string;
 }
@@ -153,10 +154,10 @@ function onlyVoter(leader: Member): SwitchoverRefusal {
 }
 
 function refused(
-  obstacle: SwitchoverRefusal['obstacle'],
+  blocker: SwitchoverRefusal['obstacle'],
   message: Pick<SwitchoverRefusal, 'sentence' | 'remedy'>,
 ): SwitchoverRefusal {
-  return { kind: 'refused', obstacle, ...message };
+  return { kind: 'refused', obstacle: blocker, ...message };
 }
 
 function namesOf(members: readonly Member[]): string {

@@ -41,7 +41,7 @@ export function announcementOf(snapshot: Announced): Announcement {
     // Earlier versions lack these abilities, which only matter in a running cluster.
     ...(status === 'running' ? { copiesKeys: true, readsChanges: true } : {}),
     ...(claimsShutdown(snapshot) ? { claimsShutdown: true } : {}),
-    // Peers must not write the data off before it is known what can be salvaged (S1).
+    // Peers must not treat the data as lost before it is known what is still readable (S1).
     data: isBeingChecked(data) && status === 'surveying' ? 'unknown' : dataClaim(data, identity),
     ...reportOfCheck(checkOf(data)),
     clusterId: identity.clusterId,
@@ -107,8 +107,8 @@ function statusOf(snapshot: Announced): NodeStatus {
 function storeOf(snapshot: Announced): Pick<Peer, 'storeUrl' | 'storeIsEmpty' | 'storeContent'> {
   const { settings, store, storeContent } = snapshot.context;
   const storeUrl = settings.snapshots?.url;
-  const isSeeking = ['surveying', 'planning', 'restoring'].includes(statusOf(snapshot));
-  if (storeUrl === undefined || !isSeeking) return {};
+  const isLookingForCluster = ['surveying', 'planning', 'restoring'].includes(statusOf(snapshot));
+  if (storeUrl === undefined || !isLookingForCluster) return {};
   return {
     storeUrl,
     ...(store === 'empty' ? { storeIsEmpty: true } : {}),

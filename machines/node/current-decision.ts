@@ -44,8 +44,8 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
 export function makeDecision(context: SupervisorContext): SupervisorUpdate {
   const decision = decide(lifecycleFacts(context));
   const { facts } = decision;
-  const dataIsHeard = facts['dataHolders'] !== undefined || facts['clusterAnswers'] === true;
-  return { decision, ...(dataIsHeard && { membersPresumedLost: null }) };
+  const peersHaveData = facts['dataHolders'] !== undefined || facts['clusterAnswers'] === true;
+  return { decision, ...(peersHaveData && { membersPresumedLost: null }) };
 }
 
 /** Decides only if the data was checked after this node last acted on it (S1). */

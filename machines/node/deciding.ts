@@ -161,7 +161,7 @@ export const deciding = nodeSetup.createStateConfig({
         { guard: 'decisionRefuses', target: 'contradicted' },
         { guard: 'removalIsUnconfirmed', target: 'doubting' },
         { guard: 'storesAreCompared', target: 'comparing' },
-        { guard: 'standsByAnother', target: 'noting', meta: { rule: 'S2' } },
+        { guard: 'isStandbyOfOtherCluster', target: 'noting', meta: { rule: 'S2' } },
       ],
       after: {
         bootstrapTimeout: { guard: 'nodesAreMissing', target: 'overdue' },

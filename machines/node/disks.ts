@@ -29,7 +29,7 @@ export function recordPrepared(context: SupervisorContext, prepared: Prepared): 
   };
 }
 
-export function diskIsInTrouble(_: SupervisorContext, { code }: ErrorInfo): boolean {
+export function diskHasProblem(_: SupervisorContext, { code }: ErrorInfo): boolean {
   return ['E2D_DISK', 'E2D_DATA_DIR'].includes(code);
 }
 
@@ -41,24 +41,27 @@ export function recordError(_: SupervisorContext, fault: ErrorInfo): SupervisorU
   return { fault };
 }
 
-export function recordDiskCheck(context: SupervisorContext, survey: HostCheck): SupervisorUpdate {
-  const condemned = rejectionIfDataUnchanged(context, survey);
-  const data = observedData(context, survey, condemned);
+export function recordDiskCheck(
+  context: SupervisorContext,
+  hostCheck: HostCheck,
+): SupervisorUpdate {
+  const condemned = rejectionIfDataUnchanged(context, hostCheck);
+  const data = observedData(context, hostCheck, condemned);
   // This node never acknowledged a write, so the launch may be repeated (S18).
   const isUnused =
-    data.kind === 'none' && (survey.abandonedStart || firstLaunchNeverServed(context));
+    data.kind === 'none' && (hostCheck.abandonedStart || firstLaunchNeverServed(context));
   return {
     dataIsSeen: true,
     condemned,
-    occupied: survey.occupied ?? null,
-    lostAddress: survey.lostAddress ?? null,
+    occupied: hostCheck.occupied ?? null,
+    lostAddress: hostCheck.lostAddress ?? null,
     data,
     identity: isUnused
       ? beforeLaunch(context.identity)
       : withoutNeedlessRestore(context.identity, data),
-    etcdVersion: survey.etcd?.version ?? context.etcdVersion,
-    lastEtcdVersion: survey.etcd === undefined ? context.lastEtcdVersion : survey.etcd.last,
-    ...recordPlace(context, survey.place),
+    etcdVersion: hostCheck.etcd?.version ?? context.etcdVersion,
+    lastEtcdVersion: hostCheck.etcd === undefined ? context.lastEtcdVersion : hostCheck.etcd.last,
+    ...recordPlace(context, hostCheck.place),
   };
 }
 
@@ -121,9 +124,9 @@ export function storeIsNeeded({ data, store }: Pick<NodeContext, 'data' | 'store
   return data.kind !== 'readable' && store !== 'none';
 }
 
-export function storeNeedChanges(context: SupervisorContext, survey: HostCheck): boolean {
+export function storeNeedChanges(context: SupervisorContext, hostCheck: HostCheck): boolean {
   return (
-    storeIsNeeded(context) !== storeIsNeeded({ ...context, ...recordDiskCheck(context, survey) })
+    storeIsNeeded(context) !== storeIsNeeded({ ...context, ...recordDiskCheck(context, hostCheck) })
   );
 }
 

@@ -59,6 +59,7 @@ export interface SupervisorFacts {
   readonly peers: readonly Peer[];
   /** Nodes of unrelated clusters in gossip. Decisions ignore them (S22). */
   readonly strangers: readonly Peer[];
+  /** The etcds at addresses where gossip sees no node. */
   readonly unheard: EtcdWithoutGossip;
   /** As in the event `gossip.changed`. */
   readonly undiscovered: readonly string[];

@@ -133,7 +133,7 @@ const machine = nodeSetup.createMachine({
         ],
         onError: [
           {
-            guard: withError('diskIsInTrouble'),
+            guard: withError('diskHasProblem'),
             target: 'awaitingDisk',
             actions: withError('recordDiskError'),
           },

@@ -32,7 +32,7 @@ function neighbouringCluster({ answer, peers, identity }: SupervisorContext): Kn
  * This node has no data and waits next to a cluster that it is not a member of, and it has not
  * recorded that yet.
  */
-export function standsByAnother(context: SupervisorContext): boolean {
+export function isStandbyOfOtherCluster(context: SupervisorContext): boolean {
   const { identity, data, decision, answer } = context;
   const { memberId, plan, standsBy } = identity;
   const isListed = answer.kind !== 'answers' || answer.members.some(({ id }) => id === memberId);

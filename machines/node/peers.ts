@@ -2,7 +2,7 @@ import type { NodeContext } from '../context.ts';
 import type { ClusterAnswer, EtcdWithoutGossip, Peer } from '../facts.ts';
 import type { GossipKeyReading } from '../gossip-key-facts.ts';
 import { withNewerDesiredState } from '../lifecycle/cluster-record.ts';
-import { affiliationOf, isStranger } from '../lifecycle/foreign-nodes.ts';
+import { affiliationOf, isForeignNode } from '../lifecycle/foreign-nodes.ts';
 import { lostMemberOf } from '../lifecycle/lifecycle-facts.ts';
 import { type Message, message } from '../messages.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
@@ -20,7 +20,7 @@ export function recordPeers(
 ): SupervisorUpdate {
   const own = affiliationOf({ identity, answer });
   const lost = lostMemberOf(data)?.clusterId;
-  const isOther = (peer: Peer) => isStranger(peer, own) && peer.clusterId !== lost;
+  const isOther = (peer: Peer) => isForeignNode(peer, own) && peer.clusterId !== lost;
   return {
     peers: seen.peers.filter((peer) => !isOther(peer)),
     strangers: seen.peers.filter(isOther),
@@ -29,7 +29,7 @@ export function recordPeers(
   };
 }
 
-/** Applies new facts about this node's cluster, and sorts nodes into peers and strangers again. */
+/** Applies new facts about this node's cluster, and separates peers from foreign nodes again. */
 export function withClusterFacts(
   context: SupervisorContext,
   update: Partial<Pick<NodeContext, 'identity' | 'answer'>>,

@@ -34,7 +34,7 @@ import {
   storesAreNoLongerCompared,
 } from './current-decision.ts';
 import {
-  diskIsInTrouble,
+  diskHasProblem,
   forgetClusterAndStore,
   forgetData,
   forgetDiskCheck,
@@ -62,11 +62,11 @@ import {
   shutdownIsRecorded,
 } from './missing-members.ts';
 import {
+  isStandbyOfOtherCluster,
   recordRivals,
   recordSuccessor,
   rivalIsNew,
   rivalIsNoLongerNew,
-  standsByAnother,
   successorIsNew,
 } from './other-clusters.ts';
 import {
@@ -124,7 +124,7 @@ const baseSetup = chartSetup({
     cancellationIsAllowed,
     approvalIsAllowed,
     shutdownCheckIsPending,
-    diskIsInTrouble,
+    diskHasProblem,
     gossipKeysAreNew,
     requestMayExpire,
     decidedTo,
@@ -139,7 +139,7 @@ const baseSetup = chartSetup({
     decisionRefuses,
     removalIsUnconfirmed,
     storesAreCompared,
-    standsByAnother,
+    isStandbyOfOtherCluster,
     nodesAreMissing,
     removalIsNoLongerUnconfirmed,
     storesAreNoLongerCompared,

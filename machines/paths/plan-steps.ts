@@ -45,7 +45,7 @@ export function nextPlanStep(
   return { planStep: step, send: [message('plan.stepped', step)] };
 }
 
-export function planSaysTo({ planStep }: PlanContext, kind: PlanStep['kind']): boolean {
+export function planStepIs({ planStep }: PlanContext, kind: PlanStep['kind']): boolean {
   return planStep?.kind === kind;
 }
 

@@ -183,16 +183,16 @@ function withUnchecked(
 
 /** A node whose data is not known yet may have the most, and can read its own files. */
 function bestOf(survivors: readonly Survivor[]): Survivor | undefined {
-  const { sources, unfathomed } = rankSources({
+  const { sources, withUnknownRevision } = rankSources({
     survivors,
     snapshots: [],
     clusterId: null,
     lineage: '',
   });
-  const [best] = sources.flatMap(({ source, unfit }) =>
-    source.kind === 'survivor' && unfit === null ? [source.survivor] : [],
+  const [best] = sources.flatMap(({ source, excludedBecause }) =>
+    source.kind === 'survivor' && excludedBecause === null ? [source.survivor] : [],
   );
-  return unfathomed.find(({ status }) => status === null) ?? best;
+  return withUnknownRevision.find(({ status }) => status === null) ?? best;
 }
 
 function withoutBackup(

@@ -48,6 +48,7 @@ export interface StoredSource {
   readonly ordinal: number;
   readonly ageMs: number;
   readonly storedBytes: number;
+  /** The result of the latest restore test. */
   readonly proof: 'proven' | 'inconclusive' | 'failed' | 'none';
   /** Why it cannot be restored on this node, or null if it can. */
   readonly obstacle: string | null;
@@ -72,7 +73,7 @@ export interface RankedSource {
    */
   readonly lost: RevisionRange | null;
   /** Why it is not proposed. Null for a source that could be. */
-  readonly unfit: string | null;
+  readonly excludedBecause: string | null;
 }
 
 export interface RankedSources {
@@ -81,7 +82,7 @@ export interface RankedSources {
   /** Null if no source can be proposed, or if a survivor may have more data than is known. */
   readonly best: RankedSource | null;
   /** The survivors that have data of this cluster, but whose revision is unknown. */
-  readonly unfathomed: readonly Survivor[];
+  readonly withUnknownRevision: readonly Survivor[];
   readonly lineage: string;
   /** The highest revision of the lineage that is known to exist. */
   readonly highest: number;
@@ -123,24 +124,25 @@ export function rankSources(facts: RecoveryFacts): RankedSources {
   const history = largest(own.map(({ ordinal }) => ordinal));
   const checked = all.map((source) => ({
     source,
-    unfit: whySourceIsUnusable(source, { ...facts, stored }) ?? rolledBackReason(source, history),
+    excludedBecause:
+      whySourceIsUnusable(source, { ...facts, stored }) ?? rolledBackReason(source, history),
   }));
-  const usable = checked.filter(({ unfit }) => unfit === null);
+  const usable = checked.filter(({ excludedBecause }) => excludedBecause === null);
   const [first] = mostCompleteFirst(usable);
   const highest = first === undefined ? 0 : (revisionOf(first.source) ?? 0);
   // The files of a member that is not serving may show a lower revision than its log contains.
   const reached = Math.max(highest, facts.reached ?? 0);
-  const known = checked.map(({ source, unfit }): RankedSource => {
+  const known = checked.map(({ source, excludedBecause }): RankedSource => {
     const maxRevision = isAtRest({ source }) && !isSalvaged(source) ? highest : reached;
     const lost = lossOf(source, { lineage: facts.lineage, highest: maxRevision });
-    return { source, revision: revisionOf(source), unfit, lost };
+    return { source, revision: revisionOf(source), excludedBecause, lost };
   });
-  const ranked = mostCompleteFirst(known.filter(({ unfit }) => unfit === null));
-  const unfathomed = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
+  const ranked = mostCompleteFirst(known.filter(({ excludedBecause }) => excludedBecause === null));
+  const withUnknownRevision = survivors.filter((one) => hasUnknownRevision(one, facts.clusterId));
   return {
-    sources: [...ranked, ...known.filter(({ unfit }) => unfit !== null)],
-    best: unfathomed.length === 0 ? (ranked[0] ?? null) : null,
-    unfathomed,
+    sources: [...ranked, ...known.filter(({ excludedBecause }) => excludedBecause !== null)],
+    best: withUnknownRevision.length === 0 ? (ranked[0] ?? null) : null,
+    withUnknownRevision,
     lineage: facts.lineage,
     highest: reached,
   };

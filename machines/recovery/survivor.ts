@@ -10,6 +10,7 @@ export interface ReportedData {
   readonly clusterId: string | null;
   readonly data?: DataClaim | undefined;
   readonly log?: (Omit<LogReport, 'revision'> & { readonly revision?: number | null }) | null;
+  /** What is still readable of its damaged data. */
   readonly salvage?: Salvage | undefined;
   readonly hasNothingReadable?: true;
 }
@@ -24,7 +25,7 @@ export function isBeingChecked(data: OwnData): boolean {
 }
 
 /** Returns what can be read from data that etcd cannot start on. */
-export function salvageOf(check: DataCheck | undefined): Salvage | undefined {
+export function readablePartOf(check: DataCheck | undefined): Salvage | undefined {
   if (check === undefined || check.damaged === 'database') return undefined;
   return { ...check.end, isSuspect: check.damaged === null };
 }
@@ -34,7 +35,7 @@ export function reportOfCheck(
   check: DataCheck | undefined,
 ): Pick<Peer, 'salvage' | 'hasNothingReadable'> {
   if (check === undefined) return {};
-  const salvage = salvageOf(check);
+  const salvage = readablePartOf(check);
   return salvage === undefined ? { hasNothingReadable: true } : { salvage };
 }
 

@@ -23,7 +23,7 @@ export function cannotGoBack(context: NodeContext): boolean {
 }
 
 /** Returns the nodes in this node's rollback plan that report that they cannot take part. */
-export function unableToGoBack({
+export function nodesUnableToRollBack({
   peers,
   identity,
 }: Pick<NodeContext, 'peers' | 'identity'>): readonly Peer[] {

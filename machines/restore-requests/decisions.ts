@@ -50,8 +50,8 @@ export function claimsAreOver(context: RequestsContext): boolean {
 /** This node has started a rollback that is no longer requested. */
 export function rollbackIsCancelled(context: RequestsContext): boolean {
   const { identity, vouchedPlan, failedRestores } = context;
-  const hasBegun = vouchedPlan !== null || failedRestores > 0;
-  return hasBegun && identity.plan === null && rollbackProposer(context) === undefined;
+  const hasStarted = vouchedPlan !== null || failedRestores > 0;
+  return hasStarted && identity.plan === null && rollbackProposer(context) === undefined;
 }
 
 /** Asks the cluster whether the rollback announced in gossip was really requested. */

@@ -8,7 +8,7 @@ import { isSettled, ownStatus, quorumIsHeld } from '../member/status.ts';
 import { desiredSizeOf } from '../membership/size.ts';
 import { localLineage } from '../node/identities.ts';
 import { isNodeOfMember, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
-import { checkOf, salvageOf } from '../recovery/survivor.ts';
+import { checkOf, readablePartOf } from '../recovery/survivor.ts';
 
 /** The facts that decide whether this node accepts a restore request. */
 export const requestView = [
@@ -193,7 +193,7 @@ function recoverableRevision(context: RequestView): number | undefined {
   if (data.kind !== 'unreadable')
     return ownStatus(context)?.revision ?? logFor(context).log?.revision;
   const check = checkOf(data);
-  return check === undefined ? undefined : (salvageOf(check)?.revision ?? 0);
+  return check === undefined ? undefined : (readablePartOf(check)?.revision ?? 0);
 }
 
 function refuseLineage(context: RequestView, { lineage }: OperatorRestoreRequest): string | null {

@@ -22,6 +22,7 @@ export interface RestartState {
   readonly lastTurn: RestartLockOutcome | null;
   /** The number of attempts in a row that were denied or failed. */
   readonly deniedRestarts: number;
+  /** The last error, or null. */
   readonly fault: RestartError | null;
   readonly isUnderWay: boolean;
 }

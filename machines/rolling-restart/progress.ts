@@ -319,7 +319,7 @@ export function restartsUnderWay(context: SettingsView): RestartReport | null {
   const cause = lacking === '' ? why : missingBinaryMessage;
   const awaited =
     unhealthy.length === 0 ? cause : `${namesOf(unhealthy).join(', ')} must be healthy first`;
-  const obstacle = fault?.work === 'order' ? fault.message : awaited;
+  const blocker = fault?.work === 'order' ? fault.message : awaited;
   const fallbacks = fallbackMessages(context);
   const refusedBy = namesOf(members.filter((member) => isRefusedBy(member, context)));
   // A node whose etcd is down lists no members.
@@ -330,6 +330,6 @@ export function restartsUnderWay(context: SettingsView): RestartReport | null {
     left: namesOf(members.filter((member) => !runsAsRequested(member, context))),
     refusedBy: isDown ? [identity.name] : refusedBy,
     ...(fallbacks.length > 0 && { fallbacks, advice: withdrawalAdvice(identity) }),
-    ...(obstacle === undefined ? {} : { obstacle }),
+    ...(blocker === undefined ? {} : { obstacle: blocker }),
   };
 }

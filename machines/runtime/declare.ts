@@ -1,7 +1,7 @@
 import type { MemberId } from '../facts.ts';
 import type { Reason } from './reason.ts';
 
-/** The names that the description of a wish may use. */
+/** The names that the description of an effect may use. */
 export interface ShadowNames {
   /** The name of the node that requested the effect. */
   readonly node: string;
@@ -11,7 +11,7 @@ export interface ShadowNames {
 
 /** How a shadow reports an effect that would change the cluster. It never runs the effect. */
 export interface ShadowWording<Input> {
-  /** Completes the sentence "e2d would have ...". The same wish must get the same words. */
+  /** Completes the sentence "e2d would have ...". Equal inputs must get the same words. */
   readonly words: (input: Input, names: ShadowNames) => string;
   /** Returns the member that the effect would remove, if any. */
   readonly removes?: (input: Input) => MemberId | null;
@@ -21,23 +21,23 @@ interface Declaration<Kind, Types> {
   readonly kind: Kind;
   /** What it does, as shown by `e2d explain`. */
   readonly sentence: string;
-  readonly wish?: ShadowWording<never> | undefined;
+  readonly shadow?: ShadowWording<never> | undefined;
   /** Only carries the types. It is never set. */
   readonly types?: Types;
 }
 
 /**
- * Declares an effect, which ends with its output or fails with a `Fault`. It is cancelled, and must
- * stop, when the chart leaves the state that requested it. Every input also has a `reason`.
+ * Declares an effect, which ends with its output or fails with an `ErrorInfo`. It is cancelled, and
+ * must stop, when the chart leaves the state that requested it. Every input also has a `reason`.
  */
 export function effect<Input = unknown, Output = null>(
-  sentence: string,
-  wish?: ShadowWording<Input>,
+  message: string,
+  shadow?: ShadowWording<Input>,
 ): Declaration<'effect', { input: Input & { readonly reason: Reason }; output: Output }> {
-  return { kind: 'effect', sentence, wish };
+  return { kind: 'effect', sentence: message, shadow };
 }
 
 /** Declares an observer, which sends events for as long as the state that invokes it lasts. */
-export function observer<Input = null>(sentence: string): Declaration<'observer', Input> {
-  return { kind: 'observer', sentence };
+export function observer<Input = null>(message: string): Declaration<'observer', Input> {
+  return { kind: 'observer', sentence: message };
 }

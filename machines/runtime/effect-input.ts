@@ -5,8 +5,8 @@ import type { Reason } from './reason.ts';
 
 export type EffectInput<Name extends keyof NodeEffects> = NodeEffects[Name]['input'];
 
-export function because(rule: RuleId, sentence: string): { readonly reason: Reason } {
-  return { reason: { rule, sentence } };
+export function because(rule: RuleId, message: string): { readonly reason: Reason } {
+  return { reason: { rule, sentence: message } };
 }
 
 export function reasonFromDecision({ decision }: Pick<NodeContext, 'decision'>): {

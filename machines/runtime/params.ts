@@ -36,7 +36,7 @@ export const onObserverError = {
   meta: { rule: 'S16' },
 } as const;
 
-/** XState types errors as unknown, but the driver turns each one into a fault. */
+/** XState types errors as unknown, but the driver turns each one into an `ErrorInfo`. */
 export function toErrorInfo(error: unknown): ErrorInfo {
   return isErrorInfo(error) ? error : { code: 'unknown', message: String(error) };
 }

@@ -3,6 +3,7 @@ import { type RuleId, rules } from '../rules.ts';
 /** Why an effect was requested. It is recorded in the event log as part of the input. */
 export interface Reason {
   readonly rule: RuleId;
+  /** The message for the operator. */
   readonly sentence: string;
 }
 

@@ -13,6 +13,7 @@ export type TlsProgress = 'plain' | 'prepared' | 'switched' | 'done';
 export interface MemberProgress {
   /** The member's name, or its id if it has no name yet. */
   readonly name: string;
+  /** The progress that the member has reported. */
   readonly standing: TlsProgress;
 }
 

@@ -6,6 +6,7 @@ import type { TlsListing } from './listing.ts';
 import type { TlsProgress } from './progress.ts';
 
 export interface RefusedStep {
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy: string;
 }

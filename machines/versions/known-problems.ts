@@ -7,6 +7,7 @@ export interface Finding {
   /** The name of an advisory, such as `CVE-2026-33413`; null for a hazard. */
   readonly id: string | null;
   readonly severity: Advisory['severity'] | null;
+  /** The message for the operator. */
   readonly sentence: string;
   /** The version that fixes it: a patch release, or a minor version such as `3.5`. */
   readonly mendedIn: string;

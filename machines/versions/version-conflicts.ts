@@ -2,6 +2,7 @@ import { type Hazard, hazards, type VersionRange } from './hazards.ts';
 
 /** Why an etcd version must not be started here, and the remedy. */
 export interface VersionConflict {
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy: string;
 }

@@ -20,7 +20,9 @@ export function versionPathBetween(
   to: string,
   newestOf: (minor: string) => string | null,
 ): VersionPath {
-  const refused = (sentence: string): VersionPath => ({ refusal: { rule: 'S23', sentence } });
+  const refused = (message: string): VersionPath => ({
+    refusal: { rule: 'S23', sentence: message },
+  });
   const versions: string[] = [];
   let now = from;
   while (now !== to) {

@@ -12,7 +12,9 @@ export function backupEffects(resources: NodeResources) {
       return requireBackupStore(host).storeChanges(signal, { areLast, owner });
     },
     thinStore: ({ lineage }, signal) => requireBackupStore(host).prune(lineage, signal),
-    readProofs: ({ lineage }, signal) => requireBackupStore(host).proofs(lineage, signal),
-    proveSnapshot: ({ snapshotId }, signal) => requireBackupStore(host).prove(snapshotId, signal),
+    readProofs: ({ lineage }, signal) =>
+      requireBackupStore(host).restoreTestStatus(lineage, signal),
+    proveSnapshot: ({ snapshotId }, signal) =>
+      requireBackupStore(host).runRestoreTest(snapshotId, signal),
   } satisfies Partial<Effects>;
 }

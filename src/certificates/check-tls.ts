@@ -97,9 +97,12 @@ async function renewExpiredCertificates(
  */
 export async function checkClientTls(tls: TlsFiles | null, now: Date): Promise<void> {
   if (tls === null) return;
-  const authorities = await pemFile(tls.caCertFile);
-  const found = await checkKeyPair({ ...asClient, pair: tls.client, authorities }, now);
-  const problems = [...checkCaBundle(authorities), ...(tls.clientCertAuth ? found : [])];
+  const caCertificates = await pemFile(tls.caCertFile);
+  const found = await checkKeyPair(
+    { ...asClient, pair: tls.client, authorities: caCertificates },
+    now,
+  );
+  const problems = [...checkCaBundle(caCertificates), ...(tls.clientCertAuth ? found : [])];
   if (problems.some(isPermanentProblem)) throw tlsRefusedError(problems);
   if (problems.length > 0) throw tlsOutOfDateError(problems);
 }
@@ -128,12 +131,17 @@ function allProblems({ ofEtcd, ofClient }: TlsProblems): readonly CertificatePro
 }
 
 async function findProblems(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<TlsProblems> {
-  const [authorities, peerCas] = await Promise.all([
+  const [caCertificates, peerCas] = await Promise.all([
     pemFile(tls.caCertFile),
     pemFile(tls.peerCaCertFile),
   ]);
   const checks: readonly KeyPairCheck[] = [
-    { pair: tls.server, authorities, purposes: ['server'], hosts: [hostOf(urls.clientAdvertise)] },
+    {
+      pair: tls.server,
+      authorities: caCertificates,
+      purposes: ['server'],
+      hosts: [hostOf(urls.clientAdvertise)],
+    },
     {
       pair: tls.peer,
       authorities: peerCas,
@@ -143,12 +151,12 @@ async function findProblems(tls: TlsFiles, urls: EtcdUrls, now: Date): Promise<T
   ];
   const found = await Promise.all(checks.map((check) => checkKeyPair(check, now)));
   const ofEtcd = [
-    ...checkCaBundle(authorities),
+    ...checkCaBundle(caCertificates),
     ...(tls.peerCaCertFile === tls.caCertFile ? [] : checkCaBundle(peerCas)),
     ...found.flat(),
     ...(await checkFilesOfEtcd(tls)),
   ];
-  const clientCheck = { ...asClient, pair: tls.client, authorities };
+  const clientCheck = { ...asClient, pair: tls.client, authorities: caCertificates };
   return { ofEtcd, ofClient: tls.clientCertAuth ? await checkKeyPair(clientCheck, now) : [] };
 }
 
@@ -168,6 +176,7 @@ async function checkFilesOfEtcd(tls: TlsFiles): Promise<readonly CertificateProb
 
 interface KeyPairCheck {
   readonly pair: KeyPairFiles;
+  /** The trusted CA certificates. */
   readonly authorities: PemFile;
   readonly purposes: readonly Purpose[];
   readonly hosts: readonly string[];

@@ -57,8 +57,8 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   /** Must be called for every etcd that is started or adopted. */
-  noteStarted(authorities: TrustedCas | null): void {
-    this.#etcdCas = authorities;
+  noteStarted(caCertificates: TrustedCas | null): void {
+    this.#etcdCas = caCertificates;
   }
 
   get inEtcd(): TrustedCas | null {
@@ -105,8 +105,8 @@ export class FileCertificateManager implements CertificateManager {
     const [tlsProblem] = await tlsProblems(tls, cluster().urls, clock.wallTime());
     const report = await examineTrust(members, { tls, inEtcd: this.#etcdCas, signal });
     if (tlsProblem === undefined) return report;
-    const sentence = `${tlsProblem.sentence} ${tlsProblem.remedy}`.replace(/\.$/, '');
-    return { ...report, refusal: { rule: 'S14', sentence } };
+    const message = `${tlsProblem.sentence} ${tlsProblem.remedy}`.replace(/\.$/, '');
+    return { ...report, refusal: { rule: 'S14', sentence: message } };
   }
 
   /**

@@ -158,9 +158,9 @@ async function openCaFor(
 ): Promise<Authority | null> {
   if (caKeyFile === null) return null;
   const [certificate, key] = await Promise.all([readPemText(caFile), readPemText(caKeyFile)]);
-  const { openAuthority } = await import('../pki/authority.ts');
+  const { openCa } = await import('../pki/authority.ts');
   try {
-    return openAuthority({ certificate, key });
+    return openCa({ certificate, key });
   } catch (error) {
     if (error instanceof E2dError && error.code === 'E2D_PKI_AUTHORITY') return null;
     throw error;

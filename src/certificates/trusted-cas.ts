@@ -161,31 +161,31 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
   const host = hostOf(url);
   const { issuers, ...files } = own;
   return new Promise((done) => {
-    let authorities: readonly string[] | null = null;
+    let caCertificates: readonly string[] | null = null;
     const options = { host, port, path: '/version', agent: false, signal };
     const httpRequest = request({ ...options, ...files, timeout: dialTimeoutMs });
     const finish = (failure: string | null) => {
-      const hasSameCa = authorities?.some((one) => issuers.includes(one)) ?? false;
+      const hasSameCa = caCertificates?.some((one) => issuers.includes(one)) ?? false;
       done({
         id,
         url,
-        authorities: authorities ?? [],
+        authorities: caCertificates ?? [],
         hasAnswered: asks && failure === null,
         problem: hasSameCa ? null : failure,
-        refusedBy: authorities === null ? 'this' : 'other',
+        refusedBy: caCertificates === null ? 'this' : 'other',
       });
       httpRequest.destroy();
     };
     httpRequest.once('socket', (socket) => {
       if (!(socket instanceof TLSSocket)) return;
       socket.on('keylog', () => {
-        authorities ??= validatingCas(socket.getPeerCertificate(true), {
+        caCertificates ??= validatingCas(socket.getPeerCertificate(true), {
           ca: own.ca,
           host,
         });
       });
       socket.once('secureConnect', () => {
-        authorities = chainOf(socket.getPeerCertificate(true));
+        caCertificates = chainOf(socket.getPeerCertificate(true));
         if (!asks) finish(null);
       });
     });
@@ -211,14 +211,14 @@ function validatingCas(
       .map((der) => toPem('CERTIFICATE', der))
       .join(''),
   );
-  const flaws = checkCertificate({
+  const problems = checkCertificate({
     certificate: { path: host, pem },
     authorities: { path: 'ours', pem: ca },
     purposes: ['server'],
     hosts: [host],
     now: systemClock.wallTime(),
   });
-  return flaws.length === 0 ? issuersOf(ca, pem) : null;
+  return problems.length === 0 ? issuersOf(ca, pem) : null;
 }
 
 function derOf(shown: Partial<DetailedPeerCertificate> | null | undefined): readonly Buffer[] {

@@ -4,7 +4,7 @@ import { pollUntilAborted } from '../clock/polling.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import type { EndpointTls } from '../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault, isEtcdAuthError } from '../etcd/client/etcd-error.ts';
+import { EtcdError, isEtcdAuthError } from '../etcd/client/etcd-error.ts';
 import { registerE2dUser } from '../etcd/users/e2d-users.ts';
 import type { Log } from '../log/create-log.ts';
 import type { OwnMember } from '../runtime/host.ts';
@@ -63,7 +63,7 @@ export function keepUserRegistered(
         [registered, checkedAtMs, lastWarning] = [user, clock.nowMs(), ''];
       } catch (error) {
         // Other code monitors whether etcd responds at all.
-        const isRefused = error instanceof EtcdFault && isEtcdAuthError(error);
+        const isRefused = error instanceof EtcdError && isEtcdAuthError(error);
         if (isRefused && textOf(error) !== lastWarning) {
           lastWarning = textOf(error);
           log.warn(
@@ -89,7 +89,7 @@ export function logAuthRejections({
 }: {
   readonly clock: Pick<Clock, 'nowMs'>;
   readonly log: Pick<Log, 'warn'>;
-}): (etcdError: EtcdFault) => void {
+}): (etcdError: EtcdError) => void {
   let loggedAtMs: number | null = null;
   return (etcdError) => {
     const nowMs = clock.nowMs();

@@ -85,9 +85,9 @@ export class CertificateWatch {
   static async start(tls: TlsFiles, parts: CertificateWatchDeps): Promise<CertificateWatch> {
     const watch = new CertificateWatch(tls, parts);
     watch.#clientTls = (await endpointTls(tls)).tls ?? {};
-    await watch.look();
+    await watch.refresh();
     const poll = async () => {
-      await watch.look();
+      await watch.refresh();
       return checkDelayMs(watch.#fileStates);
     };
     const { clock } = parts;
@@ -129,7 +129,7 @@ export class CertificateWatch {
   }
 
   /** Checks the files now, and uses changed certificates from then on. */
-  async look(): Promise<void> {
+  async refresh(): Promise<void> {
     const before = fingerprintsOf(this.#fileStates);
     this.#fileStates = await Promise.all(this.#files.map(read));
     const isChanged = before !== '' && before !== fingerprintsOf(this.#fileStates);

@@ -18,7 +18,7 @@ const addressGraceMs = 60_000;
 export interface AwaitConfigOptions {
   readonly stop: AbortSignal;
   /** Reports what is missing: immediately, on every change, and once a minute. */
-  readonly onMissing: (sentence: string) => Promise<void>;
+  readonly onMissing: (message: string) => Promise<void>;
 }
 
 /**

@@ -1,8 +1,8 @@
 import { E2dError } from '../errors/e2d-error.ts';
-import type { EtcdFault } from '../etcd/client/etcd-error.ts';
+import type { EtcdError } from '../etcd/client/etcd-error.ts';
 
 /** Converts a failed etcd request into an error for the operator. */
-export function etcdFailedError(error: EtcdFault): E2dError {
+export function etcdFailedError(error: EtcdError): E2dError {
   // etcd answered, so the connection flags are correct.
   if (error.code === 'no-leader') {
     return new E2dError(

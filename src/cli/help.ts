@@ -130,11 +130,11 @@ function sourcesNote(flags: Command['flags']): readonly string[] {
   const known = ['data-dir', ...optionNames] as const;
   const example = known.find((name) => name in flags && name !== 'config') ?? 'data-dir';
   const value = optionOf(example).kind.placeholder;
-  const sentence =
+  const message =
     'Each option of "e2d run" is also an environment variable and a key of the --config file: ' +
     `--${example} is ${variableOf(example)} and "${example}: ${value}". Precedence: flag, ` +
     'environment variable, config file, default.';
-  return [...wrapped(sentence, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
+  return [...wrapped(message, lineWidth), 'Write durations as 500ms, 30s, 5m or 1h30m.'];
 }
 
 /** Groups flags by heading: the command's own first, and the global ones last. */

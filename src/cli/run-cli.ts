@@ -100,8 +100,8 @@ function argumentProblems(
   const called = `e2d ${words.join(' ')}`;
   if (wanted?.count !== undefined) {
     const count = given === undefined ? 0 : surplus.length + 1;
-    const sentence = `Wrong number of arguments: "${called}" takes ${wanted.name}, but got ${count}.`;
-    return count === wanted.count ? [] : [sentence];
+    const message = `Wrong number of arguments: "${called}" takes ${wanted.name}, but got ${count}.`;
+    return count === wanted.count ? [] : [message];
   }
   const isMany = wanted?.many === true;
   const extra = isMany ? [] : surplus.map((one) => `Unexpected argument "${one}" for "${called}".`);

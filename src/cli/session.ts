@@ -4,7 +4,7 @@ import type { OptionValues } from '../config/options.ts';
 import { type ToleratedProblem, toleratedWarning } from '../config/raw-values.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { sanitize } from '../errors/sanitize.ts';
-import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../etcd/client/etcd-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { etcdFailedError } from './etcd-failed.ts';
 import { helpOf } from './own-flags.ts';
@@ -38,14 +38,14 @@ export async function untilStopped(
   work: (signal: AbortSignal) => Promise<number>,
 ): Promise<number> {
   const { stop, release } = listenForStop();
-  const signal = stop.orderly;
+  const signal = stop.graceful;
   try {
     return await work(signal);
   } catch (error) {
     // These errors already explain whether the operation continues or never started.
     const isSelfExplaining = error instanceof E2dError && selfExplainingCodes.includes(error.code);
     if (signal.aborted && !isSelfExplaining) throw interruptedError(words, error);
-    throw error instanceof EtcdFault ? etcdFailedError(error) : error;
+    throw error instanceof EtcdError ? etcdFailedError(error) : error;
   } finally {
     release();
   }

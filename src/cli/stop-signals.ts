@@ -5,15 +5,15 @@ import type { StopSignals } from '../node/run.ts';
  * a graceful stop, and the second for a fast one.
  */
 export function listenForStop(): { readonly stop: StopSignals; readonly release: () => void } {
-  const orderly = new AbortController();
-  const hurry = new AbortController();
+  const graceful = new AbortController();
+  const force = new AbortController();
   const onSignal = (signal: NodeJS.Signals) => {
-    (orderly.signal.aborted ? hurry : orderly).abort(signal);
+    (graceful.signal.aborted ? force : graceful).abort(signal);
   };
   process.on('SIGTERM', onSignal);
   process.on('SIGINT', onSignal);
   return {
-    stop: { orderly: orderly.signal, hurry: hurry.signal },
+    stop: { graceful: graceful.signal, force: force.signal },
     release: () => {
       process.off('SIGTERM', onSignal);
       process.off('SIGINT', onSignal);

@@ -29,7 +29,7 @@ function missingEtcdAddress({ clientListen, peerListen }: EtcdUrls): Promise<str
  * that listens on all interfaces also needs its advertised address, but only if the machine has
  * that address now. Behind NAT it never does.
  */
-export function lackFinder(urls: EtcdUrls): () => Promise<string | null> {
+export function missingAddressFinder(urls: EtcdUrls): () => Promise<string | null> {
   const listening = addressesIn([...urls.clientListen, ...urls.peerListen]);
   const advertised = addressesIn([urls.clientAdvertise, urls.peerAdvertise]).filter((ip) =>
     isIP(ip),

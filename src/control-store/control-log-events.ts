@@ -15,8 +15,8 @@ export function controlLogEvents({ effects }: Pick<DriverEntry, 'effects'>): rea
   const effect = effects.find(({ id }) => id === 'followControl');
   if (effect?.kind !== 'start') return [];
   const { step } = effect.input as NodeEffects['followControl']['input'];
-  const sentence = describeStep(step);
-  return sentence === null ? [] : [{ level: 'warn', news: 'control.order', sentence }];
+  const message = describeStep(step);
+  return message === null ? [] : [{ level: 'warn', news: 'control.order', sentence: message }];
 }
 
 function describeStep(step: ControlStep): string | null {

@@ -41,11 +41,11 @@ export async function followControl(
   const recordAgreed = (spec: ClusterSpec | null) =>
     writeAgreedSpec(own, { lineage, spec }, bounds);
   /** Write the response first, so that it exists by the time the command disappears. */
-  const respond = async (command: ControlCommand, sentence: string) => {
+  const respond = async (command: ControlCommand, message: string) => {
     const answeredAt = clock.wallTime().toISOString();
     await writeCommandResponse(
       objects,
-      { backup: command.backup, sentence, answeredAt },
+      { backup: command.backup, sentence: message, answeredAt },
       { signal },
     );
     await removeCommand(objects, command, { signal });

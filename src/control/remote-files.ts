@@ -46,9 +46,9 @@ export interface RenewalOptions {
   /** Options that are added to every new TLS context. */
   readonly context: SecureContextOptions;
   /** Called with a message if the new files are unusable. */
-  readonly onTrouble: (message: string) => void;
+  readonly onProblem: (message: string) => void;
   /** The pause between two checks for changed files. */
-  readonly lookEveryMs?: number;
+  readonly checkEveryMs?: number;
 }
 
 const defaultPollIntervalMs = 5_000;
@@ -59,7 +59,7 @@ const defaultPollIntervalMs = 5_000;
  */
 export async function reloadRenewedCertificates(
   server: Pick<Server, 'setSecureContext'>,
-  { files, context, onTrouble, lookEveryMs = defaultPollIntervalMs }: RenewalOptions,
+  { files, context, onProblem, checkEveryMs = defaultPollIntervalMs }: RenewalOptions,
 ): Promise<() => void> {
   let loaded = await fingerprintOf(files);
   const poll = async () => {
@@ -70,10 +70,10 @@ export async function reloadRenewedCertificates(
     try {
       server.setSecureContext({ ...(await readRemoteFiles(files)), ...context });
     } catch (problem) {
-      onTrouble(`keeps using its previous certificate: ${textOf(problem)}`);
+      onProblem(`keeps using its previous certificate: ${textOf(problem)}`);
     }
   };
-  const timer = setInterval(() => void poll(), lookEveryMs);
+  const timer = setInterval(() => void poll(), checkEveryMs);
   timer.unref();
   return () => clearInterval(timer);
 }

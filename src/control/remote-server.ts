@@ -17,9 +17,9 @@ import { nameOf, noRoleError, type RemoteCaller, roleOf } from './roles.ts';
 
 export interface RemoteLimits extends ExchangeLimits {
   /** The maximum duration of a connection without an accepted client certificate. */
-  readonly strangerMs: number;
+  readonly unauthenticatedMs: number;
   /** The limits for clients without an accepted certificate, counted by address. */
-  readonly strangers: ConnectionLimits;
+  readonly unauthenticated: ConnectionLimits;
   /**
    * The limits for authenticated clients, counted by certificate. Other clients cannot displace
    * them.
@@ -29,8 +29,8 @@ export interface RemoteLimits extends ExchangeLimits {
 
 const remoteLimits: RemoteLimits = {
   ...exchangeLimits,
-  strangerMs: 5_000,
-  strangers: { connections: 64, each: 16 },
+  unauthenticatedMs: 5_000,
+  unauthenticated: { connections: 64, each: 16 },
   known: { connections: 64, each: 16 },
 };
 
@@ -52,9 +52,9 @@ export interface RemoteControlOptions {
    * Called with a message about a problem, such as unusable new files. The previous files stay in
    * use.
    */
-  readonly onTrouble: (message: string) => void;
+  readonly onProblem: (message: string) => void;
   /** The pause between two checks for changed files. */
-  readonly lookEveryMs?: number;
+  readonly checkEveryMs?: number;
   readonly limits?: Partial<RemoteLimits>;
 }
 
@@ -78,7 +78,7 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     // `admit` does this check instead, before serving anything, so that the client is told the
     // reason.
     rejectUnauthorized: false,
-    handshakeTimeout: limits.strangerMs,
+    handshakeTimeout: limits.unauthenticatedMs,
   });
   const tracker = new ConnectionTracker(limits);
   server.on('connection', (socket: Socket) => tracker.enter(socket));
@@ -99,15 +99,15 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     serveJsonRequest(
       socket,
       answer,
-      isAuthenticated ? limits : { ...limits, wholeMs: limits.strangerMs },
+      isAuthenticated ? limits : { ...limits, wholeMs: limits.unauthenticatedMs },
     );
   });
   await listen(server, { host, port });
-  server.on('error', (problem) => options.onTrouble(`Admin API error: ${textOf(problem)}.`));
+  server.on('error', (problem) => options.onProblem(`Admin API error: ${textOf(problem)}.`));
   const stopReloading = await reloadRenewedCertificates(server, {
     ...options,
     context: commonTlsOptions,
-    onTrouble: (message) => options.onTrouble(`The admin API ${message}`),
+    onProblem: (message) => options.onProblem(`The admin API ${message}`),
   });
   const address = server.address();
   return {
@@ -152,8 +152,8 @@ class ConnectionTracker {
   /** The underlying TCP sockets, by remote address and port. */
   readonly #tcpSockets = new Map<string, Socket>();
 
-  constructor({ strangers, known }: RemoteLimits) {
-    this.#unauthenticated = new ConnectionLimiter(strangers);
+  constructor({ unauthenticated, known }: RemoteLimits) {
+    this.#unauthenticated = new ConnectionLimiter(unauthenticated);
     this.#authenticated = new ConnectionLimiter(known);
   }
 

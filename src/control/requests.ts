@@ -80,7 +80,7 @@ export interface RequestRecord {
   readonly method: string | null;
   readonly parameters: ControlParameters;
   /** True if the method changes something, and so requires the operator role. */
-  readonly isOrder: boolean;
+  readonly isMutation: boolean;
   /** The reason why the request was refused or failed; null when it was served. */
   readonly refusal: string | null;
 }
@@ -113,9 +113,9 @@ export async function serveLine(
       : refusal(`the request could not be processed (${why})`);
   }
   const { method = null, token: _, ...parameters } = request ?? {};
-  const isOrder = method !== null && needsOperator(method);
+  const isMutation = method !== null && needsOperator(method);
   const why = 'error' in answer ? answer.error.message : null;
-  service.onAsked?.({ caller, method, parameters, isOrder, refusal: why });
+  service.onAsked?.({ caller, method, parameters, isMutation, refusal: why });
   return answer;
 
   async function call({ method, token: _, ...parameters }: Request) {

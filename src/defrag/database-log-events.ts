@@ -42,10 +42,12 @@ export function databaseFullLogEvents(): (step: Step) => readonly LogEvent[] {
     if (writesAreRefused(context)) {
       const isNew = fullAtMs === null;
       [fullAtMs, clearedAtMs] = [fullAtMs ?? atMs, null];
-      const sentence =
+      const message =
         'etcd rejects all writes, because its database has reached the quota. e2d will try to ' +
         'free space by compacting old revisions. Run "e2d status" for the result';
-      return isNew ? [{ level: 'error', news: 'database.full', rule: 'S14', sentence }] : [];
+      return isNew
+        ? [{ level: 'error', news: 'database.full', rule: 'S14', sentence: message }]
+        : [];
     }
     if (fullAtMs === null) {
       wasSeenNotFull = true;
@@ -56,11 +58,11 @@ export function databaseFullLogEvents(): (step: Step) => readonly LogEvent[] {
       return [];
     }
     const lasted = formatWholeSeconds(clearedAtMs - fullAtMs);
-    const sentence = wasSeenNotFull
+    const message = wasSeenNotFull
       ? `etcd accepts writes again. The database was full for ${lasted}`
       : `etcd accepts writes again. The database was already full when e2d started ${lasted} ago`;
     [fullAtMs, wasSeenNotFull] = [null, true];
-    return [{ level: 'warn', news: 'database.back', sentence }];
+    return [{ level: 'warn', news: 'database.back', sentence: message }];
   };
 }
 
@@ -74,10 +76,11 @@ export function freeSpaceLogEvents(): (step: Step) => readonly LogEvent[] {
     isFull = space.kind === 'full' || (isFull && space.kind !== 'made');
     if (space.kind === 'made') {
       const freed = `freed space in the database: ${describeCompaction(space.keptRevisions)}`;
-      const scarce = scarceQuotaSpace(context);
-      const sentence = scarce === null ? freed : `${freed}. However, ${almostFullMessage(scarce)}`;
-      const level = scarce === null ? 'warn' : 'error';
-      return [{ level, news: 'database.freed', rule: 'S14', sentence }];
+      const lowSpace = scarceQuotaSpace(context);
+      const message =
+        lowSpace === null ? freed : `${freed}. However, ${almostFullMessage(lowSpace)}`;
+      const level = lowSpace === null ? 'warn' : 'error';
+      return [{ level, news: 'database.freed', rule: 'S14', sentence: message }];
     }
     if (space.kind !== 'full' || wasFull) return [];
     const { sentence, command } = liveDataFullReport(space);

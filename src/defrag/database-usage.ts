@@ -13,13 +13,13 @@ export interface DatabaseUsageWatch {
   /**
    * Returns the size and quota from the latest check, or null if the local etcd did not respond.
    */
-  room(): QuotaUsageReport | null;
+  quotaUsage(): QuotaUsageReport | null;
   stop(): void;
 }
 
 /** Checks periodically how full the databases are, and warns once when one is almost full. */
 export function watchDatabaseUsage(
-  own: Pick<EtcdEndpoint, 'room'>,
+  own: Pick<EtcdEndpoint, 'quotaUsage'>,
   {
     clock,
     log,
@@ -31,19 +31,19 @@ export function watchDatabaseUsage(
     readonly driver: { readonly snapshot: Pick<NodeSnapshot, 'context'> };
   },
 ): DatabaseUsageWatch {
-  let room: QuotaUsageReport | null = null;
+  let quotaUsage: QuotaUsageReport | null = null;
   let wasAlmostFull = false;
   const poll = async (signal: AbortSignal) => {
-    const usage = await own.room({ signal }).catch(() => null);
+    const usage = await own.quotaUsage({ signal }).catch(() => null);
     signal.throwIfAborted();
-    room = usage;
-    const warning = almostFullWarning(room, driver.snapshot.context);
+    quotaUsage = usage;
+    const warning = almostFullWarning(quotaUsage, driver.snapshot.context);
     const news: LogEvent['news'] = 'database.filling';
     if (warning !== null && !wasAlmostFull)
       log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
-    wasAlmostFull = warning !== null || (wasAlmostFull && room === null);
-    return pollIntervalMs[room === null ? 'unknown' : 'known'];
+    wasAlmostFull = warning !== null || (wasAlmostFull && quotaUsage === null);
+    return pollIntervalMs[quotaUsage === null ? 'unknown' : 'known'];
   };
   const { stop } = startPolling(poll, { clock, firstAfterMs: 0 });
-  return { room: () => room, stop };
+  return { quotaUsage: () => quotaUsage, stop };
 }

@@ -148,6 +148,7 @@ async function defragmentNext(
 }
 
 interface Work {
+  /** The operator's request. */
   readonly order: DefragmentationRequest;
   readonly deps: ClusterDeps;
   readonly lock: MembershipLock;
@@ -187,8 +188,8 @@ async function defragmentVoter(voter: Voter, observed: MaintenanceView, work: Wo
   return done;
 }
 
-function refused(sentence: string): DefragBlocker {
-  return { kind: 'refused', refusal: { rule: 'S14', sentence } };
+function refused(message: string): DefragBlocker {
+  return { kind: 'refused', refusal: { rule: 'S14', sentence: message } };
 }
 
 /**

@@ -63,7 +63,10 @@ async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promi
     const now = await observeForFreeSpace(deps, absentIds);
     if (now.kind !== 'clear') return now;
     const voter = now.voters.find((one) => one.id === id);
-    if (voter === undefined || hasQuotaHeadroom(await voter.endpoint.room(stepOptionsOf(deps))))
+    if (
+      voter === undefined ||
+      hasQuotaHeadroom(await voter.endpoint.quotaUsage(stepOptionsOf(deps)))
+    )
       continue;
     const refusal = await refuseOnLowDisk(voter, now, deps);
     if (refusal === null) await defragmentMember(voter, now, deps);
@@ -159,7 +162,7 @@ function readUsages(
   voters: readonly Voter[],
   deps: ClusterDeps,
 ): Promise<readonly QuotaUsageReport[]> {
-  return Promise.all(voters.map(({ endpoint }) => endpoint.room(stepOptionsOf(deps))));
+  return Promise.all(voters.map(({ endpoint }) => endpoint.quotaUsage(stepOptionsOf(deps))));
 }
 
 function hasQuotaHeadroom({ sizeBytes, quotaBytes }: QuotaUsageReport): boolean {

@@ -59,24 +59,24 @@ function finishedEvent({ members, obstacle }: DefragmentationOutcome): LogEvent 
     obstacle === undefined
       ? []
       : [`the remaining members were postponed: ${describeDefragBlocker(obstacle)}`];
-  const sentence =
+  const message =
     [...done, ...postponed].join('; ') || 'no database needs defragmentation any more';
-  return { level: 'info', news: 'database.defragmented', sentence };
+  return { level: 'info', news: 'database.defragmented', sentence: message };
 }
 
 /** Returns a clause that explains why a defragmentation has not started or has stopped. */
 export function describeDefragBlocker(
-  obstacle: NonNullable<DefragmentationOutcome['obstacle']>,
+  blocker: NonNullable<DefragmentationOutcome['obstacle']>,
 ): string {
-  switch (obstacle.kind) {
+  switch (blocker.kind) {
     case 'busy':
-      return `${obstacle.holder} is already changing, restarting or defragmenting a member`;
+      return `${blocker.holder} is already changing, restarting or defragmenting a member`;
     case 'refused':
-      return obstacle.refusal.sentence;
+      return blocker.refusal.sentence;
     case 'failed':
-      return obstacle.fault.message;
+      return blocker.fault.message;
     case 'tooLong': {
-      const { name, expectedMs } = obstacle.database;
+      const { name, expectedMs } = blocker.database;
       return `${name} would be unavailable for about ${formatDuration(expectedMs)}`;
     }
   }

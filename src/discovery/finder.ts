@@ -25,7 +25,7 @@ export async function finderOf(
     case 'exec':
       return (await import('./command.ts')).byCommand(argument);
     case 'file':
-      return (await import('./shared-directory.ts')).byFolder(argument, own);
+      return (await import('./shared-directory.ts')).bySharedDirectory(argument, own);
     case 'ec2-tags':
       return (await import('./aws.ts')).byTags(argument);
     case 'aws-autoscaling-group':

@@ -40,7 +40,7 @@ export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
   const watches = sources.map((source) =>
     startPolling(
       async (signal) => {
-        const delayMs = await source.look(signal);
+        const delayMs = await source.poll(signal);
         parts.onFound([...new Set(sources.flatMap(({ found }) => found))]);
         return delayMs;
       },
@@ -48,7 +48,8 @@ export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
     ),
   );
   return {
-    warnings: () => sources.flatMap(({ problem, astray }) => problem ?? astray ?? []),
+    warnings: () =>
+      sources.flatMap(({ problem, addressWarning }) => problem ?? addressWarning ?? []),
     unanswered: () => sources.flatMap(({ problem, pending }) => problem ?? pending ?? []),
     stop: () => {
       for (const { stop } of watches) stop();
@@ -63,7 +64,7 @@ class Source {
   /** The message to show until the first poll has succeeded. */
   pending: string | null;
   /** A warning that the source lists this machine under an address that it does not advertise. */
-  astray: string | null = null;
+  addressWarning: string | null = null;
   /** The last logged result. Null before the first answer and after a failure. */
   #lastLogged: string | null = null;
   #failures = 0;
@@ -78,7 +79,7 @@ class Source {
   }
 
   /** Polls once, and returns the delay before the next poll. */
-  async look(signal: AbortSignal): Promise<number> {
+  async poll(signal: AbortSignal): Promise<number> {
     const { access, isComplete, log } = this.#parts;
     const { name } = this.#method;
     try {
@@ -117,13 +118,14 @@ class Source {
     const other = hosts.includes(advertisedHost)
       ? undefined
       : ownAddresses().find((one) => hosts.includes(one));
-    const astray =
+    const addressWarning =
       other === undefined
         ? null
         : `${this.#method.name} lists this machine as ${other}, but the node advertises ` +
           `${advertisedHost}: set the correct address with --host`;
-    if (astray !== null && astray !== this.astray) log.warn(`${astray}.`);
-    this.astray = astray;
+    if (addressWarning !== null && addressWarning !== this.addressWarning)
+      log.warn(`${addressWarning}.`);
+    this.addressWarning = addressWarning;
   }
 
   /** An invalid address may contain a secret, so the error does not quote it (S20). */

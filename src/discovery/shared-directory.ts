@@ -16,7 +16,7 @@ const nodeFilePattern = /^((?:[\w.-]|%5B|%5D|%3A)+)\.node$/;
  * Finds the nodes that have registered in a shared directory, and registers `own` (`host:port`)
  * there too. A node that has not registered for a week counts as gone, and its file is removed.
  */
-export function byFolder(directory: string, own: string): FindPeers {
+export function bySharedDirectory(directory: string, own: string): FindPeers {
   return async () => {
     // An unmounted share or a typo must not create a directory that only this machine sees.
     const exists = await stat(directory).then(

@@ -59,47 +59,48 @@ export function diskInspector(
    * Adds where the raft log ends, and whether the member had advanced further (S2). For an empty
    * data dir, adds the member that has lost its data (S12).
    */
-  async function compareWithMarker(survey: HostCheck): Promise<HostCheck> {
-    const { data, stamp } = survey;
+  async function compareWithMarker(hostCheck: HostCheck): Promise<HostCheck> {
+    const { data, stamp } = hostCheck;
     if (data.kind === 'none') {
       const { reach = null, store = null } = (await readMachineMarker(location)) ?? {};
       const rememberedIn = (await markerPathOf(location)) ?? '';
       const backup = store?.newest && { storeUrl: store.url, rememberedIn };
       const known = { ...data, ...(backup ? { backup } : {}) };
-      if (reach === null) return checkPreviousDataDir({ ...survey, data: known }, location, urls);
+      if (reach === null)
+        return checkPreviousDataDir({ ...hostCheck, data: known }, location, urls);
       const { without: _, lineage: __, ...member } = reach;
-      return { ...survey, data: { ...known, lost: { ...member, rememberedIn } } };
+      return { ...hostCheck, data: { ...known, lost: { ...member, rememberedIn } } };
     }
-    if (data.kind === 'unreadable') return { ...survey, data: { ...data, check: 'pending' } };
-    if (data.kind !== 'readable') return survey;
+    if (data.kind === 'unreadable') return { ...hostCheck, data: { ...data, check: 'pending' } };
+    if (data.kind !== 'readable') return hostCheck;
     if (cached?.stamp !== stamp) {
       cached = { stamp, ...(await readContent(dataDir, data.member, location)) };
     }
     const { logEnd, reach, listed, removed, walDamage } = cached;
     if (walDamage !== null) {
-      return { ...survey, data: { kind: 'unreadable', problem: walDamage, check: 'pending' } };
+      return { ...hostCheck, data: { kind: 'unreadable', problem: walDamage, check: 'pending' } };
     }
     const recorded = (await readMachineMarker(location))?.reach ?? null;
     const seen = withAbsentVoters({ ...data, ...listed }, recorded);
     const known = logEnd === null ? seen : withHighWaterMark({ ...seen, logEnd }, reach);
     const withOtherMember = withLastMember(known, recorded && ownerOf(recorded));
-    if (recorded === null || withOtherMember === known) return { ...survey, data: known };
+    if (recorded === null || withOtherMember === known) return { ...hostCheck, data: known };
     const isOlder =
       removed.includes(recorded.memberId) || (await isMarkerOutdated(recorded, stateDir));
-    return { ...survey, data: isOlder ? known : withOtherMember };
+    return { ...hostCheck, data: isOlder ? known : withOtherMember };
   }
 
   return async () => {
     try {
       const missing = await findMissingDisk(dataDir, location);
       if (missing !== null) return unknownDataResult({ kind: 'unknown', ...missing });
-      const survey = await compareWithMarker(await inspectDataDir(dataDir));
+      const hostCheck = await compareWithMarker(await inspectDataDir(dataDir));
       const lostAddress = await findLostAddress();
-      if (lostAddress !== null) return { ...survey, lostAddress };
+      if (lostAddress !== null) return { ...hostCheck, lostAddress };
       const occupied = await occupiedAddress([...urls.clientListen, ...urls.peerListen]);
       // The local etcd, left from a cancelled launch, does not count as a port conflict.
-      if (occupied === null || (await isEtcdOn(dataDir))) return survey;
-      return { ...survey, occupied };
+      if (occupied === null || (await isEtcdOn(dataDir))) return hostCheck;
+      return { ...hostCheck, occupied };
     } catch (error) {
       return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
     }
@@ -108,12 +109,12 @@ export function diskInspector(
 
 /** S1: reports an empty data dir as `unknown` while the node's data is still in another one. */
 async function checkPreviousDataDir(
-  survey: HostCheck,
+  hostCheck: HostCheck,
   location: MarkerLocation,
   { peerAdvertise: peerUrl }: NodeConfig['urls'],
 ): Promise<HostCheck> {
   const previous = isLoopbackPeerUrl(peerUrl) ? null : await findPreviousDataDir(location, peerUrl);
-  if (previous === null) return survey;
+  if (previous === null) return hostCheck;
   const otherNodeHint =
     previous.peerUrl === peerUrl
       ? ''
@@ -221,7 +222,7 @@ function ownerOf({ memberId, clusterId, voters = [] }: LogHighWaterMark): Readab
   return { memberId, clusterId, ...(name ? { name } : {}) };
 }
 
-/** Returns the survey for a check that could not be completed (S1). */
+/** Returns the result of a check that could not be completed (S1). */
 export function unknownDataResult(data: Extract<OwnData, { kind: 'unknown' }>): HostCheck {
   return { data, abandonedStart: false, stamp: null };
 }

@@ -7,27 +7,28 @@ import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 const statusTimeoutMs = 1_000;
 
 /**
- * S22: adds to a survey the URL at which another etcd runs as the same member as the local data.
- * This is checked only for a single-member cluster whose recorded address differs from this
+ * S22: adds to a host check the URL at which another etcd runs as the same member as the local
+ * data. This is checked only for a single-member cluster whose recorded address differs from this
  * machine's. In larger clusters, the other members detect it.
  */
 export async function withDuplicateMember(
-  survey: HostCheck,
+  hostCheck: HostCheck,
   { urls }: Pick<NodeConfig, 'urls'>,
   endpoints: Pick<EndpointPool, 'at'>,
 ): Promise<HostCheck> {
-  const { data } = survey;
-  if (data.kind !== 'readable' || data.member === null) return survey;
+  const { data } = hostCheck;
+  if (data.kind !== 'readable' || data.member === null) return hostCheck;
   const { listedAt, members = [], member } = data;
-  if (listedAt === undefined || members.length !== 1 || isLoopbackPeerUrl(listedAt)) return survey;
-  if (isSameAddress(listedAt, urls.peerAdvertise)) return survey;
+  if (listedAt === undefined || members.length !== 1 || isLoopbackPeerUrl(listedAt))
+    return hostCheck;
+  if (isSameAddress(listedAt, urls.peerAdvertise)) return hostCheck;
   const runsAt = clientUrlAt(hostOf(listedAt), urls.clientAdvertise);
-  if (runsAt === urls.clientAdvertise) return survey;
+  if (runsAt === urls.clientAdvertise) return hostCheck;
   const found = await endpoints
     .at(runsAt)
     .status({ timeoutMs: statusTimeoutMs })
     .catch(() => null);
   const isSameMemberId =
     found?.memberId === member.memberId && found.clusterId === member.clusterId;
-  return isSameMemberId ? { ...survey, data: { ...data, runsAt } } : survey;
+  return isSameMemberId ? { ...hostCheck, data: { ...data, runsAt } } : hostCheck;
 }

@@ -1,5 +1,5 @@
 import { type Clock, systemClock } from '../clock/clock.ts';
-import { lackFinder } from '../config/missing-address.ts';
+import { missingAddressFinder } from '../config/missing-address.ts';
 import type { EtcdUrls } from '../config/node-config.ts';
 
 /** An address can be missing briefly, for example if a cable is unplugged or a lease is renewed. */
@@ -13,7 +13,7 @@ export function lostAddressFinder(
   urls: EtcdUrls,
   clock: Pick<Clock, 'nowMs'> = systemClock,
 ): () => Promise<string | null> {
-  const findMissingAddress = lackFinder(urls);
+  const findMissingAddress = missingAddressFinder(urls);
   let missingSinceMs: number | null = null;
   return async () => {
     const address = await findMissingAddress();

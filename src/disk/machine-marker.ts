@@ -179,7 +179,7 @@ async function markersByName(
 ): Promise<readonly FoundMarker[]> {
   const directories = markerDirectories(location.env);
   const paths = namesFor(dataDir, location.peerUrl).flatMap((name) =>
-    directories.map((folder) => join(folder, name)),
+    directories.map((directory) => join(directory, name)),
   );
   const named: FoundMarker[] = [];
   for (const path of paths) {
@@ -284,12 +284,12 @@ export async function readAllMarkers(
  * Reads all markers in a directory. Unreadable ones are skipped, because they say nothing about
  * this data dir.
  */
-async function readMarkersIn(folder: string): Promise<readonly FoundMarker<MachineMarker>[]> {
-  const names = await readdir(folder).catch(() => []);
+async function readMarkersIn(directory: string): Promise<readonly FoundMarker<MachineMarker>[]> {
+  const names = await readdir(directory).catch(() => []);
   const found = names
     .filter((name) => /^mark-[0-9a-f]+\.json$/.test(name))
     .map(async (name) => {
-      const path = join(folder, name);
+      const path = join(directory, name);
       const mark = parseMarker(await readSmallFile(path).catch(() => ''));
       return mark === null ? [] : [{ path, mark }];
     });
@@ -322,13 +322,13 @@ async function updateMarker(location: MarkerLocation, changes: Changes): Promise
   if (previousPath !== null && JSON.stringify(before) === JSON.stringify(mark)) return previousPath;
   const name = previousPath ? basename(previousPath) : await unusedName(location, dataDir);
   let firstError: unknown;
-  for (const { folder, isApart } of await directoriesToWrite(location.env, dataDir)) {
-    const path = join(folder, name);
+  for (const { directory, isApart } of await directoriesToWrite(location.env, dataDir)) {
+    const path = join(directory, name);
     const isOnOtherDisk = mark.isApart && (firstError === undefined || isApart);
     const next = { ...mark, isApart: isOnOtherDisk, edition: mark.edition + 1 };
     const text = `${JSON.stringify(next)}\n`;
     try {
-      await mkdir(folder, { recursive: true, mode: 0o700 });
+      await mkdir(directory, { recursive: true, mode: 0o700 });
       await writeFileAtomically(path, text).catch((problem) => writeInPlace(path, text, problem));
     } catch (problem) {
       // Try another disk. Without any marker, an older copy of the data could vote (S2).
@@ -368,7 +368,7 @@ async function writeInPlace(path: string, text: string, problem: unknown): Promi
 async function unusedName({ env, peerUrl }: MarkerLocation, dataDir: string): Promise<string> {
   const [shared = '', own = shared] = namesFor(dataDir, peerUrl).reverse();
   const taken = await Promise.all(
-    markerDirectories(env).map((folder) => exists(join(folder, shared))),
+    markerDirectories(env).map((directory) => exists(join(directory, shared))),
   );
   return taken.includes(true) ? own : shared;
 }

@@ -27,9 +27,9 @@ export async function withServiceDirectories(
 ): Promise<Environment> {
   const uid = process.geteuid?.();
   const directories = env['STATE_DIRECTORY']?.split(':') ?? [];
-  for (const folder of [join('/var/lib/e2d', clusterName ?? ''), '/var/lib/e2d.machine']) {
-    const owner = (await stat(folder).catch(() => null))?.uid;
-    if (owner !== undefined && (uid === owner || uid === 0)) directories.push(folder);
+  for (const directory of [join('/var/lib/e2d', clusterName ?? ''), '/var/lib/e2d.machine']) {
+    const owner = (await stat(directory).catch(() => null))?.uid;
+    if (owner !== undefined && (uid === owner || uid === 0)) directories.push(directory);
   }
   return { ...env, STATE_DIRECTORY: directories.join(':') };
 }
@@ -41,12 +41,12 @@ export async function withServiceDirectories(
 export async function directoriesToWrite(
   env: Environment,
   dataDir: string,
-): Promise<readonly { readonly folder: string; readonly isApart: boolean }[]> {
+): Promise<readonly { readonly directory: string; readonly isApart: boolean }[]> {
   const { mounted } = await readMounts();
   const ownMount = mountPointOf(dataDir, mounted);
-  const directories = markerDirectories(env).map(async (folder) => ({
-    folder,
-    isApart: mountPointOf(await realPathOf(folder), mounted) !== ownMount,
+  const directories = markerDirectories(env).map(async (directory) => ({
+    directory,
+    isApart: mountPointOf(await realPathOf(directory), mounted) !== ownMount,
   }));
   return (await Promise.all(directories)).sort((a, b) => Number(b.isApart) - Number(a.isApart));
 }

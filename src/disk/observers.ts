@@ -13,10 +13,10 @@ export function surveyHost(
 ): Observable<NodeEvent> {
   const { host, clock, scheduler } = resources;
   const check = () =>
-    from(host.surveyData()).pipe(map((survey) => ({ ...survey, ...knownPlace(resources) })));
+    from(host.inspectData()).pipe(map((hostCheck) => ({ ...hostCheck, ...knownPlace(resources) })));
   return repeatProbe$({ everyMs$: of(hostCheckIntervalMs), scheduler }, check).pipe(
     distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
-    switchMap((survey) => withCheck$(survey, resources, isRejected)),
-    map((survey) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey })),
+    switchMap((hostCheck) => withCheck$(hostCheck, resources, isRejected)),
+    map((hostCheck) => ({ type: 'host.surveyed', atMs: clock.nowMs(), survey: hostCheck })),
   );
 }

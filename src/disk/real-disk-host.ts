@@ -29,23 +29,23 @@ interface DiskHostParts {
   readonly log: Log;
   readonly endpoints: EndpointPool;
   readonly chosen: Pick<EtcdSelector, 'version' | 'last'>;
-  readonly markPlace: MarkerLocation;
+  readonly markerLocation: MarkerLocation;
   readonly memory: LogPositionRecorder;
-  readonly surveyDisk: () => Promise<HostCheck>;
+  readonly inspectDisk: () => Promise<HostCheck>;
 }
 
 /** The part of the host that reads and writes the data directory and the state directory. */
 export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
   const { dataDir, stateDir } = config;
-  const { clock, log, markPlace, memory } = parts;
+  const { clock, log, markerLocation, memory } = parts;
   return {
     disk: new DiskWatch(dataDir),
     dispute: disputeFile(stateDir),
-    async ensureFolders() {
+    async ensureDirectories() {
       await ensureDataDir(dataDir);
       await ensureDataDir(stateDir);
       // This lets a later start recognise an empty mount point.
-      await recordDisk(markPlace).catch((error) =>
+      await recordDisk(markerLocation).catch((error) =>
         log.warn({ rule: 'S1' }, `Cannot record which disk ${dataDir} is on: ${textOf(error)}.`),
       );
     },
@@ -54,7 +54,7 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await prepareFirstStart(identity, config);
       return writeIdentity(stateDir, identity);
     },
-    surveyData: withDiskTimeout(() => inspectHost(config, parts), { dataDir, clock }),
+    inspectData: withDiskTimeout(() => inspectHost(config, parts), { dataDir, clock }),
     async checkData(signal) {
       const { checkData } = await import('../etcd/data-dir/check-data.ts');
       return checkData(join(dataDir, 'member'), signal);
@@ -77,13 +77,13 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
 
 async function inspectHost(
   config: NodeConfig,
-  { surveyDisk, endpoints, chosen }: DiskHostParts,
+  { inspectDisk, endpoints, chosen }: DiskHostParts,
 ): Promise<HostCheck> {
-  const survey = await withDuplicateMember(await surveyDisk(), config, endpoints);
+  const hostCheck = await withDuplicateMember(await inspectDisk(), config, endpoints);
   const { version } = chosen;
-  if (version === null) return survey;
+  if (version === null) return hostCheck;
   try {
-    return { ...survey, etcd: { version, last: await chosen.last() } };
+    return { ...hostCheck, etcd: { version, last: await chosen.last() } };
   } catch (error) {
     return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
   }
@@ -95,8 +95,8 @@ async function expireOldData(
 ): Promise<void> {
   const identity = await readIdentity(stateDir);
   if (identity !== null && hasLeftLineage(identity)) return;
-  const ledger = join(stateDir, 'moved-aside.json');
-  const options = { policy: defaultExpiryPolicy, now: clock.wallTime(), ledger };
+  const agesFile = join(stateDir, 'moved-aside.json');
+  const options = { policy: defaultExpiryPolicy, now: clock.wallTime(), agesFile };
   for (const { path, because } of await expireMovedAside(dataDir, options)) {
     log.info({ path, because, rule: 'S3' }, 'Deleted expired data that was moved aside.');
   }

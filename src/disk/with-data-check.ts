@@ -21,19 +21,20 @@ const maxRetryMs = 60_000;
 type Progress = Pick<HostCheck, 'check' | 'checkError'>;
 
 /**
- * Emits a survey at once. If the data is unreadable or etcd has rejected it, emits it again with a
- * full check. That can take minutes, and a cluster with quorum replaces the member meanwhile.
- * A check that fails says nothing about the data (S1), so it is repeated until it succeeds.
+ * Emits a host check at once. If the data is unreadable or etcd has rejected it, emits it again
+ * with a full check. That can take minutes, and a cluster with quorum replaces the member
+ * meanwhile. A check that fails says nothing about the data (S1), so it is repeated until it
+ * succeeds.
  */
 export function withCheck$(
-  survey: HostCheck,
+  hostCheck: HostCheck,
   { host, scheduler }: { host: Pick<ReadOnlyHost, 'checkData'>; scheduler: SchedulerLike },
   isRejected: boolean,
 ): Observable<HostCheck> {
-  const { kind } = survey.data;
+  const { kind } = hostCheck.data;
   const checkData = host.checkData?.bind(host);
   const isNeeded = kind === 'unreadable' || (kind === 'readable' && isRejected);
-  if (checkData === undefined || !isNeeded) return of(survey);
+  if (checkData === undefined || !isNeeded) return of(hostCheck);
   const retryDelay$ = (failures: number) =>
     timer(Math.min(firstRetryMs * 2 ** (failures - 1), maxRetryMs), scheduler);
   return abortable$(checkData).pipe(
@@ -43,6 +44,6 @@ export function withCheck$(
     takeWhile(({ check }) => check === 'failed', true),
     distinctUntilChanged((before, after) => before.checkError === after.checkError),
     startWith<Progress>({ check: 'pending' }),
-    map((progress) => ({ ...survey, ...progress })),
+    map((progress) => ({ ...hostCheck, ...progress })),
   );
 }

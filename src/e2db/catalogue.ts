@@ -42,6 +42,7 @@ export class Catalogue {
     options: {
       readonly tables: { readonly [name: string]: Table };
       readonly secrets: Secrets | 'none' | undefined;
+      /** How long to retry after a member failure or a conflict. */
       readonly patienceMs: number;
     },
   ) {
@@ -79,7 +80,7 @@ export class Catalogue {
   }
 
   /** Reloads the schema. */
-  async look(): Promise<void> {
+  async refresh(): Promise<void> {
     const { found } = await this.engine.read([{ key: this.key }]);
     const [pair] = found[0]?.pairs ?? [];
     this.#setSchema(parseSchema(pair), pair?.modRevision ?? 0);
@@ -99,7 +100,7 @@ export class Catalogue {
         const outcome = commit && (await this.engine.commit(commit, this.check));
         if (outcome !== 'outdated') return outcome;
         if (attempt > 0) await backOff(attempt);
-        await this.look();
+        await this.refresh();
       }
     });
   }
@@ -121,7 +122,7 @@ export class Catalogue {
   async confirm(rows: RowStore, revision: number): Promise<void> {
     const { found } = await this.engine.read([{ key: this.key, revision, only: 'keys' }]);
     // Another read may have reloaded the schema since this one began.
-    if (found[0]?.pairs[0]?.modRevision !== this.#revision) await this.look();
+    if (found[0]?.pairs[0]?.modRevision !== this.#revision) await this.refresh();
     this.expect(rows);
   }
 
@@ -133,7 +134,7 @@ export class Catalogue {
   }
 
   /** Returns a key prefix for a table that no table has used before. */
-  newFolder(name: string): string {
+  newKeyPrefix(name: string): string {
     return `${name}.${this.#revision}`;
   }
 
@@ -147,7 +148,7 @@ export class Catalogue {
       }
       if (!(await this.isMigratorAlive(name))) await this.callOff(name);
       else await pause(100);
-      await this.look();
+      await this.refresh();
     }
   }
 
@@ -179,8 +180,13 @@ export class Catalogue {
   }
 
   /** Returns the row store for a table definition and key prefix. */
-  placeOf(name: string, table: Table, folder: string): RowStore {
-    return new RowStore(table, { root: this.engine.root, name, folder, secrets: this.secrets });
+  placeOf(name: string, table: Table, keyPrefix: string): RowStore {
+    return new RowStore(table, {
+      root: this.engine.root,
+      name,
+      folder: keyPrefix,
+      secrets: this.secrets,
+    });
   }
 
   /** Loads the lookup key, and creates it if there is none. */
@@ -234,6 +240,6 @@ export async function loadFullCatalogue(
   const stored = Object.entries(parseSchema(found[0]?.pairs[0]).tables);
   const tables = Object.fromEntries(stored.map(([name, table]) => [name, tableOf(table)]));
   const catalogue = new Catalogue(engine, { ...options, tables });
-  await catalogue.look();
+  await catalogue.refresh();
   return catalogue;
 }

@@ -113,7 +113,7 @@ export class DatabaseItself<T extends Tables> {
         (one) => one !== undefined,
       );
       const numbers = { delete: `${engine.root}sequence/table/${name}` };
-      const writes = prefixes.flatMap((folder) => deleteTableWrites(engine.root, folder));
+      const writes = prefixes.flatMap((keyPrefix) => deleteTableWrites(engine.root, keyPrefix));
       return { schema: { ...schema, tables }, writes: [...writes, numbers] };
     });
     this.#sequences.delete(`table/${name}`);
@@ -240,7 +240,7 @@ export async function openWithStore<const T extends Tables>(
     const secrets = encryption && new Secrets(encryption);
     const catalogue = new Catalogue(engine, { tables, secrets, patienceMs });
     for (const [name, table] of Object.entries(tables)) validateTable(name, table, secrets);
-    await catalogue.look();
+    await catalogue.refresh();
     await catalogue.loadLookupKey();
     await reconcile(catalogue, tables);
     return new DatabaseItself(catalogue, tables, patienceMs) as Database<T>;

@@ -58,6 +58,7 @@ export class Engine {
   readonly store: Store;
   /** `/e2db/NAMESPACE/`. */
   readonly root: string;
+  /** How long to retry after a member failure or a conflict. */
   readonly patienceMs: number;
   /** Makes the IDs of this client's commits unique. */
   readonly #clientId = randomUUID();

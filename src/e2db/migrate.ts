@@ -20,7 +20,7 @@ export async function reconcile(
   catalogue: Catalogue,
   tables: { readonly [name: string]: Table },
 ): Promise<void> {
-  await catalogue.look();
+  await catalogue.refresh();
   for (const [name, table] of Object.entries(tables)) {
     for (let attempt = 0; !isDeclared(catalogue, name, table); attempt += 1) {
       const stored = catalogue.schema.tables[name];
@@ -37,7 +37,7 @@ export async function reconcile(
 function create(catalogue: Catalogue, name: string, table: Table): Promise<void> {
   return catalogue.change((schema) => {
     if (schema.tables[name] !== undefined) return undefined;
-    const added = { ...describeTable(table), folder: catalogue.newFolder(name) };
+    const added = { ...describeTable(table), folder: catalogue.newKeyPrefix(name) };
     return { schema: { ...schema, tables: { ...schema.tables, [name]: added } } };
   });
 }
@@ -72,7 +72,7 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
     await catalogue.change((schema) => {
       const old = schema.tables[name];
       if (old === undefined || old.moving || old.version >= table.version) return undefined;
-      const moving = { folder: catalogue.newFolder(name), by };
+      const moving = { folder: catalogue.newKeyPrefix(name), by };
       const tables = { ...schema.tables, [name]: { ...old, moving } };
       const livenessKey = { put: catalogue.migratorKey(name), value: by, lease: lease.id };
       return { schema: { ...schema, tables }, writes: [livenessKey] };

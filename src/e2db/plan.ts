@@ -27,7 +27,7 @@ export interface Plan {
 }
 
 interface Candidate extends Plan {
-  readonly worth: number;
+  readonly score: number;
 }
 
 /** Chooses the index that reads the fewest rows. */
@@ -47,12 +47,12 @@ export function planFor(rows: RowStore, filter: object, requestedOrder: Order | 
     const first = index?.columns[0] ?? rows.table.key;
     if (order === undefined && !filterTerms.terms.some(({ column }) => column === first)) continue;
     const candidate = candidateFor(rows, index, filterTerms, order);
-    if (best === undefined || candidate.worth > best.worth) best = candidate;
+    if (best === undefined || candidate.score > best.score) best = candidate;
     // A lookup by unique key cannot be beaten.
-    if (candidate.worth > 100) break;
+    if (candidate.score > 100) break;
   }
   // An index that excludes no rows is slower than a table scan.
-  return best === undefined || best.worth === 0
+  return best === undefined || best.score === 0
     ? candidateFor(rows, null, filterTerms, order)
     : best;
 }
@@ -102,7 +102,7 @@ function candidateFor(
   const ranges = starts.map((start) => rangeOf(prefix, start, columns.length, bounds));
   const isSorted = order === undefined || isInOrder(rows, columns.slice(fixed), order);
   const isUniqueLookup = depth === columns.length && (index === null || index.unique);
-  const worth = depth * 10 + (isUniqueLookup ? 100 : 0) + (index === null ? 1 : 0);
+  const score = depth * 10 + (isUniqueLookup ? 100 : 0) + (index === null ? 1 : 0);
   return {
     index,
     ranges,
@@ -110,7 +110,7 @@ function candidateFor(
     order,
     isExact: all && terms.every((term) => used.has(term)),
     base: ranges.length === 1 ? groupStart(prefix, starts[0]?.slice(0, fixed) ?? []) : undefined,
-    worth: worth + (bounds === undefined ? 0 : 5) + (order !== undefined && isSorted ? 3 : 0),
+    score: score + (bounds === undefined ? 0 : 5) + (order !== undefined && isSorted ? 3 : 0),
   };
 }
 

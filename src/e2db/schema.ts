@@ -39,13 +39,13 @@ export function sameTable(one: TableDescription, other: TableDescription): boole
  * Returns the writes that delete everything under a table's key prefix. They notify watchers by
  * writing a marker after the last row, at a key that no row can have.
  */
-export function deleteTableWrites(root: string, folder: string): readonly Write[] {
-  const rows = `${root}row/${folder}/`;
-  const entries = `${root}index/${folder}/`;
+export function deleteTableWrites(root: string, keyPrefix: string): readonly Write[] {
+  const rows = `${root}row/${keyPrefix}/`;
+  const entries = `${root}index/${keyPrefix}/`;
   return [
     { delete: rows, to: rows + maxKeyByte },
     { put: rows + maxKeyByte, value: '' },
     { delete: entries, to: entries + maxKeyByte },
-    { delete: `${root}removed/${folder}` },
+    { delete: `${root}removed/${keyPrefix}` },
   ];
 }

@@ -51,8 +51,8 @@ export class TableHandle<C extends Columns> {
   }
 
   /** Inserts a row and returns it as stored. Throws `exists` if its key is taken. */
-  async insert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
-    const [stored] = await this.#insert([row], life);
+  async insert(row: NewRowOf<C>, lifetime: Life = {}): Promise<RowOf<C>> {
+    const [stored] = await this.#insert([row], lifetime);
     return stored as RowOf<C>;
   }
 
@@ -60,13 +60,13 @@ export class TableHandle<C extends Columns> {
    * Inserts rows and returns them. Outside a transaction, it uses several transactions in sequence.
    * If one fails, the rows of the earlier ones remain.
    */
-  async insertMany(rows: readonly NewRowOf<C>[], life: Life = {}): Promise<RowOf<C>[]> {
-    return (await this.#insert(rows, life)) as RowOf<C>[];
+  async insertMany(rows: readonly NewRowOf<C>[], lifetime: Life = {}): Promise<RowOf<C>[]> {
+    return (await this.#insert(rows, lifetime)) as RowOf<C>[];
   }
 
   /** Inserts a row, or replaces the row with the same primary key. */
-  async upsert(row: NewRowOf<C>, life: Life = {}): Promise<RowOf<C>> {
-    return this.#write(life, async (unit, lease) => {
+  async upsert(row: NewRowOf<C>, lifetime: Life = {}): Promise<RowOf<C>> {
+    return this.#write(lifetime, async (unit, lease) => {
       const rows = this.#rows;
       for (const { row: whole, isCounted } of await this.#fillDefaults([row])) {
         const [stored] = await unit.rowsAt(rows, [rows.keyOf(whole)]);
@@ -82,8 +82,8 @@ export class TableHandle<C extends Columns> {
    * Updates columns of a row and returns the whole row. Throws `missing` if the row does not exist.
    * `undefined` clears an optional column. Omit the column to keep its value.
    */
-  async update(key: KeyOf<C>, changes: Partial<RowOf<C>>, life: Life = {}): Promise<RowOf<C>> {
-    return this.#write(life, async (unit, lease) => {
+  async update(key: KeyOf<C>, changes: Partial<RowOf<C>>, lifetime: Life = {}): Promise<RowOf<C>> {
+    return this.#write(lifetime, async (unit, lease) => {
       const rows = this.#rows;
       const [stored] = await unit.rowsAt(rows, [rows.rowKey(key)]);
       if (stored === undefined) {
@@ -109,9 +109,9 @@ export class TableHandle<C extends Columns> {
     return this.#scope.catalogue.rowsOf(this.#name);
   }
 
-  async #insert(inputRows: readonly object[], life: Life): Promise<readonly AnyRow[]> {
+  async #insert(inputRows: readonly object[], lifetime: Life): Promise<readonly AnyRow[]> {
     return inTxnBatches(this.#rows, inputRows, (batch) =>
-      this.#write(life, async (unit, lease) => {
+      this.#write(lifetime, async (unit, lease) => {
         const whole = await this.#fillDefaults(batch);
         for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);
         return whole.map(({ row }) => row);

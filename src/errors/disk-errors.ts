@@ -25,7 +25,7 @@ export function isDiskUnwritable(problem: unknown): boolean {
 
 /**
  * Wraps a file system error in `E2D_DISK` with a remedy, and returns anything else unchanged. The
- * message names `folder` if the system error has no path.
+ * message names `directory` if the system error has no path.
  */
 export function explainDiskError(thrown: unknown, directory?: string): unknown {
   if (!(thrown instanceof Error) || thrown instanceof E2dError) return thrown;

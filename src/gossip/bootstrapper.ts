@@ -103,7 +103,7 @@ export class Bootstrapper {
   }
 
   /** Returns true if all addresses are known to lead to this node, or if there are none. */
-  seeksNobody(): boolean {
+  hasNoOtherSeeds(): boolean {
     return this.#contacts.every(({ isOwn }) => isOwn);
   }
 

@@ -107,8 +107,8 @@ class GossipNode {
   }
 
   /** Returns true if all bootstrap and `seek` addresses are known to lead only to this node. */
-  seeksNobody(): boolean {
-    return this.#parts.bootstrapper.seeksNobody();
+  hasNoOtherSeeds(): boolean {
+    return this.#parts.bootstrapper.hasNoOtherSeeds();
   }
 
   /**

@@ -47,8 +47,7 @@ export function invalidReason(alive: Omit<Alive, 'type' | 'incarnation'>): strin
   return undefined;
 }
 
-export interface AliveContext
-  extends Pick<GossipSettings, 'deadNodeReclaimTimeMs' | 'givesNameUp'> {
+export interface AliveContext extends Pick<GossipSettings, 'deadNodeReclaimTimeMs' | 'yieldsName'> {
   readonly nowMs: number;
 }
 
@@ -81,7 +80,7 @@ export function sameAddress(a: NodeAddress, b: NodeAddress): boolean {
  */
 function mayMove(known: MemberRecord, { meta }: Alive, context: AliveContext): boolean {
   if (known.state === 'left') return true;
-  if (context.givesNameUp(known.meta, meta ?? new Uint8Array(0))) return true;
+  if (context.yieldsName(known.meta, meta ?? new Uint8Array(0))) return true;
   if (known.state !== 'dead' || context.deadNodeReclaimTimeMs <= 0) return false;
   return context.nowMs - known.stateChangedAtMs > context.deadNodeReclaimTimeMs;
 }

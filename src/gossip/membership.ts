@@ -19,7 +19,7 @@ import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
 
 export interface MembershipDeps extends CoreParts {
-  readonly askInPerson: ProbeDirectly;
+  readonly probeDirectly: ProbeDirectly;
   /** Spreads an update to the pool. It replaces older updates about the same node. */
   readonly spread: (nodeName: string, update: PacketMessage, onSpread?: () => void) => void;
 }
@@ -37,7 +37,7 @@ export class Membership {
   constructor(deps: MembershipDeps) {
     this.#deps = deps;
     const { clock, awareness, settings: rules } = deps;
-    this.#newcomers = new Newcomers(deps.askInPerson);
+    this.#newcomers = new Newcomers(deps.probeDirectly);
     this.#suspicions = new Suspicions({
       clock,
       awareness,
@@ -61,15 +61,15 @@ export class Membership {
     }
     const known = table.get(alive.node);
     if (known === undefined && !this.#admits(alive)) return;
-    const { deadNodeReclaimTimeMs, givesNameUp } = settings;
-    const context = { nowMs: clock.nowMs(), deadNodeReclaimTimeMs, givesNameUp };
+    const { deadNodeReclaimTimeMs, yieldsName } = settings;
+    const context = { nowMs: clock.nowMs(), deadNodeReclaimTimeMs, yieldsName };
     const verdict = evaluateAlive(known, alive, context);
     if (verdict.kind === 'conflict') this.#reportConflict(alive, known);
     if (verdict.kind === 'malformed') this.#reportMalformed(alive.node, verdict.reason);
     if (verdict.kind !== 'accepted') return;
     const isKnownThere = known !== undefined && !isGone(known) && sameAddress(known, alive);
     if (!hasAnswered && !isKnownThere) {
-      this.#newcomers.meet(verdict.record, alive, (latest) => this.#applyAlive(latest, true));
+      this.#newcomers.probe(verdict.record, alive, (latest) => this.#applyAlive(latest, true));
       return;
     }
     this.#suspicions.stop(alive.node);

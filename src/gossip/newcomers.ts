@@ -32,7 +32,7 @@ export class Newcomers {
   }
 
   /** Probes a newcomer. If it answers, `onAnswered` receives the latest alive message about it. */
-  meet(record: MemberRecord, news: Alive, onAnswered: (news: Alive) => void): void {
+  probe(record: MemberRecord, news: Alive, onAnswered: (news: Alive) => void): void {
     // The key includes the address, so that a stale message about its old address does not block
     // it.
     const key = `${record.addr.join('.')} ${record.port} ${record.name}`;

@@ -26,7 +26,7 @@ export function createParts(config: GossipConfig, deps: GossipDeps, outputs: Nod
   const streams = new StreamClient(core);
   const membership: Membership = new Membership({
     ...core,
-    askInPerson: (record, onDone) => {
+    probeDirectly: (record, onDone) => {
       const deps = { ...core, membership, streams };
       const probe = new Probe(deps, record, ({ acknowledged }) => onDone(acknowledged));
       return () => probe.cancel();

@@ -69,7 +69,7 @@ export interface GossipSettings {
    * Decides from their metadata whether a live node yields its name to a node at another address.
    * By default, it never does.
    */
-  readonly givesNameUp: (holder: Uint8Array, claimant: Uint8Array) => boolean;
+  readonly yieldsName: (holder: Uint8Array, claimant: Uint8Array) => boolean;
   /**
    * Pause between two full exchanges with a random node; repairs lost gossip. One connection each.
    */
@@ -125,7 +125,7 @@ export const LAN_SETTINGS: GossipSettings = {
   retransmitMult: 4,
   gossipToTheDeadTimeMs: 30_000,
   deadNodeReclaimTimeMs: 0,
-  givesNameUp: () => false,
+  yieldsName: () => false,
   pushPullIntervalMs: 30_000,
   tcpTimeoutMs: 10_000,
   maxStreams: 64,

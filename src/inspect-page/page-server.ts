@@ -33,7 +33,7 @@ export interface PageServer {
   /** The address of the page. */
   readonly url: string;
   /** The one-time URL that admits a browser. Whoever opens it first gets sole access. */
-  readonly entrance: string;
+  readonly loginUrl: string;
   /** Closes every connection immediately. */
   close(): Promise<void>;
 }
@@ -59,7 +59,7 @@ export async function startPageServer(options: PageServerOptions): Promise<PageS
   const url = `http://${host}:${port}/`;
   return {
     url,
-    entrance: url + gate.entrance.slice(1),
+    loginUrl: url + gate.loginPath.slice(1),
     async close() {
       shutdown.abort();
       const closed = once(server, 'close');

@@ -9,6 +9,7 @@ export type { RestorableRange };
 
 /** A node's report, plus the cluster summary that `e2d status` would print for it. */
 export interface PageReport extends InspectReport {
+  /** The summary at the top of the page. */
   readonly glance: {
     readonly health: 'well' | 'degraded' | 'down';
     readonly headline: string;

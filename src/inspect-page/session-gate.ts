@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
  */
 export class SessionGate {
   /** The secret one-time path. */
-  readonly entrance = `/enter/${randomBytes(24).toString('base64url')}`;
+  readonly loginPath = `/enter/${randomBytes(24).toString('base64url')}`;
   readonly #session = randomBytes(24).toString('base64url');
   /**
    * The cookie name. It includes the port, because browsers send cookies to all ports of a host.
@@ -32,7 +32,7 @@ export class SessionGate {
   authorize(request: IncomingMessage, response: ServerResponse): boolean {
     const hasSession = isToken(this.#sessionCookie(request), this.#session);
     const path = request.url ?? '/';
-    if (isToken(path, this.entrance) && (hasSession || !this.#isUsed)) {
+    if (isToken(path, this.loginPath) && (hasSession || !this.#isUsed)) {
       this.#isUsed = true;
       const cookie = `${this.#cookie}=${this.#session}; HttpOnly; SameSite=Lax; Path=/`;
       response.writeHead(303, { ...this.#headers, Location: '/', 'Set-Cookie': cookie });

@@ -8,7 +8,7 @@ import { syncDirectory } from '../files/sync-directory.ts';
 import { compressedSuffix, parseSegmentName } from './segment-name.ts';
 
 export interface ArchiveOptions {
-  readonly folder: string;
+  readonly directory: string;
   /** The limit on the total size of all closed segments. */
   readonly maxBytes: number;
   readonly maxAgeMs: number;
@@ -17,7 +17,7 @@ export interface ArchiveOptions {
   /** The name of the open segment, which the archive never touches. */
   readonly current: () => string | null;
   /** Called for the first of consecutive failures, and not again until an attempt succeeds. */
-  readonly onTrouble: (thrown: unknown) => void;
+  readonly onProblem: (thrown: unknown) => void;
 }
 
 interface ClosedSegment {
@@ -41,7 +41,7 @@ export class Archive {
   }
 
   /** Starts a cleanup. If one is running, another follows it. */
-  tidy(): void {
+  cleanUp(): void {
     if (this.#closing.signal.aborted) return;
     if (this.#work !== null) this.#isRerunRequested = true;
     else this.#work = this.#run();
@@ -69,7 +69,7 @@ export class Archive {
     } catch (error) {
       if (!signal.aborted && !this.#hasFailed) {
         this.#hasFailed = true;
-        this.#options.onTrouble(error);
+        this.#options.onProblem(error);
       }
     } finally {
       this.#work = null;
@@ -78,11 +78,11 @@ export class Archive {
 }
 
 async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Promise<void> {
-  await removePartialFiles(options.folder);
+  await removePartialFiles(options.directory);
   try {
     for (const { name } of await closedSegments(options)) {
       if (signal.aborted) return;
-      if (!name.endsWith(compressedSuffix)) await compress(join(options.folder, name), signal);
+      if (!name.endsWith(compressedSuffix)) await compress(join(options.directory, name), signal);
     }
   } finally {
     // Deleting old segments matters most when the disk is too full for compression.
@@ -91,32 +91,32 @@ async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Pr
 }
 
 /** Removes the partial files of interrupted compressions. */
-async function removePartialFiles(folder: string): Promise<void> {
-  for (const name of await namesIn(folder)) {
+async function removePartialFiles(directory: string): Promise<void> {
+  for (const name of await namesIn(directory)) {
     const isPart = name.endsWith(partSuffix) && parseSegmentName(name.slice(0, -5)) !== null;
-    if (isPart) await rm(join(folder, name), { force: true });
+    if (isPart) await rm(join(directory, name), { force: true });
   }
 }
 
 /** Returns the closed segments, oldest first. */
 async function closedSegments(options: ArchiveOptions): Promise<readonly ClosedSegment[]> {
-  const { folder, current } = options;
+  const { directory, current } = options;
   const segments: ClosedSegment[] = [];
-  for (const name of await namesIn(folder)) {
+  for (const name of await namesIn(directory)) {
     if (parseSegmentName(name) === null || name === current()) continue;
-    const { size, mtimeMs } = await stat(join(folder, name));
+    const { size, mtimeMs } = await stat(join(directory, name));
     segments.push({ name, bytes: size, endedMs: mtimeMs });
   }
   return segments.sort((a, b) => a.endedMs - b.endedMs || (a.name < b.name ? -1 : 1));
 }
 
 async function pruneSegments(options: ArchiveOptions): Promise<void> {
-  const { folder, maxBytes, maxAgeMs, wallNowMs } = options;
+  const { directory, maxBytes, maxAgeMs, wallNowMs } = options;
   const segments = await closedSegments(options);
   let total = segments.reduce((sum, { bytes }) => sum + bytes, 0);
   for (const { name, bytes, endedMs } of segments) {
     if (total <= maxBytes && wallNowMs() - endedMs <= maxAgeMs) continue;
-    await rm(join(folder, name), { force: true });
+    await rm(join(directory, name), { force: true });
     total -= bytes;
   }
 }
@@ -143,6 +143,6 @@ async function compress(path: string, signal: AbortSignal): Promise<void> {
   await rm(path);
 }
 
-async function namesIn(folder: string): Promise<readonly string[]> {
-  return (await readdir(folder).catch(nullIfMissing))?.sort() ?? [];
+async function namesIn(directory: string): Promise<readonly string[]> {
+  return (await readdir(directory).catch(nullIfMissing))?.sort() ?? [];
 }

@@ -10,7 +10,7 @@ import { type FileCalls, SegmentFile } from './segment-file.ts';
 import { segmentName } from './segment-name.ts';
 import { describeSystemError } from './system-error.ts';
 
-/** The event log of one run of e2d. It never throws. `onTrouble` and `report` expose problems. */
+/** The event log of one run of e2d. It never throws. `onProblem` and `report` expose problems. */
 export interface Journal {
   /** Writes the step to the kernel before it returns. */
   record(step: RecordedStep): void;
@@ -23,7 +23,7 @@ export interface Journal {
 
 export interface JournalOptions {
   /** Created if it is missing. */
-  readonly folder: string;
+  readonly directory: string;
   /** The statechart's input. Its nonce identifies the run. */
   readonly settings: NodeSettings;
   /** The configuration, which must already be redacted because it is written unchanged. */
@@ -36,7 +36,7 @@ export interface JournalOptions {
   readonly commit: string | null;
   readonly clock: Pick<Clock, 'nowMs' | 'wallTime'>;
   /** Called with a log message once when a problem starts. Must not throw. */
-  readonly onTrouble: (message: string) => void;
+  readonly onProblem: (message: string) => void;
   /** Called once when recording resumes. Must not throw. */
   readonly onRecovered: (message: string) => void;
   readonly limits?: Partial<JournalLimits>;
@@ -67,6 +67,7 @@ const existenceCheckMs = 1_000;
 interface Segment {
   readonly file: SegmentFile;
   readonly encoder: EntryEncoder;
+  /** When the segment was started. */
   readonly begunAtMs: number;
   readonly headerBytes: number;
 }
@@ -95,13 +96,13 @@ class EventJournal implements Journal {
     this.#startedAt = options.clock.wallTime();
     const { maxBytes, segmentBytes, maxAgeMs } = this.#limits;
     this.#archive = new Archive({
-      folder: options.folder,
+      directory: options.directory,
       maxBytes: Math.max(0, maxBytes - segmentBytes),
       maxAgeMs,
       wallNowMs: () => options.clock.wallTime().getTime(),
       current: () => (this.#segment === null ? null : basename(this.#segment.file.path)),
-      onTrouble: (thrown) =>
-        options.onTrouble(
+      onProblem: (thrown) =>
+        options.onProblem(
           `Cannot compress or delete old event log segments: ${describeSystemError(thrown)}.`,
         ),
     });
@@ -156,7 +157,7 @@ class EventJournal implements Journal {
       const isFirstFailure = this.#problem === null;
       this.#problem = describeSystemError(error);
       if (!isFirstFailure) return;
-      this.#options.onTrouble(
+      this.#options.onProblem(
         `Cannot write the event log: ${this.#problem}. The node keeps running and will retry.`,
       );
     }
@@ -169,15 +170,15 @@ class EventJournal implements Journal {
   }
 
   #beginSegment(atMs: number): Segment {
-    const { folder, settings, calls } = this.#options;
+    const { directory, settings, calls } = this.#options;
     const segment = this.#segments + 1;
-    const path = join(folder, segmentName(this.#startedAt, settings.nonce, segment));
+    const path = join(directory, segmentName(this.#startedAt, settings.nonce, segment));
     const header = JSON.stringify(this.#header(segment, atMs));
     const file = SegmentFile.create(path, header, calls);
     const encoder = new EntryEncoder(header);
     this.#segments = segment;
     this.#segment = { file, encoder, begunAtMs: atMs, headerBytes: file.bytes };
-    this.#archive.tidy();
+    this.#archive.cleanUp();
     return this.#segment;
   }
 

@@ -113,13 +113,13 @@ async function* linesOf(
 
 function gapNote(file: string, first: number, last: number): LogNote {
   const missing = first === last ? `entry ${first} is` : `entries ${first} to ${last} are`;
-  const sentence = `Before ${file}, ${missing} missing: not recorded, or in another file.`;
-  return { kind: 'gap', file, sentence };
+  const message = `Before ${file}, ${missing} missing: not recorded, or in another file.`;
+  return { kind: 'gap', file, sentence: message };
 }
 
 function duplicateNote(file: string, other: string): LogNote {
-  const sentence = `Skipped ${file}, because it is the same segment as ${other}.`;
-  return { kind: 'twice', file, sentence };
+  const message = `Skipped ${file}, because it is the same segment as ${other}.`;
+  return { kind: 'twice', file, sentence: message };
 }
 
 /** Reads a segment's header. Returns an error if e2d stopped before the header was complete. */

@@ -17,6 +17,7 @@ export interface LogNote {
    */
   readonly kind: 'torn' | 'unfinished' | 'gap' | 'twice';
   readonly file: string;
+  /** The message for the operator. */
   readonly sentence: string;
 }
 
@@ -148,8 +149,8 @@ function headerOf(name: string, { bytes, isTerminated }: RawLine): Header {
 }
 
 function truncatedNote(file: string, line: number): LogNote {
-  const sentence = `${file} ends in the middle of line ${line}. That line was skipped.`;
-  return { kind: 'torn', file, sentence };
+  const message = `${file} ends in the middle of line ${line}. That line was skipped.`;
+  return { kind: 'torn', file, sentence: message };
 }
 
 function notAnEventLog(name: string, problem: string, cause?: UnfinishedSegment): E2dError {

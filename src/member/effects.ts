@@ -1,4 +1,4 @@
-import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../etcd/client/etcd-error.ts';
 import { transferOwnLeadership } from '../etcd/membership/transfer-leadership.ts';
 import type { Effects } from '../runtime/driver.ts';
 import type { EtcdProcess } from '../runtime/host.ts';
@@ -16,7 +16,7 @@ export function memberEffects(resources: NodeResources) {
       transferOwnLeadership(resources, passedBy, signal),
     stopEtcd: async ({ graceMs, untilMs }) => {
       if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
-        throw new EtcdFault(
+        throw new EtcdError(
           'deadline',
           'The restart of etcd did not begin in time after the restart lock was taken.',
         );

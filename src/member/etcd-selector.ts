@@ -97,7 +97,7 @@ export class EtcdSelector {
    * located again if the etcd binary is missing or replaced, because caches get cleaned and
    * packages upgraded while etcd runs.
    */
-  programs(signal: AbortSignal, desired?: string): Promise<EtcdBinaries> {
+  binaries(signal: AbortSignal, desired?: string): Promise<EtcdBinaries> {
     return this.#orLastWorking(this.#current(signal, desired), signal, desired);
   }
 
@@ -113,7 +113,7 @@ export class EtcdSelector {
       this.#stamp,
       this.#desiredVersion,
     ];
-    const binaries = await copy.programs(signal, desired);
+    const binaries = await copy.binaries(signal, desired);
     return { binaries, problem: copy.#problem };
   }
 
@@ -275,7 +275,7 @@ export class EtcdSelector {
     try {
       const { version } =
         desired !== undefined || (this.version !== null && isSameMinor(this.version))
-          ? await this.programs(signal, desired)
+          ? await this.binaries(signal, desired)
           : await this.#findSameMinor(cluster.cluster, signal);
       return versionConflictWithCluster(version, cluster);
     } catch (error) {
@@ -287,15 +287,15 @@ export class EtcdSelector {
   /** Returns the binaries for a launch, and records that they are about to touch the data. */
   async forLaunch(
     { settings, isVersionChange, fallback }: EtcdLaunch,
-    survey: () => Promise<LaunchData>,
+    hostCheck: () => Promise<LaunchData>,
     signal: AbortSignal,
   ): Promise<EtcdBinaries> {
     const before = [this.#binaries, this.#stamp, this.#desiredVersion] as const;
     const binaries =
       isVersionChange && settings?.version !== undefined
         ? await this.#findExactly(settings.version, signal)
-        : await this.programs(signal, settings?.version);
-    const data = { ...(await survey()), isFallback: fallback !== undefined };
+        : await this.binaries(signal, settings?.version);
+    const data = { ...(await hostCheck()), isFallback: fallback !== undefined };
     await checkAndRecordVersion(binaries.version, data, this.#config).catch((error) => {
       // The next decision must not rest on a version that was refused.
       [this.#binaries, this.#stamp, this.#desiredVersion] = before;
@@ -342,7 +342,7 @@ export class EtcdSelector {
 
   /** Returns the current binaries, or those of the given version. */
   get(signal: AbortSignal, version?: string): Promise<EtcdBinaries> {
-    return version === undefined ? this.programs(signal) : this.fetch(version, signal);
+    return version === undefined ? this.binaries(signal) : this.fetch(version, signal);
   }
 
   /** Resets the version to that of the data, after earlier data has been put back. */

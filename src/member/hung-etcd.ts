@@ -5,7 +5,7 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import { attemptLock, stepTimeoutMs } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
-import type { VitalSigns } from '../runtime/host.ts';
+import type { ProcessActivity } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 type Effect = NodeEffects['endHungEtcd'];
@@ -70,7 +70,7 @@ async function diagnose(
     () => false,
   );
   if (etcd === null || (await responded)) return { kind: 'spared', because: null };
-  const signs = await host.vitalSigns(etcd.pid);
+  const signs = await host.processActivity(etcd.pid);
   const spareReason = reasonNotToKill(signs, hasServed);
   if (spareReason !== null) return { kind: 'spared', because: spareReason };
   const lockResult = await requestRestartLock(resources, lockRequest, signal);
@@ -83,7 +83,7 @@ async function diagnose(
  * nothing.
  */
 export function reasonNotToKill(
-  { condition, responds }: Pick<VitalSigns, 'condition' | 'responds'>,
+  { condition, responds }: Pick<ProcessActivity, 'condition' | 'responds'>,
   hasServed: boolean,
 ): string | null {
   if (condition === 'stopped') return null;

@@ -21,19 +21,19 @@ export async function launchOwnEtcd(
   // A launch that the chart abandoned may still have started an etcd on this data dir.
   await before?.catch(() => null);
   await (await resources.host.adoptEtcd(name))?.stop({ graceMs: abandonedGraceMs });
-  const survey = await resources.host.surveyData();
-  refuseOtherData(survey, premise);
+  const hostCheck = await resources.host.inspectData();
+  refuseOtherData(hostCheck, premise);
   if (premise === 'data') await refuseSecondCluster(resources);
   await refuseNeedlessRebuild(resources);
-  if (survey.abandonedStart) await resources.host.clearAbandonedStart();
-  await recordMember(resources, survey);
+  if (hostCheck.abandonedStart) await resources.host.clearAbandonedStart();
+  await recordMember(resources, hostCheck);
   if (joins !== undefined) await cancelDowngradeForJoin(resources, joins, signal);
   if (premise === 'no-data') await resources.host.dispute?.write(null);
   // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
   const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
   resources.hasYetToCompare =
     premise === 'data' &&
-    (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, survey)));
+    (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, hostCheck)));
   const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
   const etcd = await resources.host.launchEtcd(launch, name, signal);
   resources.etcd = etcd;

@@ -1,7 +1,7 @@
 import type { HostCheck } from '../../machines/disk-facts.ts';
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { withClientUrls } from '../backup/restore/restore-peers.ts';
-import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-error.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdError } from '../etcd/client/etcd-error.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 const statusTimeoutMs = 1_000;
@@ -38,6 +38,6 @@ export async function arePeersServing(
 
 /** S1: an etcd that rejects this node's credentials may be serving other clients. */
 function mayServe(problem: unknown): boolean {
-  const error = toEtcdFault(problem);
+  const error = toEtcdError(problem);
   return isCertificateError(error) || isEtcdAuthError(error);
 }

@@ -4,7 +4,7 @@ import { requestedVersions } from '../../machines/rolling-restart/next-settings.
 import type { RestoreStaging } from '../backup/restore/staging.ts';
 import { etcdTlsFlags } from '../certificates/tls.ts';
 import { readTrustedCas } from '../certificates/trusted-cas.ts';
-import { lackFinder } from '../config/missing-address.ts';
+import { missingAddressFinder } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
@@ -29,7 +29,7 @@ interface EtcdHostParts {
   readonly chosen: EtcdSelector;
   readonly disk: Pick<Host, 'readIdentity' | 'readOwner' | 'rememberMember'>;
   readonly staging: Pick<RestoreStaging, 'discard'>;
-  readonly surveyDisk: () => Promise<HostCheck>;
+  readonly inspectDisk: () => Promise<HostCheck>;
   readonly warnOnce: (message: string) => void;
   /** Called for a launched and for an adopted etcd. */
   readonly onRunning: (etcd: RunningEtcd) => void;
@@ -38,7 +38,7 @@ interface EtcdHostParts {
 /** The part of the host that finds, launches and adopts etcd. */
 export function realEtcdHost(parts: EtcdHostParts) {
   const { config, chosen, disk } = parts;
-  const findMissingAddress = lackFinder(config.urls);
+  const findMissingAddress = missingAddressFinder(config.urls);
   return {
     findEtcd: async (signal) => chosen.find(signal, requestedVersions(await disk.readIdentity())),
     async fetchEtcd(version, signal) {
@@ -51,7 +51,7 @@ export function realEtcdHost(parts: EtcdHostParts) {
     fitEtcd: (cluster, signal) => chosen.fit(cluster, signal),
     adoptEtcd: (name) => adopt(parts, name),
     launchEtcd: (launch, name, signal) => start(parts, launch, name, signal),
-    async vitalSigns(pid) {
+    async processActivity(pid) {
       const [condition, responds, serves, missing] = await Promise.all([
         conditionOf(pid),
         respondsTo('peer', pid, probeTimeoutMs),
@@ -91,12 +91,12 @@ async function start(
   name: string,
   signal: AbortSignal,
 ): Promise<EtcdProcess> {
-  const { config, chosen, disk, staging, surveyDisk, warnOnce } = parts;
+  const { config, chosen, disk, staging, inspectDisk, warnOnce } = parts;
   // Files staged for a restore that did not take place would only use disk space.
   const { stage, plan = null } = (await disk.readIdentity())?.plan ?? {};
   await staging.discard(stage === 'launched' ? null : plan);
-  const survey = async () => ({ ...(await surveyDisk()), plan });
-  const binaries = await chosen.forLaunch(launch, survey, signal);
+  const hostCheck = async () => ({ ...(await inspectDisk()), plan });
+  const binaries = await chosen.forLaunch(launch, hostCheck, signal);
   const { urls, dataDir, stateDir, tls } = config;
   const extra = withClusterSettings(config.etcd, launch.settings?.flags);
   for (const message of overriddenOptionWarnings(config.etcd, launch.settings)) warnOnce(message);
@@ -112,7 +112,7 @@ async function start(
     etcdVersion: binaries.version,
     ...extra,
   });
-  const authorities = tls && (await readTrustedCas(tls));
+  const caCertificates = tls && (await readTrustedCas(tls));
   const launched = await launchEtcd({
     exe: binaries.etcd,
     version: binaries.version,
@@ -122,7 +122,7 @@ async function start(
     dataDir,
     stateDir,
     clientUrl: urls.clientAdvertise,
-    ...(authorities === null ? {} : { authorities }),
+    ...(caCertificates === null ? {} : { authorities: caCertificates }),
     ...(launch.settings && { settings: launch.settings.mark }),
     ...(launch.fallback && { fallback: launch.fallback }),
     ...(launch.isRestored && { isUncompared: true }),

@@ -1,15 +1,15 @@
 import type { MemberId } from '../../machines/facts.ts';
 import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { orderDeparture, readClusterRequests } from '../etcd/membership/cluster-requests.ts';
+import { readClusterRequests, storeDepartureRequest } from '../etcd/membership/cluster-requests.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
 const pollIntervalMs = 250;
 
 /**
- * Requests the removal of the local member, and waits until it is removed. The steward on another
- * node removes it under the usual safety rules. The node may join again as a new member. The last
- * member is never removed.
+ * Requests the removal of the local member, and waits until it is removed. The managing node on
+ * another node removes it under the usual safety rules. The node may join again as a new member.
+ * The last member is never removed.
  */
 export async function leaveCluster(
   resources: NodeResources,
@@ -50,7 +50,7 @@ async function requestOwnDeparture(
   const isOperatorRequested = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
   const member = { id, name, mayReturn: true, isEnding: true } as const;
   const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };
-  if (isOperatorRequested !== true) await orderDeparture(own, request, bounds);
+  if (isOperatorRequested !== true) await storeDepartureRequest(own, request, bounds);
   return { id, others };
 }
 

@@ -6,7 +6,7 @@ import {
 } from '../../machines/lifecycle/cluster-record.ts';
 import { pause } from '../clock/pause.ts';
 import { repairClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
-import { orderDeparture } from '../etcd/membership/cluster-requests.ts';
+import { storeDepartureRequest } from '../etcd/membership/cluster-requests.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 import { releaseAbandonedLock } from './release-abandoned-lock.ts';
 
@@ -40,7 +40,7 @@ async function withdrawOwnDeparture(
   const member = stopping.find(({ id }) => id === memberId);
   if (member === undefined) return record;
   const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
-  return (await orderDeparture(own, request, bounds)).record;
+  return (await storeDepartureRequest(own, request, bounds)).record;
 }
 
 const recordCheckIntervalMs = 5_000;

@@ -20,12 +20,12 @@ const successorProbeDelayMs = 3_000;
 export function membershipObservers(resources: ReadOnlyNodeResources) {
   return {
     observeMembers: () => observeMembers(resources),
-    surveyCluster: (seeker) =>
-      probeClusters(resources, seeker, {
+    surveyCluster: (requester) =>
+      probeClusters(resources, requester, {
         pauseMs: probeIntervalFor(resources.config, probeDelayMs),
       }),
-    surveySuccessor: (seeker) =>
-      probeClusters(resources, seeker, {
+    surveySuccessor: (requester) =>
+      probeClusters(resources, requester, {
         pauseMs: successorProbeDelayMs,
         isRelevant: showsCluster,
       }),
@@ -76,7 +76,7 @@ interface ProbePlan {
 /** Repeatedly asks the peers' etcds which cluster they belong to. */
 function probeClusters(
   resources: ReadOnlyNodeResources,
-  seeker: ClusterQuery,
+  requester: ClusterQuery,
   { pauseMs, isTarget = () => true, isRelevant = () => true }: ProbePlan,
 ): Observable<NodeEvent> {
   const { config, clock, endpoints, scheduler } = resources;
@@ -88,7 +88,7 @@ function probeClusters(
     ),
     pauseMs,
     scheduler,
-    survey$: probeClustersOnce$({ endpoints, seeker }, probeTimeoutMs),
+    survey$: probeClustersOnce$({ endpoints, seeker: requester }, probeTimeoutMs),
   }).pipe(
     filter(isRelevant),
     map((answer) => ({ type: 'cluster.surveyed', atMs: clock.nowMs(), answer })),

@@ -15,7 +15,7 @@ export interface BackupParts {
   readonly open: () => Promise<OpenSnapshots>;
   readonly take: (signal: AbortSignal) => Promise<TakenSnapshot>;
   /** Called with the name of the caller that requested a snapshot. */
-  readonly onOrder: (by: string) => void;
+  readonly onRequested: (by: string) => void;
 }
 
 const path = '/api/v1/backup';
@@ -131,10 +131,10 @@ async function fetch(
 
 async function take(
   { name }: RemoteCaller,
-  { take: takeNow, open, onOrder }: BackupParts,
+  { take: takeNow, open, onRequested }: BackupParts,
   signal: AbortSignal,
 ): Promise<string> {
-  onOrder(name);
+  onRequested(name);
   const { id, storedBytes: filesize } = await takeNow(signal);
   const { entries } = await (await open()).catalogue.list({ signal });
   const takenAt = entries.find((entry) => entry.id === id)?.takenAt ?? id;

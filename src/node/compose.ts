@@ -88,7 +88,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
     },
     belonging: { clusterId: null, lineage: null },
     machines: new Map(),
-    unheard: new Map(),
+    ungossipedEtcds: new Map(),
     loopDelayMs: 0,
     voters: [],
   };

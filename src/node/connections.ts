@@ -44,16 +44,16 @@ export async function openConnections(
 ): Promise<Connections> {
   const parts = { clock: systemClock, log };
   const { tls, caKeyFile } = config;
-  const onFault = logAuthRejections(parts);
+  const onError = logAuthRejections(parts);
   const files = nodeFilesOf(config);
   const dialled = localDialOverrides(config.urls);
   if (tls === null || files === null) {
-    const endpoints = createEndpointPool({ onFault, dialled });
+    const endpoints = createEndpointPool({ onError, dialled });
     return { endpoints, ...withoutTls, stop: () => undefined };
   }
   const watch = await CertificateWatch.start(tls, { ...parts, caKeyFile, urls: config.urls });
   const { shown } = watch;
-  const endpoints = createEndpointPool({ tls: shown, onFault, dialled });
+  const endpoints = createEndpointPool({ tls: shown, onError, dialled });
   const own = endpoints.at(config.urls.clientAdvertise);
   const follower: RotationFollower = new RotationFollower({
     ...parts,
@@ -61,7 +61,7 @@ export async function openConnections(
     own,
     member: () => ownVoter(snapshot()),
     trustOfEtcd: () => certificates.inEtcd,
-    takeUp: () => watch.look(),
+    reloadCertificates: () => watch.refresh(),
   });
   // Over plain HTTP there is no client certificate, so no CN identifies a user.
   const presentsCertificate = isSecure(config.urls.clientAdvertise);

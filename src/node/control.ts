@@ -25,10 +25,11 @@ import { openWithRetry } from './open-with-retry.ts';
 /** A node's admin methods, which always include `status`. */
 type OwnMethods = ControlMethods & { readonly status: () => StatusReport };
 /** What the HTTP server needs besides the status. */
-type HttpCallbacks = Pick<HttpNode, 'standsNow' | 'backups'>;
+type HttpCallbacks = Pick<HttpNode, 'checkCondition' | 'backups'>;
 
 /** Something that a node needs before it can run. */
 interface StartupWait {
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy?: string | undefined;
 }
@@ -47,7 +48,7 @@ export class NodeControl {
   readonly #log: Log;
   readonly #methods: Record<string, ControlMethod> = {};
   #node: OwnMethods | null = null;
-  #httpCallbacks: HttpCallbacks = { standsNow: async () => false };
+  #httpCallbacks: HttpCallbacks = { checkCondition: async () => false };
   #wait: StartupWait & { readonly sinceMs: number } = { sentence: 'it is starting.', sinceMs: 0 };
   #accessConfig: LocalAccessConfig | null = null;
   #lock: StateLock | null = null;
@@ -167,7 +168,7 @@ export class NodeControl {
   async #openHttp(access: LocalAccessConfig): Promise<void> {
     const node: HttpNode = {
       status: () => this.status(),
-      standsNow: (standing) => this.#httpCallbacks.standsNow(standing),
+      checkCondition: (condition) => this.#httpCallbacks.checkCondition(condition),
       backups: () => this.#httpCallbacks.backups?.() ?? null,
     };
     const parts = { clock: systemClock, log: this.#log };
@@ -231,7 +232,7 @@ async function openHttp(
       ? null
       : {
           files: { caCertFile: tls.caCertFile, ...tls.server },
-          onTrouble: (sentence: string) => log.warn(`The health and metrics server ${sentence}`),
+          onProblem: (message: string) => log.warn(`The health and metrics server ${message}`),
         };
   const server = await serveHttp(http, node, tlsOptions);
   const scheme = tlsOptions === null ? 'http' : 'https';
@@ -251,8 +252,8 @@ async function openRemote(
     port,
     files,
     service,
-    onRejected: (sentence) => log.debug({ rule: 'S20' }, `Admin API: ${sentence}`),
-    onTrouble: (sentence) => log.warn(sentence),
+    onRejected: (message) => log.debug({ rule: 'S20' }, `Admin API: ${message}`),
+    onProblem: (message) => log.warn(message),
   });
   log.info({ host, port: remote.port }, 'Serving the admin API.');
   return remote;
@@ -260,7 +261,7 @@ async function openRemote(
 
 /** Logs a request: a refusal at warn level, a command at info, and a read-only query at trace. */
 export function logAdminRequest(
-  { caller, method, parameters, isOrder, refusal }: RequestRecord,
+  { caller, method, parameters, isMutation, refusal }: RequestRecord,
   log: Log,
 ): void {
   const by =
@@ -270,6 +271,6 @@ export function logAdminRequest(
   // `e2d recover` uses the same method as `e2d restore`.
   const request = method === 'restore' ? 'restore or recover' : method;
   if (refusal !== null) log.warn(facts, `Refused a request from ${by}: ${refusal}.`);
-  else if (isOrder) log.info(facts, `Received a request from ${by}: ${request}.`);
+  else if (isMutation) log.info(facts, `Received a request from ${by}: ${request}.`);
   else log.trace(facts, `Query from ${by}: ${method}.`);
 }

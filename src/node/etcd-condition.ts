@@ -12,7 +12,10 @@ const bounds = { timeoutMs: 1_000 };
  * stalled may be stale (S24). A linearizable read comes first, because an etcd that was stalled
  * still believes that it is the leader.
  */
-export async function standsNow(own: EtcdEndpoint, condition: EtcdCondition): Promise<boolean> {
+export async function checkCondition(
+  own: EtcdEndpoint,
+  condition: EtcdCondition,
+): Promise<boolean> {
   try {
     if (condition !== 'answers') await own.get(clusterRecordKey, bounds).catch(ignoreAuthError);
     const { memberId, leaderId } = await own.status(bounds);

@@ -30,7 +30,7 @@ export interface HttpNode {
   /** Returns an error while the node cannot run yet. */
   readonly status: () => StatusReport | E2dError;
   /** Checks the condition with a fresh call to the local etcd. */
-  readonly standsNow: (condition: EtcdCondition) => Promise<boolean>;
+  readonly checkCondition: (condition: EtcdCondition) => Promise<boolean>;
   /** Absent, or returns null, if the node has no backup store or cannot run yet. */
   readonly backups?: () => BackupParts | null;
 }
@@ -114,9 +114,9 @@ function isServingVoter({ etcd, members }: StatusReport): boolean {
 /** The server's TLS settings. Clients need no certificate. */
 export interface HttpTls {
   readonly files: RemoteControlFiles;
-  readonly onTrouble: (message: string) => void;
+  readonly onProblem: (message: string) => void;
   /** The interval between checks for changed files. */
-  readonly lookEveryMs?: number;
+  readonly checkEveryMs?: number;
 }
 
 const limits = { requestBytes: 8 * 1024, idleMs: 5_000, wholeMs: 10_000 };
@@ -168,7 +168,7 @@ export async function serveHttp(
 }
 
 /** Returns a function that answers a request line, such as `GET /livez HTTP/1.1`. */
-function requestHandler({ status, standsNow }: HttpNode): (line: string) => Promise<string> {
+function requestHandler({ status, checkCondition }: HttpNode): (line: string) => Promise<string> {
   let metrics = { isYes: true, text: '', untilMs: 0 };
   const respondTo = (path: string, { answer }: Route): RouteResponse => {
     const found = status();
@@ -181,7 +181,7 @@ function requestHandler({ status, standsNow }: HttpNode): (line: string) => Prom
     const pid = found instanceof E2dError ? null : found.etcd.pid;
     const isNew = atFirst !== undefined && pid !== admittedPid;
     const condition = isNew ? atFirst : confirmed;
-    const isYes = condition === undefined || (await standsNow(condition));
+    const isYes = condition === undefined || (await checkCondition(condition));
     if (isNew && isYes) admittedPid = pid;
     return isYes;
   };

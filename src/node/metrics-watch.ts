@@ -11,7 +11,7 @@ import type { LogEvent } from '../runtime/log-events.ts';
 import { MetricsHistory } from './metrics-history.ts';
 import { electionWarning, slowDiskWarning } from './reports/causes.ts';
 
-const pollEveryMs = { troubled: 5_000, calm: 60_000 };
+const pollEveryMs = { degraded: 5_000, healthy: 60_000 };
 /** Some of etcd's gauges wait for a backend commit, which is slow when it matters most. */
 const timeoutMs = 5_000;
 
@@ -44,9 +44,9 @@ export class MetricsWatch {
     this.#parts = parts;
     const tick = async (signal: AbortSignal) => {
       if (parts.clock.nowMs() >= this.#dueAtMs) await this.#poll(signal);
-      return pollEveryMs.troubled;
+      return pollEveryMs.degraded;
     };
-    this.stop = startPolling(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.troubled }).stop;
+    this.stop = startPolling(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.degraded }).stop;
   }
 
   /** Receives each step of the statechart. Any sign of trouble brings the next poll forward. */
@@ -65,7 +65,7 @@ export class MetricsWatch {
     const context = this.#context;
     if (context === null) return;
     const { endpoints, clock } = this.#parts;
-    this.#dueAtMs = clock.nowMs() + pollEveryMs.calm;
+    this.#dueAtMs = clock.nowMs() + pollEveryMs.healthy;
     const histories = new Map<MemberId, MetricsHistory>();
     const read = async ({ id, name, url }: Target) => {
       const history = this.#histories.get(id) ?? new MetricsHistory();

@@ -47,11 +47,11 @@ export async function prepareNode(
 /** Finds the identity of this node, its data, and the etcd that it can run or already runs. */
 async function readMachine(resources: NodeResources, signal: AbortSignal): Promise<Prepared> {
   const { host } = resources;
-  await host.ensureFolders();
-  const [saved, survey] = await Promise.all([host.readIdentity(), host.surveyData()]);
-  refuseUnreadableRestore(saved, survey.data);
-  const known = saved && withIdsOfData(saved, survey.data);
-  let identity = identify(resources, known, survey.data);
+  await host.ensureDirectories();
+  const [saved, hostCheck] = await Promise.all([host.readIdentity(), host.inspectData()]);
+  refuseUnreadableRestore(saved, hostCheck.data);
+  const known = saved && withIdsOfData(saved, hostCheck.data);
+  let identity = identify(resources, known, hostCheck.data);
   resources.etcd = await host.adoptEtcd(identity.name);
   const adoptedPid = resources.etcd?.pid ?? null;
   resources.hasYetToCompare = resources.etcd?.isUncompared === true;
@@ -62,17 +62,17 @@ async function readMachine(resources: NodeResources, signal: AbortSignal): Promi
   if (found.status === 'rejected') throw found.reason;
   signal.throwIfAborted();
   // The next launch moves the leftovers of the abandoned start aside.
-  if (survey.abandonedStart && adoptedPid === null) identity = beforeLaunch(identity);
-  if (survey.data.kind !== 'unknown') {
-    identity = withoutStaleRollback(await cleanUpDataDir(host, identity), survey.data);
-    identity = withoutNeedlessRestore(identity, survey.data);
+  if (hostCheck.abandonedStart && adoptedPid === null) identity = beforeLaunch(identity);
+  if (hostCheck.data.kind !== 'unknown') {
+    identity = withoutStaleRollback(await cleanUpDataDir(host, identity), hostCheck.data);
+    identity = withoutNeedlessRestore(identity, hostCheck.data);
     identity = await finishUndoingRestore(host, identity);
   }
   const isMoved = identity.movedFrom !== undefined && adoptedPid === null && !identity.mayBeCopy;
   if (isMoved && !(await host.hasLastEtcdEnded())) identity = { ...identity, mayBeCopy: true };
   if (identity !== saved) await host.writeIdentity(identity);
   // Check the data last: installing etcd may take minutes, and a disk may be mounted meanwhile.
-  const { data, occupied } = await host.surveyData();
+  const { data, occupied } = await host.inspectData();
   const { outdatedFlags, startedWith, fallback } = resources.etcd ?? {};
   const tlsListing = await host.readTlsListing();
   return {
@@ -121,8 +121,8 @@ async function findEtcdBinary(
 function refuseUnreadableRestore(saved: Identity | null, data: OwnData): void {
   if (data.kind !== 'unknown' || saved?.plan?.plan.snapshot === undefined) return;
   const { problem, remedy = 'e2d retries automatically.' } = data;
-  const sentence = `Cannot read the data directory to resume an interrupted restore: ${problem}.`;
-  throw new E2dError(sentence, { code: 'E2D_DISK', remedy });
+  const message = `Cannot read the data directory to resume an interrupted restore: ${problem}.`;
+  throw new E2dError(message, { code: 'E2D_DISK', remedy });
 }
 
 /**
@@ -149,8 +149,8 @@ async function finishUndoingRestore(host: Host, identity: Identity): Promise<Ide
 /** A single-node cluster has no peers and needs no gossip. */
 async function meetPeers(resources: NodeResources, identity: Identity): Promise<void> {
   if (resources.config.requiredSize === 1 && desiredSizeOf(identity) === 1) return;
-  const { host, unheard } = resources;
-  for (const [url, etcd] of await host.unheard.read()) unheard.set(url, etcd);
+  const { host, ungossipedEtcds } = resources;
+  for (const [url, etcd] of await host.ungossipedEtcds.read()) ungossipedEtcds.set(url, etcd);
   resources.gossip = await resources.meetPeers(identity);
 }
 

@@ -17,7 +17,7 @@ import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import type { Log } from '../log/create-log.ts';
 import { EtcdSelector } from '../member/etcd-selector.ts';
 import { realEtcdHost } from '../member/real-etcd-host.ts';
-import { unheardFile } from '../peers/peerless-etcds-file.ts';
+import { ungossipedEtcdFile } from '../peers/peerless-etcds-file.ts';
 import type { Host } from '../runtime/host.ts';
 import { throttledLogger } from '../runtime/throttled-logger.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
@@ -37,13 +37,13 @@ export type RealHost = ReturnType<typeof createRealHost>;
 export function createRealHost(config: NodeConfig, parts: RealHostParts) {
   const { clock, log, endpoints, certificates } = parts;
   const { dataDir, stateDir } = config;
-  const markPlace = markerLocationOf(config);
-  const memory = new LogPositionRecorder(config, { place: markPlace, log });
-  const surveyDisk = diskInspector(config, markPlace);
+  const markerLocation = markerLocationOf(config);
+  const memory = new LogPositionRecorder(config, { place: markerLocation, log });
+  const inspectDisk = diskInspector(config, markerLocation);
   const chosen = new EtcdSelector(config, log);
   const binaries = (signal: AbortSignal, version?: string) => chosen.get(signal, version);
   const warn = (message: string) => log.warn(message);
-  const disk = realDiskHost(config, { ...parts, chosen, markPlace, memory, surveyDisk });
+  const disk = realDiskHost(config, { ...parts, chosen, markerLocation, memory, inspectDisk });
   const staging = new RestoreStaging({ dataDir, clock, binaries });
   const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn });
   const snapshots =
@@ -52,7 +52,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
       config: config.snapshots,
       clock,
       stateDir,
-      node: markPlace,
+      node: markerLocation,
       binaries,
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
@@ -66,7 +66,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
   const etcdVersion = () => chosen.last();
   const host = {
     ...disk,
-    ...realEtcdHost({ ...shared, surveyDisk, onRunning, warnOnce: throttledLogger(warn, clock) }),
+    ...realEtcdHost({ ...shared, inspectDisk, onRunning, warnOnce: throttledLogger(warn, clock) }),
     ...realRestoreHost({ ...shared, receipts, snapshots }),
     snapshots,
     certificates,
@@ -74,7 +74,7 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
       ? realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
       : undefined,
     processes: nodeProcesses(config.urls.peerAdvertise),
-    unheard: unheardFile(stateDir),
+    ungossipedEtcds: ungossipedEtcdFile(stateDir),
     readTlsListing: () => readTlsListing(stateDir),
     writeTlsListing: (listing) => writeTlsListing(stateDir, listing),
     newNodeId: () => randomBytes(6).toString('hex'),

@@ -38,7 +38,7 @@ const observerLogBytes = 256 * 1024 * 1024;
 /** Opens the event log. Every step is recorded before any of its effects starts. */
 export function openEventLog(config: NodeConfig, settings: NodeSettings, log: Log): Journal {
   return openJournal({
-    folder: eventLogDirOf(config.stateDir),
+    directory: eventLogDirOf(config.stateDir),
     settings,
     config: redactedConfig(config),
     node: config.name,
@@ -46,7 +46,7 @@ export function openEventLog(config: NodeConfig, settings: NodeSettings, log: Lo
     commit: e2dCommit,
     clock: systemClock,
     ...(config.observes ? { limits: { maxBytes: observerLogBytes } } : {}),
-    onTrouble: (message) => log.error(message),
+    onProblem: (message) => log.error(message),
     onRecovered: (message) => log.info(message),
   });
 }

@@ -36,7 +36,7 @@ import type { BackupParts } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
-import { standsNow } from './etcd-condition.ts';
+import { checkCondition } from './etcd-condition.ts';
 import { failureOf } from './failure.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
@@ -57,8 +57,8 @@ import { stopLeftoverEtcd } from './stop-leftover-etcd.ts';
 
 /** The signals that stop the process: first cleanly, then immediately. */
 export interface StopSignals {
-  readonly orderly: AbortSignal;
-  readonly hurry: AbortSignal;
+  readonly graceful: AbortSignal;
+  readonly force: AbortSignal;
 }
 
 export interface RunParts extends Pick<WaitOptions, 'reload'> {
@@ -76,7 +76,7 @@ export async function runNode(
   log: Log,
   { stop, reload, control }: RunParts,
 ): Promise<number> {
-  const { orderly: signal } = stop;
+  const { graceful: signal } = stop;
   whenAborted(signal, () => log.info(`Shutting down: ${shutdownMessages[first.onExit]}`));
   const getReady = async (config: NodeConfig) => {
     const onMissing = ({ problem, remedy }: MissingDisk) =>
@@ -87,10 +87,10 @@ export async function runNode(
     return config;
   };
   const openKeys = (config: NodeConfig) => openGossipKeys(config, log);
-  const onTrouble = ({ message, remedy }: E2dError, config: NodeConfig) =>
+  const onProblem = ({ message, remedy }: E2dError, config: NodeConfig) =>
     control.waitFor({ sentence: message, remedy }, config);
   try {
-    const waiting = { log, signal, openKeys, reload, onTrouble };
+    const waiting = { log, signal, openKeys, reload, onProblem };
     const config = await prepareWhileGossiping(first, getReady, waiting);
     if (config === null) {
       await stopLeftoverEtcd(first);
@@ -180,17 +180,17 @@ async function runChart(
     record,
   });
   const { driver, resources } = owned.add(node, (one) => one.release());
-  const room = owned.add(
+  const usage = owned.add(
     watchDatabaseUsage(resources.own, { clock: systemClock, log, driver }),
     stopWatch,
   );
-  const sources = { node, host, reach, journal, inspection, metrics, room };
+  const sources = { node, host, reach, journal, inspection, metrics, quotaUsage: usage };
   const status = () => statusOf(config, sources, [gossipKeys, machine]);
   const methods = {
     status,
     ...clusterMethods(resources, driver),
     progress: (parameters: ControlParameters) => progress.wait(parameters),
-    preflight: preflightMethod(host, stop.orderly),
+    preflight: preflightMethod(host, stop.graceful),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
     ...restoreMethods(driver, host, config),
     inspect: ({ since }: ControlParameters) =>
@@ -213,14 +213,14 @@ interface StatusSources {
   readonly journal: ReturnType<typeof openEventLog>;
   readonly inspection: Inspection;
   readonly metrics: MetricsWatch;
-  readonly room: DatabaseUsageWatch;
+  readonly quotaUsage: DatabaseUsageWatch;
 }
 
 type WarningSource = { warnings(): readonly string[] } | null;
 
 function statusOf(
   config: NodeConfig,
-  { node, host, reach, journal, inspection, metrics, room }: StatusSources,
+  { node, host, reach, journal, inspection, metrics, quotaUsage }: StatusSources,
   others: readonly WarningSource[],
 ) {
   const { driver, resources } = node;
@@ -238,15 +238,15 @@ function statusOf(
     diskFreeBytes: host.disk.freeBytes(),
     memberMetrics: metrics.reports(),
     search: resources.gossip?.search() ?? null,
-    room: room.room(),
+    room: quotaUsage.quotaUsage(),
     timers: driver.timers(),
     loopDelayMs: resources.loopDelayMs,
   });
 }
 
 async function runToEnd(driver: Driver, stop: StopSignals, lastThrown: () => unknown) {
-  whenAborted(stop.orderly, () => driver.send({ type: 'operator.stop.requested' }));
-  whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }));
+  whenAborted(stop.graceful, () => driver.send({ type: 'operator.stop.requested' }));
+  whenAborted(stop.force, () => driver.send({ type: 'operator.hurry.requested' }));
   driver.start();
   const last = await driver.ended;
   if (last.matches('failed')) throw failureOf(last, lastThrown());
@@ -300,9 +300,12 @@ interface HttpParts {
   readonly log: Log;
 }
 
-function httpCallbacks(asked: HttpParts): Pick<HttpNode, 'standsNow' | 'backups'> {
+function httpCallbacks(asked: HttpParts): Pick<HttpNode, 'checkCondition' | 'backups'> {
   const { own } = asked.resources;
-  return { standsNow: (standing) => standsNow(own, standing), backups: () => backupsOf(asked) };
+  return {
+    checkCondition: (standing) => checkCondition(own, standing),
+    backups: () => backupsOf(asked),
+  };
 }
 
 /** Returns null if there is no backup store, or if operator certificates use a different CA. */
@@ -318,7 +321,7 @@ function backupsOf({ config, driver, host, resources, log }: HttpParts): BackupP
       const asked = { lineage: lineage ?? '', requiredSize, endpoint: resources.own };
       return snapshots.take({ ...asked, trigger: 'request' }, signal);
     },
-    onOrder: (by) => log.info(`${by} requested a snapshot over HTTP.`),
+    onRequested: (by) => log.info(`${by} requested a snapshot over HTTP.`),
   };
 }
 
@@ -356,9 +359,9 @@ function acceptRestoreRequest(
   driver: Driver,
   order: OperatorRestoreRequest | undefined,
 ): { readonly accepted: true } {
-  const obstacle = restoreBlocker(driver, order);
-  if (order === undefined || obstacle !== null) {
-    throw new E2dError(`${obstacle}`, { code: 'E2D_RESTORE_REFUSED', remedy: refusedRemedy });
+  const blocker = restoreBlocker(driver, order);
+  if (order === undefined || blocker !== null) {
+    throw new E2dError(`${blocker}`, { code: 'E2D_RESTORE_REFUSED', remedy: refusedRemedy });
   }
   driver.send({ type: 'operator.restore.requested', order });
   return { accepted: true };
@@ -372,8 +375,8 @@ async function meetPeers(
   identity: Identity,
   options: RealPeersOptions,
 ): Promise<PeerGossip> {
-  const { meetRealPeers } = await import('../peers/real-peers.ts');
-  return meetRealPeers(config, identity, options);
+  const { joinRealGossip } = await import('../peers/real-peers.ts');
+  return joinRealGossip(config, identity, options);
 }
 
 type CloudOperations = Pick<
@@ -414,7 +417,7 @@ async function identifyCloudMachine(
     await control.waitFor({ sentence: 'it is looking up this machine in the cloud API.' }, config);
   }
   const { findOwnMachine } = await import('../discovery/own-machine.ts');
-  const waitOptions = { isAwaited, signal: stop.orderly };
+  const waitOptions = { isAwaited, signal: stop.graceful };
   return findOwnMachine(methods, { ...waitOptions, clock: systemClock, log });
 }
 

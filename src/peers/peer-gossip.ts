@@ -32,7 +32,7 @@ export function poolConfig(config: NodeConfig, name: string): GossipConfig {
     bootstrap: bootstrapAddresses.map(({ host, port }) => hostPort(host, port)),
     ...(gossipLabel === null ? {} : { label: gossipLabel }),
     // A dead node's name is free immediately, so that a replacement machine can reuse it.
-    settings: { deadNodeReclaimTimeMs: 1, givesNameUp, plaintext: plaintextPolicy(config) },
+    settings: { deadNodeReclaimTimeMs: 1, yieldsName, plaintext: plaintextPolicy(config) },
   };
 }
 
@@ -41,7 +41,7 @@ export function poolConfig(config: NodeConfig, name: string): GossipConfig {
  * clone announces that it may be a copy, the member gets the name back. An empty machine does not,
  * because the copy may be the only data left and must stay visible (S2).
  */
-function givesNameUp(holder: Uint8Array, claimant: Uint8Array): boolean {
+function yieldsName(holder: Uint8Array, claimant: Uint8Array): boolean {
   const [copy, claim] = [holder, claimant].map(decodeAnnouncement);
   if (!copy?.mayBeCopy || !claim || claim.mayBeCopy) return false;
   return claim.data === 'readable' && claim.clusterId === copy.clusterId;
@@ -69,7 +69,7 @@ export interface GossipSearch {
   /** The addresses of `--bootstrap-addrs` at which no live peer is known. */
   readonly silent: readonly string[];
   /** True if `--bootstrap-addrs` is known to lead only to this node. */
-  readonly seeksNobody: boolean;
+  readonly hasNoOtherSeeds: boolean;
 }
 
 interface PeerGossipOptions {
@@ -228,7 +228,7 @@ export class PeerGossip {
     return {
       own: hostPort(host, port),
       silent: this.#gossip.unresponsiveAddresses(),
-      seeksNobody: this.#gossip.seeksNobody(),
+      hasNoOtherSeeds: this.#gossip.hasNoOtherSeeds(),
     };
   }
 

@@ -9,10 +9,10 @@ const etcdsSchema = z.array(
 );
 
 /**
- * Stores unheard etcds in the state dir. A missing or unreadable file counts as empty, because a
- * member with data must start anyway.
+ * Stores etcds without gossip in the state dir. A missing or unreadable file counts as empty,
+ * because a member with data must start anyway.
  */
-export function unheardFile(stateDir: string): UngossipedEtcdStore {
+export function ungossipedEtcdFile(stateDir: string): UngossipedEtcdStore {
   const path = join(stateDir, 'unheard.json');
   return {
     read: async () => {

@@ -3,7 +3,7 @@ import type { EtcdWithoutGossip, Peer } from '../../machines/facts.ts';
 import { isLoopbackPeerUrl } from '../../machines/quorum.ts';
 import { parseAddress } from '../config/address.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../etcd/client/etcd-error.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdError } from '../etcd/client/etcd-error.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import type { UngossipedEtcd } from '../runtime/host.ts';
 import { clientUrlAt } from '../runtime/host-of.ts';
@@ -12,25 +12,26 @@ import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
 const probeIntervalMs = 1_000;
 const probeTimeoutMs = 1_000;
 
-/** The current peers, and the etcds at addresses where gossip sees no node ("unheard" etcds). */
+/** The current peers, and the etcds at addresses where gossip sees no node. */
 interface GossipState {
   readonly peers: readonly Peer[];
+  /** The etcds at addresses where gossip sees no node. */
   readonly unheard?: EtcdWithoutGossip;
   readonly undiscovered?: readonly string[];
 }
 
-/** Includes unheard etcds only once all required nodes are present. Nothing acts on them before. */
+/** Includes etcds without gossip only once all required nodes are present, when they matter. */
 export function currentGossipState(resources: ReadOnlyNodeResources): GossipState {
-  const { gossip, unheard: known } = resources;
+  const { gossip, ungossipedEtcds: known } = resources;
   const undiscovered = gossip?.discoveryProblems() ?? [];
   const peers = gossip?.peers() ?? [];
   const state = { peers, ...(undiscovered.length === 0 ? {} : { undiscovered }) };
   if (!areAllNodesPresent(peers, resources)) return state;
   const peerlessUrls = clientUrlsWithoutPeer(resources);
-  const unheard = peerlessUrls.some((url) => !known.has(url))
+  const withoutGossip = peerlessUrls.some((url) => !known.has(url))
     ? 'unasked'
     : peerlessUrls.filter((url) => known.get(url) !== null);
-  return unheard.length === 0 ? state : { ...state, unheard };
+  return withoutGossip.length === 0 ? state : { ...state, unheard: withoutGossip };
 }
 
 function areAllNodesPresent(
@@ -46,24 +47,25 @@ function areAllNodesPresent(
  * until a peer appears at its address, even across a restart of this machine (S7).
  */
 export function probePeerlessEtcds$(resources: ReadOnlyNodeResources): Observable<unknown> {
-  const { endpoints, gossip, host, unheard, scheduler } = resources;
+  const { endpoints, gossip, host, ungossipedEtcds, scheduler } = resources;
   const probed = new Set<string>();
-  let written = JSON.stringify([...unheard]);
+  let written = JSON.stringify([...ungossipedEtcds]);
   const probe = async (url: string, signal: AbortSignal) => {
     probed.add(url);
     const found = await etcdAt(endpoints.at(url), signal);
-    if (!signal.aborted) unheard.set(url, found ?? stillRelevant(unheard.get(url), resources));
+    if (!signal.aborted)
+      ungossipedEtcds.set(url, found ?? stillRelevant(ungossipedEtcds.get(url), resources));
   };
   // This is not an effect of the chart, because it only matters for this machine's next start.
   const persist = async () => {
-    const etcds = [...unheard].flatMap(([url, found]) => {
+    const etcds = [...ungossipedEtcds].flatMap(([url, found]) => {
       const etcd = stillRelevant(found, resources);
       return etcd === null ? [] : [[url, etcd] as const];
     });
     const text = JSON.stringify(etcds);
     if (text === written) return;
     // An unwritable disk is handled elsewhere. The next round retries.
-    await host.unheard.write(new Map(etcds)).then(
+    await host.ungossipedEtcds.write(new Map(etcds)).then(
       () => {
         written = text;
       },
@@ -73,14 +75,14 @@ export function probePeerlessEtcds$(resources: ReadOnlyNodeResources): Observabl
   const round = async (signal: AbortSignal) => {
     if (!areAllNodesPresent(gossip?.peers() ?? [], resources)) {
       // Forget negative results, because an etcd may appear there before it matters again.
-      for (const [url, found] of unheard) if (found === null) unheard.delete(url);
+      for (const [url, found] of ungossipedEtcds) if (found === null) ungossipedEtcds.delete(url);
       return;
     }
     const urls = clientUrlsWithoutPeer(resources);
     // A peer that reappears and later disappears is probed again. An entry that was remembered from
     // before the start stays until its address is known again.
     for (const url of probed) {
-      if (!urls.includes(url) && probed.delete(url)) unheard.delete(url);
+      if (!urls.includes(url) && probed.delete(url)) ungossipedEtcds.delete(url);
     }
     await Promise.all(urls.map((url) => probe(url, signal)));
     await persist();
@@ -93,7 +95,7 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Ungo
     const { clusterId } = await endpoint.status({ timeoutMs: probeTimeoutMs, signal });
     return { clusterId };
   } catch (error) {
-    const etcdError = toEtcdFault(error);
+    const etcdError = toEtcdError(error);
     return isCertificateError(etcdError) || isEtcdAuthError(etcdError) ? { clusterId: null } : null;
   }
 }

@@ -19,7 +19,7 @@ export interface RealPeersOptions {
 }
 
 /** Joins the gossip pool over real sockets. */
-export async function meetRealPeers(
+export async function joinRealGossip(
   config: NodeConfig,
   identity: Identity,
   { keyring, log }: RealPeersOptions,

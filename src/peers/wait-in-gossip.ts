@@ -27,7 +27,7 @@ export interface WaitOptions {
   /** Loads the current configuration. Null while there is no usable one. */
   readonly reload: () => Promise<NodeConfig | null>;
   /** Called after each attempt that failed with a temporary error. */
-  readonly onTrouble: (problem: E2dError, config: NodeConfig) => Promise<void>;
+  readonly onProblem: (problem: E2dError, config: NodeConfig) => Promise<void>;
 }
 
 /**
@@ -65,7 +65,7 @@ export async function prepareWhileGossiping<T>(
         if (errorKey !== lastLogged)
           log.error({ remedy }, `${problem.message} This node waits and retries.`);
         lastLogged = errorKey;
-        await options.onTrouble(problem, config);
+        await options.onProblem(problem, config);
       }
       await pause(retryDelayMs, undefined, { signal }).catch(() => undefined);
       const reloaded = await options.reload();
@@ -109,8 +109,8 @@ async function joinGossipAsMember(
   const keys = await openKeys(config);
   const subscription = keys?.follow();
   try {
-    const { meetRealPeers } = await import('./real-peers.ts');
-    const peers = await meetRealPeers(config, identity, { keyring: keys?.keyring, log });
+    const { joinRealGossip } = await import('./real-peers.ts');
+    const peers = await joinRealGossip(config, identity, { keyring: keys?.keyring, log });
     peers.announce(announcementOf(config, identity));
     const stop = () => {
       subscription?.unsubscribe();

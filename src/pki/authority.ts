@@ -120,7 +120,7 @@ export async function createCa(options: NewCaOptions): Promise<KeyPair> {
  * Opens a CA. `certificate` may be a bundle, as during a CA rotation, and the one that matches the
  * key is used. Throws `E2D_PKI_AUTHORITY` if none matches, or if it cannot be used for signing.
  */
-export function openAuthority({ certificate, key }: KeyPair): Authority {
+export function openCa({ certificate, key }: KeyPair): Authority {
   const signer = openSigner(certificate, key);
   const algorithm = algorithmOf(signer.key);
   const { commonName, notBefore, notAfter } = signer;
@@ -227,8 +227,8 @@ function readLeaf(pem: string): Certificate {
   if (block === undefined) {
     throw pkiError('E2D_PKI_FILE', 'The file to renew contains no PEM certificate.');
   }
-  const { leaf, isAuthority } = decode(block.der);
-  if (!isAuthority) return leaf;
+  const { leaf, isCa } = decode(block.der);
+  if (!isCa) return leaf;
   const { commonName } = subjectIn(leaf.subject);
   throw pkiError(
     'E2D_PKI_FILE',
@@ -236,9 +236,9 @@ function readLeaf(pem: string): Certificate {
   );
 }
 
-function decode(der: Buffer): { readonly leaf: Certificate; readonly isAuthority: boolean } {
+function decode(der: Buffer): { readonly leaf: Certificate; readonly isCa: boolean } {
   try {
-    return { leaf: Certificate.fromBER(der), isAuthority: new X509Certificate(der).ca };
+    return { leaf: Certificate.fromBER(der), isCa: new X509Certificate(der).ca };
   } catch (cause) {
     throw pkiError('E2D_PKI_FILE', 'Cannot parse the certificate to renew.', cause);
   }

@@ -59,9 +59,9 @@ function causeOf(bytes: Buffer): readonly [cause: string, remedy: string] {
 function keyProblems(path: string, der: Buffer, content: PemContent): CertificateProblem[] {
   const key = unsupportedKey(der, content);
   if (key === null) return [];
-  const sentence = `etcd cannot read ${path}, because a certificate in it has ${key}.`;
+  const message = `etcd cannot read ${path}, because a certificate in it has ${key}.`;
   const remedy = 'Reissue it with an RSA key, or an ECDSA key on the named curve P-256.';
-  return [{ code: 'unreadable-by-etcd', path, sentence, remedy }];
+  return [{ code: 'unreadable-by-etcd', path, sentence: message, remedy }];
 }
 
 function unsupportedKey(der: Buffer, content: PemContent): string | null {

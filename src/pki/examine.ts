@@ -50,6 +50,7 @@ export type CertificateProblemCode =
 export interface CertificateProblem {
   readonly code: CertificateProblemCode;
   readonly path: string;
+  /** The message for the operator. */
   readonly sentence: string;
   readonly remedy: string;
 }
@@ -145,8 +146,8 @@ function wrongOrder(file: PemFile, position: number): CertificateProblem {
 function notPem(code: CertificateProblemCode, file: PemFile): CertificateProblem | null {
   const format = binaryFormatOf(file.pem);
   if (format === null) return null;
-  const sentence = `The file ${file.path} is ${format.name}, not PEM.`;
-  return certificateProblem(code, file, { sentence, remedy: format.remedy });
+  const message = `The file ${file.path} is ${format.name}, not PEM.`;
+  return certificateProblem(code, file, { sentence: message, remedy: format.remedy });
 }
 
 function noCertificate(file: PemFile): CertificateProblem {
@@ -193,13 +194,13 @@ function readKey(file: PemFile): KeyObject | CertificateProblem {
   } catch {
     // OpenSSL's error message would not be helpful.
   }
-  const sentence = isEncrypted
+  const message = isEncrypted
     ? `The private key ${file.path} is password-protected, which etcd does not support.`
     : `The file ${file.path} contains no readable private key.`;
   const remedy = 'Use a PEM-encoded private key without a password.';
   return (
     notPem('unreadable-key', file) ??
-    certificateProblem('unreadable-key', file, { sentence, remedy })
+    certificateProblem('unreadable-key', file, { sentence: message, remedy })
   );
 }
 

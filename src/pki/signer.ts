@@ -34,7 +34,7 @@ export interface SignedCertificate {
   readonly isCutShort: boolean;
 }
 
-/** Loads a CA's key and certificate. Throws `E2D_PKI_AUTHORITY`, like `openAuthority`. */
+/** Loads a CA's key and certificate. Throws `E2D_PKI_AUTHORITY`, like `openCa`. */
 export function openSigner(certificates: string, keyPem: string): Signer {
   const key = readPrivateKey(keyPem, 'E2D_PKI_AUTHORITY');
   const keyIssue = keyProblem(key);

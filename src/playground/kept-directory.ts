@@ -16,13 +16,13 @@ const listenersSchema = z.array(
 
 /** The directory of a cluster that persists between playgrounds, including its addresses. */
 export class KeptDirectory {
-  readonly folder: string;
+  readonly directory: string;
   readonly listeners: readonly Listeners[];
   readonly #lock: StateLock;
-  readonly #killAll = (): void => void killAllIn(this.folder);
+  readonly #killAll = (): void => void killAllIn(this.directory);
 
-  private constructor(folder: string, listeners: readonly Listeners[], lock: StateLock) {
-    this.folder = folder;
+  private constructor(directory: string, listeners: readonly Listeners[], lock: StateLock) {
+    this.directory = directory;
     this.listeners = listeners;
     this.#lock = lock;
     process.on('exit', this.#killAll);
@@ -33,21 +33,21 @@ export class KeptDirectory {
    * `E2D_ALREADY_RUNNING` if another playground is using it, and `E2D_BAD_CONFIG` if its contents
    * do not match the request.
    */
-  static async open(folder: string, size: number): Promise<KeptDirectory> {
-    assertShortPath(folder);
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    await assertPlaygroundDirectory(folder);
-    const lock = await acquireStateLock(folder).catch((cause: unknown) => {
+  static async open(directory: string, size: number): Promise<KeptDirectory> {
+    assertShortPath(directory);
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await assertPlaygroundDirectory(directory);
+    const lock = await acquireStateLock(directory).catch((cause: unknown) => {
       if (!(cause instanceof E2dError) || cause.code !== 'E2D_ALREADY_RUNNING') throw cause;
-      throw new E2dError(`A playground is already running in ${folder}.`, {
+      throw new E2dError(`A playground is already running in ${directory}.`, {
         code: 'E2D_ALREADY_RUNNING',
         remedy: 'Quit it, or use another directory.',
         cause,
       });
     });
     try {
-      killAllIn(folder);
-      return new KeptDirectory(folder, await loadOrCreateListeners(folder, size), lock);
+      killAllIn(directory);
+      return new KeptDirectory(directory, await loadOrCreateListeners(directory, size), lock);
     } catch (error) {
       await lock.release();
       throw error;
@@ -63,17 +63,20 @@ export class KeptDirectory {
 }
 
 /** Every process that uses this directory is killed, so it must belong to a playground only. */
-async function assertPlaygroundDirectory(folder: string): Promise<void> {
-  const names = await readdir(folder);
+async function assertPlaygroundDirectory(directory: string): Promise<void> {
+  const names = await readdir(directory);
   if (names.length === 0 || names.includes(listenersFile)) return;
-  throw new E2dError(`${folder} contains unrelated files: ${names.slice(0, 3).join(', ')}.`, {
+  throw new E2dError(`${directory} contains unrelated files: ${names.slice(0, 3).join(', ')}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Use a new or empty directory, or one that an earlier playground used with --keep.',
   });
 }
 
-async function loadOrCreateListeners(folder: string, size: number): Promise<readonly Listeners[]> {
-  const file = join(folder, listenersFile);
+async function loadOrCreateListeners(
+  directory: string,
+  size: number,
+): Promise<readonly Listeners[]> {
+  const file = join(directory, listenersFile);
   const text = await readFile(file, 'utf8').catch(nullIfMissing);
   if (text === null) {
     const listeners = await loopbackListeners(size);
@@ -83,7 +86,7 @@ async function loadOrCreateListeners(folder: string, size: number): Promise<read
   const listeners = listenersSchema.parse(JSON.parse(text));
   if (listeners.length === size) return listeners;
   throw new E2dError(
-    `${folder} contains a ${listeners.length}-node cluster, not a ${size}-node cluster.`,
+    `${directory} contains a ${listeners.length}-node cluster, not a ${size}-node cluster.`,
     {
       code: 'E2D_BAD_CONFIG',
       remedy: `Pass --nodes ${listeners.length}, or use another directory.`,

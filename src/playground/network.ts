@@ -18,7 +18,7 @@ export interface IsolatedNode {
 export interface NetworkOptions {
   readonly size: number;
   /** The directory for the sockets. */
-  readonly folder: string;
+  readonly directory: string;
   /** The prefix of the names of the namespaces; random unless given. */
   readonly id?: string;
 }
@@ -81,12 +81,12 @@ export class IsolatedNetwork {
   static async create(options: NetworkOptions): Promise<IsolatedNetwork> {
     const blocker = partitionBlocker();
     if (blocker !== null) throw new E2dError(blocker, { code: 'E2D_NOT_AVAILABLE' });
-    const { size, folder, id = `e2d-${randomBytes(3).toString('hex')}` } = options;
+    const { size, directory, id = `e2d-${randomBytes(3).toString('hex')}` } = options;
     const network = new IsolatedNetwork(id);
     try {
       network.#addHub();
       for (let number = 1; number <= size; number += 1) {
-        await network.#addNode(number, join(folder, `relay${number}`));
+        await network.#addNode(number, join(directory, `relay${number}`));
       }
     } catch (error) {
       network.destroy();

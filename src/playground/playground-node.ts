@@ -9,7 +9,7 @@ import { isRunning, killAndWait, processesIn, signal } from './processes.ts';
 export interface NodeOptions {
   readonly name: string;
   /** This node's directory. Its `data` subdirectory acts as the disk. */
-  readonly folder: string;
+  readonly directory: string;
   readonly listeners: Listeners;
   /** A prefix for the command, such as `ip netns exec NAME`. */
   readonly commandPrefix: readonly string[];
@@ -51,9 +51,9 @@ export class PlaygroundNode {
     this.#options = options;
     this.name = options.name;
     this.host = options.listeners.host;
-    this.dataDir = join(options.folder, 'data');
+    this.dataDir = join(options.directory, 'data');
     this.url = `http://${options.reachableAt}`;
-    mkdirSync(options.folder, { recursive: true });
+    mkdirSync(options.directory, { recursive: true });
   }
 
   get stateDir(): string {
@@ -67,14 +67,14 @@ export class PlaygroundNode {
   /** Starts e2d unless it is already running. */
   start(): void {
     if (this.#e2dPid !== null) return;
-    const { commandPrefix, program, folder, environment } = this.#options;
+    const { commandPrefix, program, directory, environment } = this.#options;
     const argv = [...commandPrefix, ...program, 'run', ...this.#flags()];
     // Use a new session, so that Ctrl-C reaches only the playground.
     const child = spawn(argv[0] ?? '', argv.slice(1), {
       stdio: ['ignore', 'ignore', 'pipe'],
-      cwd: folder,
+      cwd: directory,
       // Keep e2d's per-machine state inside the playground, so that it is removed with it.
-      env: { ...environment, STATE_DIRECTORY: join(folder, 'machine') },
+      env: { ...environment, STATE_DIRECTORY: join(directory, 'machine') },
       detached: true,
     });
     child.on('error', (error) => this.#recordLogLine(error.message));
@@ -124,7 +124,7 @@ export class PlaygroundNode {
   }
 
   #etcdPids(): number[] {
-    return processesIn(this.#options.folder, 'etcd');
+    return processesIn(this.#options.directory, 'etcd');
   }
 
   /** The running processes. e2d comes first, so that it is paused before it sees etcd paused. */

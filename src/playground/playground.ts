@@ -44,7 +44,7 @@ interface Resources {
   readonly sandbox: Sandbox | KeptDirectory;
   readonly network: IsolatedNetwork | null;
   readonly listeners: readonly Listeners[];
-  readonly door: ClientProxy;
+  readonly proxy: ClientProxy;
 }
 
 const keptClusterPartitionMessage = 'Network partitions are not available with --keep.';
@@ -67,12 +67,12 @@ export class Playground {
 
   private constructor(
     options: PlaygroundOptions,
-    { sandbox, network, listeners, door }: Resources,
+    { sandbox, network, listeners, proxy }: Resources,
   ) {
     this.#options = options;
     this.#sandbox = sandbox;
     this.#network = network;
-    this.#proxy = door;
+    this.#proxy = proxy;
     this.obstacle =
       network !== null
         ? null
@@ -94,23 +94,23 @@ export class Playground {
     const { size, keep } = options;
     const sandbox = keep === null ? new Sandbox() : await KeptDirectory.open(keep, size);
     let network: IsolatedNetwork | null = null;
-    let door: ClientProxy | null = null;
+    let proxy: ClientProxy | null = null;
     try {
       if (sandbox instanceof Sandbox && partitionBlocker() === null) {
-        const { folder, networkId: id } = sandbox;
-        network = await IsolatedNetwork.create({ size, folder, id });
+        const { directory, networkId: id } = sandbox;
+        network = await IsolatedNetwork.create({ size, directory, id });
       }
       const listeners =
         sandbox instanceof KeptDirectory
           ? sandbox.listeners
           : (network?.places.map(({ host }) => ({ host, ...portsInNamespace })) ??
             (await loopbackListeners(size)));
-      door = await ClientProxy.open(() => playground.#servingMember());
-      const playground = new Playground(options, { sandbox, network, listeners, door });
+      proxy = await ClientProxy.open(() => playground.#servingMember());
+      const playground = new Playground(options, { sandbox, network, listeners, proxy });
       for (const node of playground.nodes) node.start();
       return playground;
     } catch (error) {
-      door?.close();
+      proxy?.close();
       network?.destroy();
       await sandbox.remove();
       throw error;
@@ -251,7 +251,7 @@ export class Playground {
     const seeds = all.map(({ host, gossipPort }) => `${host}:${gossipPort}`).join(',');
     return new PlaygroundNode({
       name,
-      folder: join(this.#sandbox.folder, name),
+      directory: join(this.#sandbox.directory, name),
       listeners,
       commandPrefix: isolatedNode?.commandPrefix ?? [],
       reachableAt: isolatedNode?.reachableAt ?? `${listeners.host}:${listeners.clientPort}`,

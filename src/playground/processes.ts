@@ -45,8 +45,8 @@ export async function killAndWait(pid: number, timeoutMs = 10_000): Promise<void
 }
 
 /**
- * Returns the pids of other processes whose arguments contain a path under `folder`. If `program`
- * is given, only its processes count.
+ * Returns the pids of other processes whose arguments contain a path under `directory`. If
+ * `program` is given, only its processes count.
  */
 export function processesIn(directory: string, binaryName?: string): number[] {
   return readdirSync('/proc')
@@ -63,7 +63,7 @@ export function processesIn(directory: string, binaryName?: string): number[] {
 }
 
 /**
- * Kills every process of `folder`, and waits up to `timeoutMs` for them to exit. It rescans,
+ * Kills every process of `directory`, and waits up to `timeoutMs` for them to exit. It rescans,
  * because one process may start another meanwhile. Returns the pids that are still running.
  */
 export function killAllIn(directory: string, timeoutMs = 5_000): number[] {

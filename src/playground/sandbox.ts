@@ -17,7 +17,7 @@ const maxSocketPathBytes = 107;
  * start time), so that leftovers of a killed playground can be recognised.
  */
 export class Sandbox {
-  readonly folder: string;
+  readonly directory: string;
   /** The prefix of the names of its network namespaces. */
   readonly networkId: string;
   readonly #onExit = (): void => this.remove();
@@ -27,7 +27,7 @@ export class Sandbox {
     const owner = `${pidNamespace()}-${process.pid}-${startTimeOf(process.pid) ?? '0'}`;
     const start = join(tmpdir(), `${prefix}${owner}-`);
     assertShortPath(`${start}123456`);
-    this.folder = mkdtempSync(start);
+    this.directory = mkdtempSync(start);
     this.networkId = networkIdOf(owner);
     process.on('exit', this.#onExit);
   }
@@ -38,14 +38,14 @@ export class Sandbox {
    */
   remove(): void {
     process.off('exit', this.#onExit);
-    removeSandbox(this.folder, this.networkId);
+    removeSandbox(this.directory, this.networkId);
   }
 }
 
 /** Throws `E2D_PLAYGROUND_FOLDER` if the path is too long for Unix sockets below it. */
-export function assertShortPath(folder: string): void {
-  if (Buffer.byteLength(folder) + socketTailBytes <= maxSocketPathBytes) return;
-  throw new E2dError(`The path ${folder} is too long for a playground.`, {
+export function assertShortPath(directory: string): void {
+  if (Buffer.byteLength(directory) + socketTailBytes <= maxSocketPathBytes) return;
+  throw new E2dError(`The path ${directory} is too long for a playground.`, {
     code: 'E2D_PLAYGROUND_FOLDER',
     remedy:
       'Set a shorter one with --keep or TMPDIR. Control socket paths are limited to 107 bytes.',
@@ -57,20 +57,20 @@ export function removeStaleSandboxes(): string[] {
   const ownNamespace = pidNamespace();
   return readdirSync(tmpdir()).flatMap((name) => {
     const [, owner = '', namespace, pid, startTime] = ownerPattern.exec(name) ?? [];
-    const folder = join(tmpdir(), name);
+    const directory = join(tmpdir(), name);
     // It is impossible to tell whether an owner in another pid namespace, or of another user,
     // exited.
-    if (namespace !== ownNamespace || !isOwnedByUser(folder)) return [];
+    if (namespace !== ownNamespace || !isOwnedByUser(directory)) return [];
     if (startTimeOf(Number(pid)) === startTime) return [];
-    removeSandbox(folder, networkIdOf(owner));
-    return [folder];
+    removeSandbox(directory, networkIdOf(owner));
+    return [directory];
   });
 }
 
-function removeSandbox(folder: string, networkId: string): void {
-  killAllIn(folder);
+function removeSandbox(directory: string, networkId: string): void {
+  killAllIn(directory);
   removeNamespaces(networkId);
-  rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
 }
 
 function networkIdOf(owner: string): string {
@@ -82,9 +82,9 @@ function pidNamespace(): string {
   return readlinkSync('/proc/self/ns/pid').replace(/\D/g, '');
 }
 
-function isOwnedByUser(folder: string): boolean {
+function isOwnedByUser(directory: string): boolean {
   try {
-    return statSync(folder).uid === process.getuid?.();
+    return statSync(directory).uid === process.getuid?.();
   } catch {
     return false;
   }

@@ -2,7 +2,7 @@ import { minorOf } from '../../machines/versions/version-conflicts.ts';
 import type { Timers } from '../clock/clock.ts';
 import { pause } from '../clock/pause.ts';
 import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../etcd/client/etcd-error.ts';
 
 const callTimeoutMs = 2_000;
 const pollIntervalMs = 250;
@@ -34,7 +34,7 @@ export async function lowerStorage(
     const isDowngraded = minorOf(cluster) === minor && minorOf(storage) === minor;
     if (isDowngraded && (isBegun || (await isDowngradeInProgress(own, cluster, bounds)))) return;
     if (clock.nowMs() >= untilMs) {
-      throw new EtcdFault('deadline', `etcd has not downgraded its data to ${minor} yet.`);
+      throw new EtcdError('deadline', `etcd has not downgraded its data to ${minor} yet.`);
     }
     await pause(pollIntervalMs, clock, signal);
   }
@@ -65,7 +65,7 @@ async function isDowngradeInProgress(
   return etcd.downgrade({ action: 'Validate', version }, bounds).then(
     () => false,
     (problem) => {
-      if (problem instanceof EtcdFault && problem.code === 'already-exists') return true;
+      if (problem instanceof EtcdError && problem.code === 'already-exists') return true;
       throw problem;
     },
   );
@@ -81,7 +81,7 @@ export function cancelDowngrade(etcd: EtcdEndpoint, bounds: CallOptions): Promis
   // etcd 3.5 cancels but never responds. A second call then reports that there is nothing to
   // cancel.
   const cancelled = cancel().catch((problem) => {
-    if (problem instanceof EtcdFault && problem.code === 'deadline') return cancel();
+    if (problem instanceof EtcdError && problem.code === 'deadline') return cancel();
     throw problem;
   });
   return ignoreErrorCode('not-found', cancelled);
@@ -99,8 +99,8 @@ export async function cancelRestoredDowngrade(
   if (storage !== undefined) await cancelDowngrade(etcd, bounds);
 }
 
-async function ignoreErrorCode(code: EtcdFault['code'], request: Promise<void>): Promise<void> {
+async function ignoreErrorCode(code: EtcdError['code'], request: Promise<void>): Promise<void> {
   await request.catch((problem) => {
-    if (!(problem instanceof EtcdFault) || problem.code !== code) throw problem;
+    if (!(problem instanceof EtcdError) || problem.code !== code) throw problem;
   });
 }

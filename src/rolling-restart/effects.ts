@@ -8,7 +8,7 @@ import type { CertificateManager } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { cancelDowngrade, lowerStorage } from './downgrade.ts';
 import { checkFetched, restartGate } from './preflight/before-restart.ts';
-import { takeTurn, yieldTurn } from './restart-lock.ts';
+import { acquireRestartLock, releaseRestartLock } from './restart-lock.ts';
 
 export function rollingRestartEffects(resources: NodeResources) {
   const { host, own, clock } = resources;
@@ -28,7 +28,7 @@ export function rollingRestartEffects(resources: NodeResources) {
     takeTurn: async (request, signal) =>
       (await blockerOf(request, signal)) ?? takeRestartLock(resources, request, signal),
     yieldTurn: async ({ leaseId }, signal) => {
-      await yieldTurn(own, leaseId, signal);
+      await releaseRestartLock(own, leaseId, signal);
       return null;
     },
     concludeSettings: async ({ settings }, signal) => {
@@ -54,5 +54,5 @@ async function takeRestartLock(
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
   const examineTrust: CertificateManager['examineTrust'] = async (members, until) =>
     certificates?.examineTrust(members, until) ?? { refusal: null, newlyTrusted: [] };
-  return takeTurn({ ...deps, examineTrust });
+  return acquireRestartLock({ ...deps, examineTrust });
 }

@@ -3,7 +3,7 @@ import { refuseRestart, type TrustReport } from '../../machines/membership/refus
 import type { RestartLockOutcome } from '../../machines/rolling-restart/effects.ts';
 import type { Refusal } from '../../machines/rules.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { EtcdFault, plainErrorOf } from '../etcd/client/etcd-error.ts';
+import { EtcdError, plainErrorOf } from '../etcd/client/etcd-error.ts';
 import { observe } from '../etcd/membership/change-membership.ts';
 import {
   attemptRecoverableLock,
@@ -36,9 +36,9 @@ export interface RestartLockDeps extends MembershipDeps {
 /**
  * Requests the cluster's restart lock for a healthy etcd (S14). It takes the membership lock,
  * observes the cluster again, and applies the safety rules. If granted, the lock is held until
- * `yieldTurn` or until its lease expires. Never rejects.
+ * `releaseRestartLock` or until its lease expires. Never rejects.
  */
-export async function takeTurn(deps: RestartLockDeps): Promise<RestartLockOutcome> {
+export async function acquireRestartLock(deps: RestartLockDeps): Promise<RestartLockOutcome> {
   const untilMs = deps.clock.nowMs() + beginWithinMs;
   const bounds = stepOptionsOf(deps);
   try {
@@ -56,15 +56,15 @@ export async function takeTurn(deps: RestartLockDeps): Promise<RestartLockOutcom
   }
 }
 
-/** Revokes the lock's lease. If this rejects with an `EtcdFault`, the lease expires on its own. */
-export async function yieldTurn(
+/** Revokes the lock's lease. If this rejects with an `EtcdError`, the lease expires on its own. */
+export async function releaseRestartLock(
   own: EtcdEndpoint,
   leaseId: string,
   signal: AbortSignal,
 ): Promise<void> {
   const bounds = { signal, timeoutMs: stepTimeoutMs };
   await own.revokeLease(leaseId, bounds).catch((problem) => {
-    if (problem instanceof EtcdFault && problem.code === 'not-found') return;
+    if (problem instanceof EtcdError && problem.code === 'not-found') return;
     throw problem;
   });
 }

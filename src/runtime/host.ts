@@ -56,7 +56,7 @@ export interface FoundEtcd {
 }
 
 /** Signs of life of an etcd process that does not answer. */
-export interface VitalSigns {
+export interface ProcessActivity {
   readonly condition: ProcessCondition;
   /**
    * True if the process answers or closes a connection at one of its listen addresses. Null if
@@ -111,8 +111,8 @@ export interface SnapshotManager {
     which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
   ): Promise<StoredChanges | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
-  proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
-  prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest>;
+  restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
+  runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest>;
   /**
    * Opens the backup store for its control files, after verifying that it is the right one (S1).
    */
@@ -178,7 +178,7 @@ export type SnapshotChoiceRequest = Pick<
 export interface ReadOnlyHost
   extends Pick<
     Host,
-    'surveyData' | 'checkData' | 'readOwner' | 'unheard' | 'dispute' | 'shutdown' | 'disk'
+    'inspectData' | 'checkData' | 'readOwner' | 'ungossipedEtcds' | 'dispute' | 'shutdown' | 'disk'
   > {
   readonly snapshots: Pick<
     SnapshotManager,
@@ -193,7 +193,7 @@ export interface ReadOnlyHost
  */
 export interface Host {
   /** Creates the data dir and the state dir, or checks them if they exist. */
-  ensureFolders(): Promise<void>;
+  ensureDirectories(): Promise<void>;
   /** Reads this node's identity. Null before the first start. */
   readIdentity(): Promise<Identity | null>;
   /** Durable when it returns. */
@@ -201,7 +201,7 @@ export interface Host {
   /** Reads the progress of the migration to TLS from the state dir; null when there is none. */
   readTlsListing(): Promise<TlsListing | null>;
   writeTlsListing(listing: TlsListing | null): Promise<void>;
-  readonly unheard: UngossipedEtcdStore;
+  readonly ungossipedEtcds: UngossipedEtcdStore;
   /** Absent on a host that never compares data. */
   readonly dispute?: DisputeStore;
   /** The latest free space on the data disk, or null if unknown. Absent for an observing e2d. */
@@ -214,7 +214,7 @@ export interface Host {
    * Inspects the disks once. Data that cannot be accessed is reported as `unknown`, not as an
    * error.
    */
-  surveyData(): Promise<HostCheck>;
+  inspectData(): Promise<HostCheck>;
   /** Reads all of the data to find out what is damaged. Absent on a host that cannot. */
   checkData?(signal: AbortSignal): Promise<DataCheck>;
   /** Reads the member and cluster ids from etcd's WAL. Null if they cannot be read. */
@@ -292,7 +292,7 @@ export interface Host {
    * First checks that the etcd binary is still the one that was found, and searches again if not.
    */
   launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
-  vitalSigns(pid: number): Promise<VitalSigns>;
+  processActivity(pid: number): Promise<ProcessActivity>;
 }
 
 /** The launches of etcd that a request needs on each member, in order. */

@@ -54,9 +54,11 @@ export const logEventMeanings = {
 export interface LogEvent {
   /** The log level. A recovery is a warning too, so that a reader of warnings sees both events. */
   readonly level: 'info' | 'warn' | 'error';
+  /** The event type, which programs match on. */
   readonly news: keyof typeof logEventMeanings;
   readonly rule?: RuleId;
   /** A remedy for the operator, if the message does not include one. */
   readonly whatHelps?: string;
+  /** The message for the operator. */
   readonly sentence: string;
 }

@@ -1,7 +1,7 @@
 import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { Identity, Member, Peer } from '../../machines/facts.ts';
-import { type ClusterAffiliation, isStranger } from '../../machines/lifecycle/foreign-nodes.ts';
+import { type ClusterAffiliation, isForeignNode } from '../../machines/lifecycle/foreign-nodes.ts';
 import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -65,7 +65,7 @@ export interface NodeResources<HostType extends ReadOnlyHost = Host> {
   /**
    * The etcd at each client URL that was probed because gossip sees no node there. Null for none.
    */
-  readonly unheard: Map<string, UngossipedEtcd | null>;
+  readonly ungossipedEtcds: Map<string, UngossipedEtcd | null>;
   /** True if etcd started without comparing its data with its peers', because none was serving. */
   hasYetToCompare?: boolean;
   /** The cluster size that the chart knows. Absent until the state dir has been read. */
@@ -79,7 +79,7 @@ export type ReadOnlyNodeResources = NodeResources<ReadOnlyHost>;
 
 /** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
 export function peersOf({ gossip, belonging }: ReadOnlyNodeResources): readonly Peer[] {
-  return (gossip?.peers() ?? []).filter((peer) => !isStranger(peer, belonging));
+  return (gossip?.peers() ?? []).filter((peer) => !isForeignNode(peer, belonging));
 }
 
 /** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */

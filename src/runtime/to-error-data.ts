@@ -1,13 +1,13 @@
 import type { ErrorInfo } from '../../machines/facts.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
-import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../etcd/client/etcd-error.ts';
 
 /**
  * Converts anything that an effect throws to plain data. The code `unexpected` marks a bug: an
- * error that is neither an `E2dError` nor an `EtcdFault`.
+ * error that is neither an `E2dError` nor an `EtcdError`.
  */
 export function toErrorInfo(thrown: unknown): ErrorInfo {
-  if (thrown instanceof EtcdFault) return thrown.fault();
+  if (thrown instanceof EtcdError) return thrown.toInfo();
   if (thrown instanceof E2dError) {
     return { code: thrown.code, message: textWithRemedy(thrown) };
   }

@@ -40,8 +40,8 @@ export async function readBackupEnd(
   const backup = await BackupReader.open(store, bounds);
   const [newest] = snapshotsByLineage(backup.listing.entries).get(lineage) ?? [];
   if (newest === undefined) return null;
-  const seeker = { lineages: [], etcdVersion: anyEtcdVersion };
-  const plan = await backup.plan({ kind: 'latest', from: newest.id }, seeker);
+  const requester = { lineages: [], etcdVersion: anyEtcdVersion };
+  const plan = await backup.plan({ kind: 'latest', from: newest.id }, requester);
   const revision = Math.max(newest.record.revision, plan.revision ?? 0);
   if (plan.kind === 'refusal') return { newest, revision, isRestorable: false };
   const { entry, ranges } = plan;

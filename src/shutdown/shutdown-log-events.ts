@@ -13,19 +13,19 @@ export function shutdownLogEvents(step: Step): readonly LogEvent[] {
   const { event } = step;
   const news = { news: 'cluster.shutdown', rule: 'S29' } as const;
   if (event.type === 'shutdown.checked' && event['check'].kind === 'unreachable') {
-    const sentence =
+    const message =
       'the backup store is unreachable, so this node starts without checking whether new machines took over its cluster. It keeps trying';
-    return [{ ...news, level: 'warn', sentence }];
+    return [{ ...news, level: 'warn', sentence: message }];
   }
   if (event.type === 'xstate.done.actor.recordShutdown') {
     const { revision } = event['output'];
-    const sentence =
+    const message =
       revision === null
         ? `no shutdown record was written: other members have not stopped yet, or the backup lacks their last writes. ${consequence}`
         : `wrote the shutdown record at revision ${revision}. A majority of the members has ` +
           'stopped, and all writes are backed up. New machines can restore the cluster ' +
           'automatically once no old member responds';
-    return [{ ...news, level: 'info', sentence }];
+    return [{ ...news, level: 'info', sentence: message }];
   }
   const failure = failureIn(step);
   if (failure === null) return [];

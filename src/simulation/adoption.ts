@@ -10,7 +10,7 @@ const initialElectionMs = 4_000;
  */
 export const adoptMembers: Inject = (world, { forMs }) => {
   const { machines, time } = world;
-  if (machines.some(({ disk, lives }) => !disk.isEmpty || lives.length > 0)) return null;
+  if (machines.some(({ disk, processes }) => !disk.isEmpty || processes.length > 0)) return null;
   const initialCluster = machines
     .map(({ name, config }) => `${name}=${config.urls.peerAdvertise}`)
     .join(',');

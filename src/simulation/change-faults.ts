@@ -95,7 +95,7 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
 /** Returns the machines whose e2d currently writes the change log. */
 export function changeLogWritersIn({ machines }: World): readonly SimulatedMachine[] {
   const following = { active: { running: { changes: 'following' } } } as const;
-  return machines.filter(({ life }) => life?.node.driver.snapshot.matches(following));
+  return machines.filter(({ e2dProcess }) => e2dProcess?.node.driver.snapshot.matches(following));
 }
 
 function onChangeLogWriter(

@@ -74,16 +74,16 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   },
   'disk-trouble': (world, fault) => {
     const { strength } = fault;
-    const trouble =
+    const ioError =
       diskErrors[Math.floor(strength * 10 * diskErrors.length) % diskErrors.length] ?? 'EIO';
     const machines = affectedMachines(world, fault);
     for (const machine of machines) {
-      machine.disk.trouble = trouble;
+      machine.disk.ioError = ioError;
       machine.killEtcd();
       if ((strength * 100) % 1 < 0.5) machine.killE2d();
     }
     return () => {
-      for (const { disk } of machines) disk.trouble = null;
+      for (const { disk } of machines) disk.ioError = null;
     };
   },
   /** All machines are rolled back to the start of the fault. The backup store is not. */

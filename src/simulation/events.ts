@@ -17,6 +17,7 @@ export type WorldEvent =
       readonly machine: string;
       readonly snapshotId: string;
       readonly keyspace: Keyspace;
+      /** The operator's request. */
       readonly order: OperatorRestoreRequest | null;
       /** The segment keys that the backup store listed when the choice started. */
       readonly shown?: readonly string[];

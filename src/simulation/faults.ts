@@ -238,7 +238,7 @@ const largeClockSkewMs = 400 * 86_400_000;
 
 function shiftClock(machine: SimulatedMachine, byMs: number): void {
   machine.wallSkewMs += byMs;
-  if (machine.life !== null) machine.life.time.wallSkewMs = machine.wallSkewMs;
+  if (machine.e2dProcess !== null) machine.e2dProcess.time.wallSkewMs = machine.wallSkewMs;
 }
 
 function onLinks(effectOf: (fault: Fault) => Parameters<Links['add']>[0]): Inject {

@@ -14,7 +14,7 @@ const maxIdleMs = 70_000;
  */
 export function isExpected(world: World, machine: SimulatedMachine): boolean {
   const needsCertificates =
-    world.authorityPhase === 'done' &&
+    world.rotationPhase === 'done' &&
     world.absentFromRotation.has(machine) &&
     machine.certificates.trusted === 'old';
   return !machine.isGone && !machine.isE2dGone && !needsCertificates;
@@ -93,11 +93,13 @@ export function reportsHealthy(machine: SimulatedMachine): boolean {
   const healthy = {
     active: { running: { etcd: { up: 'healthy' }, quorum: 'held', standing: 'voting' } },
   } as const;
-  return !isUnresponsive(machine) && machine.life?.node.driver.snapshot.matches(healthy) === true;
+  return (
+    !isUnresponsive(machine) && machine.e2dProcess?.node.driver.snapshot.matches(healthy) === true
+  );
 }
 
 /** Tells whether e2d does not run, or its event loop hangs. */
-export function isUnresponsive({ life }: SimulatedMachine): boolean {
-  const lastMs = life?.entries.at(-1)?.atMs ?? 0;
-  return life === null || life.time.nowMs() - lastMs > maxIdleMs;
+export function isUnresponsive({ e2dProcess }: SimulatedMachine): boolean {
+  const lastMs = e2dProcess?.entries.at(-1)?.atMs ?? 0;
+  return e2dProcess === null || e2dProcess.time.nowMs() - lastMs > maxIdleMs;
 }

@@ -34,7 +34,7 @@ export interface SharedWorld {
   /** True only if the run includes a CA rotation. */
   readonly hasCertificates: boolean;
   /** The current CA rotation phase, or null before the rotation starts. */
-  readonly authorityPhase: RotationPhase | null;
+  readonly rotationPhase: RotationPhase | null;
   /** Returns the CA that signed the certificate of this host's etcd, or null if none runs there. */
   issuerAt(host: string): Issuer | null;
   /** Checks whether a connection between two hosts is established but fails the TLS handshake. */
@@ -66,7 +66,7 @@ export interface Machine {
   identity: Identity | null;
   certificates: CertificateFiles;
   tlsListing: TlsListing | null;
-  unheard: ReadonlyMap<string, UngossipedEtcd>;
+  ungossipedEtcds: ReadonlyMap<string, UngossipedEtcd>;
   /** True once a marker outside the disk records that the data directory is on its own disk. */
   knowsDisk: boolean;
   /**
@@ -100,9 +100,9 @@ export interface Machine {
   /** The failed settings that its etcd fell back from, as recorded in the pid file. */
   etcdFallback: FailedSettings | undefined;
   /** Every e2d process that has run here, oldest first. */
-  readonly lives: readonly E2dProcess[];
+  readonly processes: readonly E2dProcess[];
   /** The number of processes that ran before the last boot, which the kernel has forgotten. */
-  readonly livesBeforeBoot: number;
+  readonly processesBeforeBoot: number;
   killE2d(): void;
 }
 

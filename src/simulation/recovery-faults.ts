@@ -286,11 +286,11 @@ function repeatRequest(
 
 function submitRequest(
   world: World,
-  { life, name }: SimulatedMachine,
+  { e2dProcess, name }: SimulatedMachine,
   order: OperatorRestoreRequest,
 ): boolean {
-  if (life === null || !life.time.isRunning) return false;
-  const { driver } = life.node;
+  if (e2dProcess === null || !e2dProcess.time.isRunning) return false;
+  const { driver } = e2dProcess.node;
   const event = { type: 'operator.restore.requested', order } as const;
   if (refuseRestoreRequest(driver.snapshot.context, order) !== null) return false;
   if (!driver.snapshot.charts.node.can(event)) return false;

@@ -38,15 +38,15 @@ export async function repair(world: World, note: (line: string) => void): Promis
     await time.runUntil(time.nowMs() + stepMs);
     if (failure !== null) throw new Error('The simulated operator failed.', failure);
     healthyMs = isOneHealthyCluster(world) ? healthyMs + stepMs : 0;
-    const isRotating = world.authorityPhase !== null && isUnderWay(world.authorityPhase);
+    const isRotating = world.rotationPhase !== null && isUnderWay(world.rotationPhase);
     if (healthyMs >= (isRotating ? 6 : 1) * stableMs) break;
   }
   operator.leave();
   const { log } = operator;
   if (isOneHealthyCluster(world)) return { isHealthy: true, log, violations };
   const what = log.length === 0 ? 'no node names a usable remedy' : 'the remedies did not work';
-  const sentence = `${what}: ${expectedMachines(world).map(describeNode).join('; ')}`;
-  return { isHealthy: false, log, violations: [...violations, violationAt(world, sentence)] };
+  const message = `${what}: ${expectedMachines(world).map(describeNode).join('; ')}`;
+  return { isHealthy: false, log, violations: [...violations, violationAt(world, message)] };
 }
 
 function waitsWithoutRemedy(world: World): readonly Violation[] {
@@ -60,6 +60,6 @@ function waitsWithoutRemedy(world: World): readonly Violation[] {
   });
 }
 
-function violationAt({ time }: World, sentence: string): Violation {
-  return { rule: 'S28', sentence, atMs: time.nowMs() };
+function violationAt({ time }: World, message: string): Violation {
+  return { rule: 'S28', sentence: message, atMs: time.nowMs() };
 }

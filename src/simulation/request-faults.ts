@@ -2,10 +2,10 @@ import type { EtcdSettings } from '../../machines/desired-state.ts';
 import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import {
-  orderDeparture,
   readClusterRequests,
   requestResize,
   requestSettings,
+  storeDepartureRequest,
 } from '../etcd/membership/cluster-requests.ts';
 import { beginPause, endPause } from '../etcd/membership/pause.ts';
 import { type Inject, targetMachine } from './injection.ts';
@@ -82,10 +82,10 @@ export const requestFaults: Readonly<Record<RequestFaultKind, Inject>> = {
     const at = new Date(world.time.nowMs());
     world.askedToLeave.add(id);
     const request = { by: 'ann@db1', member: { id, name }, at };
-    void tryOnAnyMember(world, (etcd) => orderDeparture(etcd, request, callOptions));
+    void tryOnAnyMember(world, (etcd) => storeDepartureRequest(etcd, request, callOptions));
     const abortUpload = () => {
       void tryOnAnyMember(world, (etcd) =>
-        orderDeparture(etcd, { ...request, isOff: true }, callOptions),
+        storeDepartureRequest(etcd, { ...request, isOff: true }, callOptions),
       ).then((isDone) => isDone || world.time.setTimeout(abortUpload, retryIntervalMs));
     };
     return abortUpload;

@@ -77,11 +77,11 @@ export async function runScenario(scenario: Scenario): Promise<ScenarioResult> {
   for (const machine of world.machines) {
     world.time.setTimeout(() => machine.startE2d(), world.random.integer(0, 2_000));
   }
-  const look = () => {
-    for (const checker of checkers) checker.look?.(world);
-    world.time.setTimeout(look, checkIntervalMs);
+  const check = () => {
+    for (const checker of checkers) checker.check?.(world);
+    world.time.setTimeout(check, checkIntervalMs);
   };
-  look();
+  check();
   await world.time.runUntil(durationMs);
   for (const checker of [...safety, liveness]) checker.finish?.(world);
   const note = (line: string) => trace.note(world, line);
@@ -171,11 +171,11 @@ function scheduleFaults(
 
 function watcherOf(checkers: readonly Checker[]): WorldWatcher {
   return {
-    onProcessStart: (life) => {
-      for (const checker of checkers) checker.onProcessStart?.(life);
+    onProcessStart: (e2dProcess) => {
+      for (const checker of checkers) checker.onProcessStart?.(e2dProcess);
     },
-    stepped: (life, entry) => {
-      for (const checker of checkers) checker.stepped?.(life, entry);
+    stepped: (e2dProcess, entry) => {
+      for (const checker of checkers) checker.stepped?.(e2dProcess, entry);
     },
     happened: (event) => {
       for (const checker of checkers) checker.happened?.(event);

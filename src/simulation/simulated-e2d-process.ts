@@ -5,7 +5,7 @@ import type { NodeSettings } from '../../machines/node/settings.ts';
 import { pollUntilAborted } from '../clock/polling.ts';
 import type { EtcdEndpoint, WatchOptions } from '../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../etcd/client/etcd-error.ts';
 import { createGossip } from '../gossip/gossip.ts';
 import { activeNodeActors } from '../node/actors.ts';
 import { type ComposedNode, composeNode } from '../node/compose.ts';
@@ -174,7 +174,7 @@ export class SimulatedE2dProcess implements E2dProcess {
     const { answersLost, answersLate, random } = this.machine;
     const answer = await call();
     if (answersLost > 0 && random.chance(answersLost)) {
-      throw new EtcdFault('deadline', 'The answer was lost.');
+      throw new EtcdError('deadline', 'The answer was lost.');
     }
     if (answersLate > 0 && random.chance(answersLate)) {
       await this.machine.world.passed(random.integer(lateReplyMs.least, lateReplyMs.most));

@@ -23,10 +23,10 @@ import type {
   EtcdProcess,
   FoundEtcd,
   Host,
+  ProcessActivity,
   SnapshotChoiceRequest,
   SnapshotManager,
   UngossipedEtcdStore,
-  VitalSigns,
 } from '../runtime/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { endOfLog } from './etcd/log-end.ts';
@@ -54,10 +54,10 @@ export class SimulatedHost implements Host {
   readonly certificates: CertificateManager | null;
 
   readonly disk = { freeBytes: () => 2 ** 37 };
-  readonly unheard: UngossipedEtcdStore = {
-    read: async () => this.#process.machine.unheard,
+  readonly ungossipedEtcds: UngossipedEtcdStore = {
+    read: async () => this.#process.machine.ungossipedEtcds,
     write: async (etcds) => {
-      this.#process.machine.unheard = etcds;
+      this.#process.machine.ungossipedEtcds = etcds;
     },
   };
 
@@ -65,26 +65,35 @@ export class SimulatedHost implements Host {
   readonly processes: NodeProcesses = {
     ownId: async () => idOf(this.#process),
     hasExited: async (id) => {
-      const { lives, livesBeforeBoot } = this.#process.machine;
-      return lives.slice(livesBeforeBoot).some((life) => life.time.hasEnded && idOf(life) === id);
+      const { processes, processesBeforeBoot } = this.#process.machine;
+      return processes
+        .slice(processesBeforeBoot)
+        .some((e2dProcess) => e2dProcess.time.hasEnded && idOf(e2dProcess) === id);
     },
   };
 
-  constructor(life: E2dProcess) {
-    this.#process = life;
-    const { config, world } = life.machine;
+  constructor(e2dProcess: E2dProcess) {
+    this.#process = e2dProcess;
+    const { config, world } = e2dProcess.machine;
     this.snapshots =
       config.snapshots &&
       world.store &&
-      new SimulatedSnapshotManager({ life, store: world.store, config: config.snapshots });
+      new SimulatedSnapshotManager({
+        e2dProcess: e2dProcess,
+        store: world.store,
+        config: config.snapshots,
+      });
     this.shutdown =
-      this.snapshots && world.store ? simulatedShutdownHost(life, world.store) : undefined;
+      this.snapshots && world.store ? simulatedShutdownHost(e2dProcess, world.store) : undefined;
     this.certificates = world.hasCertificates
-      ? new SimulatedCertificates({ life, write: (action) => this.#write(action) })
+      ? new SimulatedCertificates({
+          e2dProcess: e2dProcess,
+          write: (action) => this.#write(action),
+        })
       : null;
   }
 
-  ensureFolders(): Promise<void> {
+  ensureDirectories(): Promise<void> {
     return this.#read((machine) => {
       if (machine.disk.isMounted) machine.knowsDisk = true;
     });
@@ -118,13 +127,13 @@ export class SimulatedHost implements Host {
     return this.#read(({ disk: { data } }) => ownerOf(data));
   }
 
-  surveyData(): Promise<HostCheck> {
+  inspectData(): Promise<HostCheck> {
     return this.#read(({ disk, isDamageHidden, knowsDisk, reach, world, config, etcd }) => {
       if (knowsDisk && !disk.isMounted)
         return unknownDataResult('the disk of the data directory is not mounted');
-      const { trouble, stamp } = disk;
-      if (trouble === 'EACCES' || trouble === 'EIO') {
-        return unknownDataResult(`the data directory cannot be read (${trouble})`);
+      const { ioError, stamp } = disk;
+      if (ioError === 'EACCES' || ioError === 'EIO') {
+        return unknownDataResult(`the data directory cannot be read (${ioError})`);
       }
       const abandonedStart = disk.isEmpty && disk.hasLeftovers;
       const observed = { data: dataOn(disk, isDamageHidden, reach), abandonedStart, stamp };
@@ -134,7 +143,7 @@ export class SimulatedHost implements Host {
     });
   }
 
-  /** Simulated damage is total: nothing can be salvaged from a damaged disk. */
+  /** Simulated damage is total: nothing can be read from a damaged disk. */
   checkData(): Promise<DataCheck> {
     return this.#read(({ disk: { state, data } }) =>
       state === 'readable' && data !== null
@@ -195,7 +204,7 @@ export class SimulatedHost implements Host {
     const { store } = this.#process.machine.world;
     const shown = store?.shownSegments ?? [];
     const { choice, keyspace } = await chooseRestoreSource(request, {
-      life: this.#process,
+      e2dProcess: this.#process,
       store,
       signal,
     });
@@ -210,7 +219,7 @@ export class SimulatedHost implements Host {
 
   async fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null> {
     const { store } = this.#process.machine.world;
-    const found = await fetchAhead(lineages, { life: this.#process, store, signal });
+    const found = await fetchAhead(lineages, { e2dProcess: this.#process, store, signal });
     if (found === null) return null;
     const { id, keyspace } = found;
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
@@ -222,7 +231,7 @@ export class SimulatedHost implements Host {
     if (await this.hasStaged(plan)) return;
     if (!(await this.#read(({ disk }) => disk.fetched.has(sha256)))) {
       const { store } = this.#process.machine.world;
-      const keyspace = await fetchPlanned(plan, { life: this.#process, store, signal });
+      const keyspace = await fetchPlanned(plan, { e2dProcess: this.#process, store, signal });
       await this.#write(({ disk }) => disk.fetched.set(sha256, keyspace));
     }
     await this.#write(({ disk, config }) => {
@@ -321,7 +330,7 @@ export class SimulatedHost implements Host {
     });
   }
 
-  vitalSigns(): Promise<VitalSigns> {
+  processActivity(): Promise<ProcessActivity> {
     return this.#read(({ etcd }) =>
       etcd?.isPaused === true
         ? { condition: 'stopped', responds: false, serves: false }
@@ -330,14 +339,15 @@ export class SimulatedHost implements Host {
   }
 
   #toProcessHandle(etcd: SimulatedEtcd): EtcdProcess {
-    const life = this.#process;
-    const { etcdSettings: startedWith, etcdFallback: fallback } = life.machine;
+    const e2dProcess = this.#process;
+    const { etcdSettings: startedWith, etcdFallback: fallback } = e2dProcess.machine;
     return {
       ...(startedWith === undefined ? {} : { startedWith }),
       ...(fallback && { fallback }),
       pid: etcd.pid,
-      exited: life.reach(() => etcd.exited, false),
-      stop: ({ graceMs, hang }) => life.reach(() => etcd.stop(graceMs, hang !== undefined), true),
+      exited: e2dProcess.reach(() => etcd.exited, false),
+      stop: ({ graceMs, hang }) =>
+        e2dProcess.reach(() => etcd.stop(graceMs, hang !== undefined), true),
       release: () => undefined,
     };
   }
@@ -348,9 +358,9 @@ export class SimulatedHost implements Host {
 
   #write<T>(action: (machine: Machine) => T): Promise<T> {
     return this.#mutate((machine) => {
-      const { trouble } = machine.disk;
-      if (trouble === 'EROFS' || trouble === 'EIO') {
-        throw new Error(`${trouble}: the disk rejects writes`);
+      const { ioError } = machine.disk;
+      if (ioError === 'EROFS' || ioError === 'EIO') {
+        throw new Error(`${ioError}: the disk rejects writes`);
       }
       return action(machine);
     });
@@ -384,9 +394,9 @@ function immediatelyExitingEtcd(kind: EtcdExitKind, world: Machine['world']): Et
   return { pid: 1, exited, stop: () => exited, release: () => undefined };
 }
 
-function idOf(life: E2dProcess): string {
-  const { name, address, lives } = life.machine;
-  return `${name}@${address}/${lives.indexOf(life)}`;
+function idOf(e2dProcess: E2dProcess): string {
+  const { name, address, processes } = e2dProcess.machine;
+  return `${name}@${address}/${processes.indexOf(e2dProcess)}`;
 }
 
 function unknownDataResult(problem: string): HostCheck {

@@ -26,8 +26,8 @@ const restartMs = { least: 500, most: 3_000 };
 
 /** Observes the e2d processes on a machine. */
 export interface ProcessWatcher {
-  onProcessStart(life: SimulatedE2dProcess): void;
-  stepped(life: SimulatedE2dProcess, entry: DriverEntry): void;
+  onProcessStart(e2dProcess: SimulatedE2dProcess): void;
+  stepped(e2dProcess: SimulatedE2dProcess, entry: DriverEntry): void;
 }
 
 /** One simulated machine: its disk, its etcd, and its successive e2d processes. */
@@ -44,8 +44,8 @@ export class SimulatedMachine implements Machine {
   readonly world: SharedWorld;
   readonly random: SeededRandom;
   readonly disk = new EtcdDisk();
-  readonly lives: SimulatedE2dProcess[] = [];
-  livesBeforeBoot = 0;
+  readonly processes: SimulatedE2dProcess[] = [];
+  processesBeforeBoot = 0;
   etcd: EtcdProcess | null = null;
   /** True if e2d's state directory is on the data disk, and is unmounted with it. */
   isStateOnDisk = false;
@@ -53,7 +53,7 @@ export class SimulatedMachine implements Machine {
   /** The identity in the mount point directory, which is visible while the disk is unmounted. */
   #mountPointIdentity: Identity | null = null;
   tlsListing: TlsListing | null = null;
-  unheard: ReadonlyMap<string, UngossipedEtcd> = new Map();
+  ungossipedEtcds: ReadonlyMap<string, UngossipedEtcd> = new Map();
   /** The TLS options that an operator has configured. */
   tlsStep: TlsStep = 'plain';
   #certificates = oldCaFiles();
@@ -98,7 +98,7 @@ export class SimulatedMachine implements Machine {
   }
 
   /** The running e2d process, if any. */
-  get life(): SimulatedE2dProcess | null {
+  get e2dProcess(): SimulatedE2dProcess | null {
     return this.#process;
   }
 
@@ -142,13 +142,13 @@ export class SimulatedMachine implements Machine {
     if (this.isStepRefused) return void this.#scheduleRestart();
     // e2d waits for the disk with its own files before it does anything.
     if (this.#isStateUnmounted && this.knowsDisk) return void this.#scheduleRestart();
-    const life: SimulatedE2dProcess = new SimulatedE2dProcess(this, (entry) =>
-      this.#watcher.stepped(life, entry),
+    const e2dProcess: SimulatedE2dProcess = new SimulatedE2dProcess(this, (entry) =>
+      this.#watcher.stepped(e2dProcess, entry),
     );
-    this.#process = life;
-    this.lives.push(life);
-    this.#watcher.onProcessStart(life);
-    life.begin(() => this.#onExit(life));
+    this.#process = e2dProcess;
+    this.processes.push(e2dProcess);
+    this.#watcher.onProcessStart(e2dProcess);
+    e2dProcess.begin(() => this.#onExit(e2dProcess));
   }
 
   /** e2d exits immediately if its TLS options would disconnect its member. */
@@ -160,10 +160,10 @@ export class SimulatedMachine implements Machine {
 
   /** Kills e2d with SIGKILL. etcd keeps running (S16). */
   killE2d(): void {
-    const life = this.#process;
-    if (life === null) return;
+    const e2dProcess = this.#process;
+    if (e2dProcess === null) return;
     this.#process = null;
-    life.kill();
+    e2dProcess.kill();
     this.#scheduleRestart();
   }
 
@@ -172,9 +172,9 @@ export class SimulatedMachine implements Machine {
   }
 
   pauseE2d(): () => void {
-    const life = this.#process;
-    life?.time.pause();
-    return () => life?.time.resume();
+    const e2dProcess = this.#process;
+    e2dProcess?.time.pause();
+    return () => e2dProcess?.time.resume();
   }
 
   pauseEtcd(): () => void {
@@ -195,18 +195,18 @@ export class SimulatedMachine implements Machine {
     this.#holdCount += 1;
     this.killE2d();
     this.killEtcd();
-    this.livesBeforeBoot = this.lives.length;
+    this.processesBeforeBoot = this.processes.length;
     return () => this.#release();
   }
 
   /** Stops the service as an operator does. Returns the function that starts it again. */
   stopService(isForced: boolean): () => void {
     this.#holdCount += 1;
-    const life = this.#process;
+    const e2dProcess = this.#process;
     // A paused process handles the signal when it resumes.
-    life?.time.whenRunning(() => {
-      life.node.driver.send({ type: 'operator.stop.requested' });
-      if (isForced) life.node.driver.send({ type: 'operator.hurry.requested' });
+    e2dProcess?.time.whenRunning(() => {
+      e2dProcess.node.driver.send({ type: 'operator.stop.requested' });
+      if (isForced) e2dProcess.node.driver.send({ type: 'operator.hurry.requested' });
     });
     return () => this.#release();
   }
@@ -223,8 +223,8 @@ export class SimulatedMachine implements Machine {
     this.#scheduleRestart();
   }
 
-  #onExit(life: SimulatedE2dProcess): void {
-    if (this.#process !== life) return;
+  #onExit(e2dProcess: SimulatedE2dProcess): void {
+    if (this.#process !== e2dProcess) return;
     this.#process = null;
     this.#scheduleRestart();
   }

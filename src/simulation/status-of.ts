@@ -7,13 +7,13 @@ import type { SimulatedMachine } from './simulated-machine.ts';
 
 /** Returns what `e2d status --json` prints on a machine; null if e2d does not run there. */
 export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): StatusReport | null {
-  const { life, world, address } = machine;
-  if (life === null) return null;
-  const snapshot = earlier ?? life.node.driver.snapshot;
+  const { e2dProcess, world, address } = machine;
+  if (e2dProcess === null) return null;
+  const snapshot = earlier ?? e2dProcess.node.driver.snapshot;
   return statusReport(snapshot, {
     processId: 0,
     stateSinceMs: 0,
-    faultAgeMs: 0,
+    lastErrorAgeMs: 0,
     quorumSinceMs: 0,
     certificates: [],
     distrusted: peersReportingQuorum(snapshot.context).filter(({ peerUrl }) =>
@@ -22,6 +22,6 @@ export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): Sta
     search: null,
     room: null,
     warnings: [],
-    clock: life.time,
+    clock: e2dProcess.time,
   });
 }

@@ -17,12 +17,12 @@ export class Trace implements WorldWatcher {
   readonly #startCounts = new Map<string, number>();
   steps = 0;
 
-  onProcessStart(life: SimulatedE2dProcess): void {
-    const { name } = life.machine;
+  onProcessStart(e2dProcess: SimulatedE2dProcess): void {
+    const { name } = e2dProcess.machine;
     const count = (this.#startCounts.get(name) ?? 0) + 1;
     this.#startCounts.set(name, count);
     this.#states.set(name, '');
-    this.note(life.machine.world, `${name} e2d starts (${count})`);
+    this.note(e2dProcess.machine.world, `${name} e2d starts (${count})`);
   }
 
   stepped({ machine }: SimulatedE2dProcess, { event, snapshot, effects }: DriverEntry): void {

@@ -78,7 +78,7 @@ export class World implements SharedWorld {
   keysDeletedAtMs: number | null = null;
   hasCertificates = false;
   /** The CA rotation phase, or null if there is no rotation. */
-  authorityPhase: RotationPhase | null = null;
+  rotationPhase: RotationPhase | null = null;
   readonly #draft: ClusterSettings;
   readonly #watchers: readonly WorldWatcher[];
 
@@ -129,12 +129,12 @@ export class World implements SharedWorld {
     return added;
   }
 
-  onProcessStart(life: SimulatedE2dProcess): void {
-    for (const watcher of this.#watchers) watcher.onProcessStart(life);
+  onProcessStart(e2dProcess: SimulatedE2dProcess): void {
+    for (const watcher of this.#watchers) watcher.onProcessStart(e2dProcess);
   }
 
-  stepped(life: SimulatedE2dProcess, entry: DriverEntry): void {
-    for (const watcher of this.#watchers) watcher.stepped(life, entry);
+  stepped(e2dProcess: SimulatedE2dProcess, entry: DriverEntry): void {
+    for (const watcher of this.#watchers) watcher.stepped(e2dProcess, entry);
   }
 
   happened(event: WorldEvent): void {
@@ -185,7 +185,7 @@ export class World implements SharedWorld {
    * member accepts.
    */
   #isTrusted(from: string, to: string): boolean {
-    if (this.authorityPhase === null || from === to) return true;
+    if (this.rotationPhase === null || from === to) return true;
     const [one, other] = [from, to].map((host) =>
       this.machines.find(({ address }) => address === host),
     );

@@ -27,10 +27,10 @@ export async function refuseMismatchedCas(
   const urls = others.flatMap(({ clientUrls = [] }) => clientUrls);
   const register = await Promise.any(urls.map(readFrom)).catch(() => null);
   pool.close();
-  const [certificate, authorities] = await Promise.all(
+  const [certificate, caCertificates] = await Promise.all(
     [tls.peer.certFile, tls.peerCaCertFile].map(async (path) => String(await readTlsFile(path))),
   );
-  const own = { certificate: certificate ?? '', authorities: authorities ?? '' };
+  const own = { certificate: certificate ?? '', authorities: caCertificates ?? '' };
   const names = others.map(({ name }) => name);
   const mismatched = [...(register?.reports.values() ?? [])]
     .filter((report) => names.includes(report.node) && !acceptEachOther(own, report))
@@ -51,6 +51,7 @@ export async function refuseMismatchedCas(
 interface OwnFiles {
   /** PEM, as in the file. */
   readonly certificate: string;
+  /** The trusted CA certificates. */
   readonly authorities: string;
 }
 

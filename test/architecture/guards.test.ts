@@ -102,7 +102,7 @@ test('removes a few guards for real, and reports one whose removal no test detec
   };
   expect(verifyGuards([...sample, noOpGuard])).toMatchObject({
     baseline: [],
-    proofs: [
+    restoreTestStatus: [
       { doubt: null },
       { doubt: null },
       { doubt: null },

@@ -49,7 +49,7 @@ export const corpusGuards: readonly Guard[] = [
     without: "after: { restartBackoff: { target: 'launching' } }",
     backedUpBy: {
       file: 'src/member/launch-own-etcd.ts',
-      find: '  refuseOtherData(survey, premise);\n',
+      find: '  refuseOtherData(hostCheck, premise);\n',
       without: '',
     },
     caughtBy: inCorpus('Data was removed under a living e2d'),

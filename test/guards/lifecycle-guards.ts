@@ -204,7 +204,7 @@ export const lifecycleGuards: readonly Guard[] = [
     guard: 'a spare node stays on standby while the cluster has all its members',
     prevents: 'A spare node displaces a member.',
     file: admission,
-    find: 'if (answer.members.length >= seats) {',
+    find: 'if (answer.members.length >= desiredSize) {',
     without: 'if (false) {',
     caughtBy: caughtBy('no data, no entry, all members present'),
   },

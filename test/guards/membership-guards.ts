@@ -1,9 +1,9 @@
 import type { Guard } from './guard.ts';
 
 const file = 'machines/membership/refuse-change.ts';
-const folder = 'test/unit/machines/membership';
-const caughtBy = (test: string) => ({ file: `${folder}/refuse-change.test.ts`, test });
-const caughtOverTime = (test: string) => ({ file: `${folder}/suspicions.test.ts`, test });
+const directory = 'test/unit/machines/membership';
+const caughtBy = (test: string) => ({ file: `${directory}/refuse-change.test.ts`, test });
+const caughtOverTime = (test: string) => ({ file: `${directory}/suspicions.test.ts`, test });
 
 /** Guards that decide when a membership change is requested or refused. */
 export const membershipGuards: readonly Guard[] = [
@@ -46,7 +46,7 @@ export const membershipGuards: readonly Guard[] = [
     find: 'refusePaused(evidence) ??',
     without: '',
     caughtBy: {
-      file: `${folder}/refuse-paused.test.ts`,
+      file: `${directory}/refuse-paused.test.ts`,
       test: 'S14: in a paused cluster no member is removed',
     },
   },
@@ -219,7 +219,7 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'a new node that is configured for another cluster size is not a replacement',
     prevents: 'A member is removed for a node that is on standby for another cluster.',
     file: 'machines/membership/refuse-useless-removal.ts',
-    find: '(isMeantFor(peer, seats) || peer.lostMember === member.id) &&',
+    find: '(isMeantFor(peer, view) || peer.lostMember === member.id) &&',
     without: '',
     caughtBy: caughtBy(
       'of a member when the only candidate is for another cluster is allowed: false',
@@ -231,7 +231,7 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'a node that is pinned to an incompatible etcd version is not a replacement',
     prevents: 'A member is removed for a node that the cluster then rejects.',
     file: 'machines/membership/refuse-useless-removal.ts',
-    find: '!hasIncompatiblePinnedVersion(peer, seats) &&',
+    find: '!hasIncompatiblePinnedVersion(peer, view) &&',
     without: '',
     caughtBy: caughtBy(
       'of a member when the only candidate is pinned to an incompatible etcd is allowed: false',
@@ -328,7 +328,7 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'the member to be replaced does not follow the leader from elsewhere',
     prevents: 'A healthy voter is removed because an empty machine received its host name.',
     file,
-    find: 'if (isHeardByOthers(member.id, { statuses, raft })) {',
+    find: 'if (isSeenByOthers(member.id, { statuses, raft })) {',
     without: 'if (false) {',
     caughtBy: caughtBy('is refused while the old member follows the leader from elsewhere'),
   },
@@ -358,7 +358,7 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'no member is added beyond the desired size',
     prevents: 'The cluster grows to an even size that was not requested.',
     file,
-    find: 'if (members.length >= seats) {',
+    find: 'if (members.length >= desiredSize) {',
     without: 'if (false) {',
     caughtBy: caughtBy('a member beyond the required size is refused'),
   },

@@ -73,8 +73,8 @@ const prepareGuards: readonly Guard[] = [
     guard: 'a launch is not repeated while its etcd is running',
     prevents: 'A plan is forgotten while it is being carried out.',
     file: prepare,
-    find: 'survey.abandonedStart && adoptedPid === null',
-    without: 'survey.abandonedStart',
+    find: 'hostCheck.abandonedStart && adoptedPid === null',
+    without: 'hostCheck.abandonedStart',
     caughtBy: inPrepare('an etcd that runs is no launch that was cut short'),
   },
   {
@@ -83,7 +83,7 @@ const prepareGuards: readonly Guard[] = [
     guard: 'files from an interrupted first start are moved aside',
     prevents: 'etcd resumes an incomplete WAL and stays isolated permanently.',
     file: 'src/member/launch-own-etcd.ts',
-    find: 'if (survey.abandonedStart) await resources.host.clearAbandonedStart();',
+    find: 'if (hostCheck.abandonedStart) await resources.host.clearAbandonedStart();',
     without: '',
     caughtBy: {
       file: 'test/unit/member/launch.test.ts',
@@ -442,7 +442,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'etcd starts only if its data is unchanged since the decision',
     prevents: 'etcd starts under its old name in an empty data directory.',
     file: 'src/member/launch-own-etcd.ts',
-    find: 'refuseOtherData(survey, premise);',
+    find: 'refuseOtherData(hostCheck, premise);',
     without: '',
     caughtBy: {
       file: 'test/unit/member/launch.test.ts',

@@ -41,7 +41,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'a rollback request is dropped once a node reports that it cannot carry it out',
     prevents: 'Writes are discarded hours later, when an operator frees disk space on that node.',
     file: 'machines/paths/restore-from-snapshot/next-step.ts',
-    find: 'proposalStands(context) && unableToGoBack(context).length > 0',
+    find: 'proposalIsPending(context) && nodesUnableToRollBack(context).length > 0',
     without: 'false',
     caughtBy: {
       file: 'test/unit/machines/restore-requests/failed-requests.test.ts',
@@ -200,7 +200,7 @@ export const orderGuards: readonly Guard[] = [
     guard: 'no source is recommended while a survivor’s revision is unknown',
     prevents: 'Acknowledged writes are discarded because an etcd hung briefly.',
     file: 'machines/recovery/rank-sources.ts',
-    find: 'unfathomed.length === 0 ? (ranked[0] ?? null) : null',
+    find: 'withUnknownRevision.length === 0 ? (ranked[0] ?? null) : null',
     without: 'ranked[0] ?? null',
     caughtBy: {
       file: 'test/unit/machines/recovery/rank-sources.test.ts',

@@ -71,7 +71,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'etcd is probed at addresses where gossip finds no peer',
     prevents: 'An empty cluster is created alongside one whose gossip port is blocked.',
     file: 'machines/lifecycle/decide.ts',
-    find: 'if (unheard !== null) return unheard;',
+    find: 'if (withoutGossip !== null) return withoutGossip;',
     without: '',
     caughtBy: {
       file: 'test/unit/simulation/gossip-closed.test.ts',
@@ -94,7 +94,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'nodes of other clusters do not count towards a majority',
     prevents: 'A minority changes the membership because unrelated nodes are alive.',
     file: 'src/runtime/resources.ts',
-    find: '.filter((peer) => !isStranger(peer, belonging))',
+    find: '.filter((peer) => !isForeignNode(peer, belonging))',
     without: '',
     caughtBy: {
       file: 'test/unit/runtime/peers-of.test.ts',
@@ -107,7 +107,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'a cluster that was restored from this one does not count as unrelated',
     prevents: 'Nodes that missed the first restore start a second one.',
     file: strangers,
-    find: ' && !mayContend(peer, own)',
+    find: ' && !mayConflict(peer, own)',
     without: '',
     caughtBy: inStrangers('a peer of a cluster that was restored from ours'),
   },
@@ -160,8 +160,8 @@ export const peerGuards: readonly Guard[] = [
     guard: 'a plan has exactly the required number of distinct members',
     prevents: 'Clones of one machine form a smaller cluster than requested.',
     file: 'machines/lifecycle/plan.ts',
-    find: "const flaw = 'plan' in step ? planProblem(step.plan, facts.identity) : null;",
-    without: 'const flaw = null;',
+    find: "const problem = 'plan' in step ? planProblem(step.plan, facts.identity) : null;",
+    without: 'const problem = null;',
     caughtBy: {
       file: 'test/unit/machines/lifecycle/plan.test.ts',
       test: 'S7: is not acknowledged if two members have identical node ids',

@@ -21,7 +21,7 @@ export const planGuards: readonly Guard[] = [
     guard: 'only one node proposes a plan',
     prevents: 'Every node proposes its own plan, and none is acknowledged by all.',
     file,
-    find: 'first.nodeId !== identity.nodeId && !hasOrder',
+    find: 'first.nodeId !== identity.nodeId && !isRequested',
     without: 'false',
     caughtBy: caughtBy('is awaited by all other nodes'),
   },

@@ -14,7 +14,7 @@ export interface Proof {
 export interface Proofs {
   /** Problems of the tests while every guard is in place. */
   readonly baseline: readonly string[];
-  readonly proofs: readonly Proof[];
+  readonly restoreTestStatus: readonly Proof[];
 }
 
 const baselineOf = (seed: number | null) => (seed === null ? 'baseline' : `baseline ${seed}`);
@@ -48,7 +48,7 @@ export async function proveGuards(guards: readonly Guard[]): Promise<Proofs> {
   const baseline = modules.filter(({ project }) => project.name.startsWith('baseline'));
   return {
     baseline: baselineDoubts(guards, observe(baseline)),
-    proofs: [...takeOuts].map(([guard, { isDone }]) => ({
+    restoreTestStatus: [...takeOuts].map(([guard, { isDone }]) => ({
       guard,
       doubt: describeUncertainty(guard, { ...observe(inProject(guard.id)), isTakenOut: isDone }),
     })),

@@ -21,7 +21,7 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const seeds = Number(args.find((arg) => arg.startsWith('--seeds='))?.slice('--seeds='.length));
   const chosen = choose(args.filter((arg) => !arg.startsWith('--')));
-  return seeds > 0 ? await findSeeds(chosen, seeds) : await prove(chosen);
+  return seeds > 0 ? await findSeeds(chosen, seeds) : await runRestoreTest(chosen);
 }
 
 function choose(names: readonly string[]): readonly Guard[] {
@@ -34,21 +34,23 @@ function isIn(names: readonly string[]): (name: string) => boolean {
   return (name) => names.includes(name);
 }
 
-async function prove(chosen: readonly Guard[]): Promise<number> {
+async function runRestoreTest(chosen: readonly Guard[]): Promise<number> {
   const startMs = performance.now();
-  const { baseline, proofs } = await proveGuards(chosen.flatMap(eachCatcher));
-  for (const { guard, doubt } of proofs) {
+  const { baseline, restoreTestStatus } = await proveGuards(chosen.flatMap(eachCatcher));
+  for (const { guard, doubt } of restoreTestStatus) {
     process.stdout.write(`${doubt === null ? 'proven  ' : 'SURVIVES'} ${guard.id}\n`);
   }
-  const doubts = proofs.flatMap(({ guard, doubt }) => (doubt === null ? [] : [{ guard, doubt }]));
+  const doubts = restoreTestStatus.flatMap(({ guard, doubt }) =>
+    doubt === null ? [] : [{ guard, doubt }],
+  );
   for (const problem of baseline) process.stderr.write(`with all guards in place: ${problem}\n`);
   for (const { guard, doubt } of doubts) {
     process.stderr.write(`${guard.id} (${guard.guard}, ${guard.file}): ${doubt}\n`);
   }
   const seconds = Math.round((performance.now() - startMs) / 1_000);
-  const proven = proofs.length - doubts.length;
+  const proven = restoreTestStatus.length - doubts.length;
   process.stdout.write(
-    `${proven} of ${proofs.length} checks passed for ${chosen.length} guards in ${seconds} s.\n`,
+    `${proven} of ${restoreTestStatus.length} checks passed for ${chosen.length} guards in ${seconds} s.\n`,
   );
   return baseline.length + doubts.length > 0 ? 1 : 0;
 }
@@ -62,8 +64,8 @@ async function findSeeds(chosen: readonly Guard[], count: number): Promise<numbe
       id: `${guard.id}@${seed}`,
       caughtBy: { seed },
     }));
-    const { baseline, proofs } = await proveGuards(tries);
-    const found = seeds.filter((_, at) => proofs[at]?.doubt === null);
+    const { baseline, restoreTestStatus } = await proveGuards(tries);
+    const found = seeds.filter((_, at) => restoreTestStatus[at]?.doubt === null);
     const said = found.length === 0 ? 'none' : found.join(' ');
     process.stdout.write(`${guard.id}: ${said}${baseline.length > 0 ? `; ${baseline[0]}` : ''}\n`);
   }

@@ -25,7 +25,7 @@ export interface LeafOptions extends Lifetime {
   /** The organizations in its subject, in order. */
   readonly organizations?: readonly string[];
   /** Makes it an intermediate CA. */
-  readonly isAuthority?: boolean;
+  readonly isCa?: boolean;
   /** Uses an RSA key of this length. */
   readonly rsaBits?: number;
 }
@@ -34,7 +34,7 @@ export interface CaOptions extends Lifetime {
   /** The CA that signs its certificate. Default: self-signed. */
   readonly below?: CertificateAuthority;
   /** If false, the certificate lacks the CA extensions, but still signs others. */
-  readonly isAuthority?: boolean;
+  readonly isCa?: boolean;
   /** Its private key in PEM. Default: a new key. */
   readonly key?: string;
 }
@@ -55,7 +55,7 @@ export class CertificateAuthority {
     this.#key = options.key === undefined ? newKey() : createPrivateKey(options.key);
     this.key = privateKeyPem(this.#key);
     const issuer = options.below ?? this;
-    const extensions = (options.isAuthority ?? true) ? caExtensionsFor(this.#key) : [];
+    const extensions = (options.isCa ?? true) ? caExtensionsFor(this.#key) : [];
     this.certificate = issuer.#issue({ commonName: name }, this.#key, { ...options, extensions });
   }
 
@@ -66,7 +66,7 @@ export class CertificateAuthority {
     const hosts = [...addresses, ...dnsNames];
     const ids = usages?.map((usage) => usageOids[`${usage}Auth`]) ?? [];
     const extensions = [
-      ...(options.isAuthority ? caExtensionsFor(key) : []),
+      ...(options.isCa ? caExtensionsFor(key) : []),
       ...(ids.length === 0 ? [] : [extendedKeyUsage(ids)]),
       ...(hosts.length === 0 ? [] : [subjectAltName(hosts)]),
     ];

@@ -38,7 +38,7 @@ export const noElectionMs = 4_500;
 /** A cluster of real e2d and etcd processes on this machine, with one address per node. */
 export class TestCluster {
   readonly nodes: TestNode[] = [];
-  readonly folder = mkdtempSync(join(tmpdir(), 'e2d-cluster-'));
+  readonly directory = mkdtempSync(join(tmpdir(), 'e2d-cluster-'));
   /** Null for plain HTTP. */
   readonly tls: ClusterTls | null;
   readonly #size: number;
@@ -52,7 +52,7 @@ export class TestCluster {
 
   constructor(options: TestClusterOptions) {
     this.#size = options.size;
-    this.tls = options.tls === undefined ? null : new ClusterTls(this.folder, options.tls);
+    this.tls = options.tls === undefined ? null : new ClusterTls(this.directory, options.tls);
     const timeouts = options.defaultTimeouts === true ? [] : shortTimeouts;
     this.#flags = [...timeouts, ...(options.flags ?? [])];
     const places = options.places ?? this.#loopbackLocations(options.size);
@@ -64,7 +64,7 @@ export class TestCluster {
 
   /** Returns a node with the name and files of a stopped one, at another address. */
   moved(node: TestNode, options: { place?: NodeLocation; flags?: string[] } = {}): TestNode {
-    return this.addNode({ ...options, name: node.name, folder: dirname(node.dataDir) });
+    return this.addNode({ ...options, name: node.name, directory: dirname(node.dataDir) });
   }
 
   /** Adds a node that knows the cluster's bootstrap addresses, without starting it. */
@@ -74,12 +74,12 @@ export class TestCluster {
       name?: string | null;
       size?: number;
       flags?: string[];
-      folder?: string;
+      directory?: string;
     } = {},
   ): TestNode {
     const number = this.nodes.length + 1;
-    const folder = options.folder ?? join(this.folder, `n${number}`);
-    mkdirSync(folder, { recursive: true });
+    const directory = options.directory ?? join(this.directory, `n${number}`);
+    mkdirSync(directory, { recursive: true });
     const place = options.place ?? { host: this.#block.next() };
     const node = new TestNode({
       ...place,
@@ -87,7 +87,7 @@ export class TestCluster {
         ? {}
         : { tls: this.tls.client, etcdVariables: this.tls.gatewayVariables }),
       name: options.name === undefined ? `n${number}` : options.name,
-      folder,
+      directory,
       size: options.size ?? this.#size,
       bootstrapAddresses: this.#bootstrapAddresses,
       flags: [...(this.tls?.flagsFor(place.host) ?? []), ...this.#flags, ...(options.flags ?? [])],
@@ -195,7 +195,7 @@ export class TestCluster {
     });
     process.off('exit', this.#destroyNow);
     if (process.env['E2D_KEEP_TEST_FOLDERS'] === undefined) {
-      rmSync(this.folder, { recursive: true, force: true, maxRetries: 5 });
+      rmSync(this.directory, { recursive: true, force: true, maxRetries: 5 });
     }
   }
 

@@ -18,7 +18,7 @@ export async function startPlainEtcd(
     ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl],
     ...['--initial-cluster', cluster.nodes.map((node) => `${node.name}=${node.peerUrl}`).join()],
   ];
-  const log = openSync(join(cluster.folder, `${name}.log`), 'a');
+  const log = openSync(join(cluster.directory, `${name}.log`), 'a');
   const line = ['"$@" &', 'sh', join(binDir, 'etcd'), ...flags];
   await once(spawn('sh', ['-c', ...line], { stdio: ['ignore', log, log], detached: true }), 'exit');
   closeSync(log);

@@ -22,9 +22,9 @@ const settleMs = 1_500;
 /** Runs a story with real processes, and returns what the nodes recorded, in order. */
 export async function playScenario(script: Script): Promise<readonly RecordedSegment[]> {
   const { healthCheckTimeout, isolated, withStore, play } = script;
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
-  const network = isolated ? await IsolatedNetwork.create({ size: 3, folder }) : null;
-  const store = join(folder, 'store');
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-network-'));
+  const network = isolated ? await IsolatedNetwork.create({ size: 3, directory }) : null;
+  const store = join(directory, 'store');
   mkdirSync(store);
   const backupFlags = ['--snapshot-backup-url', `file://${store}`, '--snapshot-interval', '1s'];
   const flags = [
@@ -48,7 +48,7 @@ export async function playScenario(script: Script): Promise<readonly RecordedSeg
   } finally {
     await cluster.destroy();
     network?.destroy();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 
@@ -61,8 +61,8 @@ class SegmentCollector {
 
   /** Collects a node's segments. A segment that was collected before is updated. */
   async keep(node: TestNode): Promise<void> {
-    for (const file of (await readdir(node.eventsFolder).catch((): string[] => [])).sort()) {
-      const bytes = await readFile(join(node.eventsFolder, file));
+    for (const file of (await readdir(node.eventsDir).catch((): string[] => [])).sort()) {
+      const bytes = await readFile(join(node.eventsDir, file));
       const text = file.endsWith('.gz') ? gunzipSync(bytes) : bytes;
       const name = file.replace(/\.gz$/, '');
       const segment = { node: node.name ?? node.host, name, bytes: gzipSync(text, { level: 9 }) };

@@ -201,7 +201,7 @@ export class Checker {
     const { spare, shelf } = this.#context;
     if (command === 'dry-run') return this.call('restore', ...point, '--dry-run');
     if (command === 'get') {
-      const output = join(await mkdtemp(join(spare.folder, 'get-')), 'etcd.db');
+      const output = join(await mkdtemp(join(spare.directory, 'get-')), 'etcd.db');
       return this.call('snapshot', 'get', ...point, '--output', output, '--json');
     }
     const target = spare.node(0);

@@ -90,32 +90,32 @@ export class BackupStoreView {
 }
 
 export interface FileTestStore {
-  readonly folder: string;
+  readonly directory: string;
   readonly shelf: BackupStoreView;
   remove(): void;
 }
 
 /** Creates a backup store in a temporary directory. */
 export function fileTestStore(flags: readonly string[] = []): FileTestStore {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-shelf-'));
   return {
-    folder,
-    shelf: new BackupStoreView({ url: `file://${folder}` }, flags, () => filesIn(folder)),
-    remove: () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }),
+    directory,
+    shelf: new BackupStoreView({ url: `file://${directory}` }, flags, () => filesIn(directory)),
+    remove: () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }),
   };
 }
 
 /** A backup store at `path` inside an existing directory. All files in the directory are listed. */
 export function testStoreAt(
-  folder: string,
+  directory: string,
   path: string,
   flags: readonly string[],
 ): BackupStoreView {
-  return new BackupStoreView({ url: `file://${path}` }, flags, () => filesIn(folder));
+  return new BackupStoreView({ url: `file://${path}` }, flags, () => filesIn(directory));
 }
 
 /** Reads one directory at a time, because a running cluster may delete one meanwhile. */
-async function filesIn(folder: string): Promise<Objects> {
+async function filesIn(directory: string): Promise<Objects> {
   const filesBelow = async (path: string): Promise<(readonly [string, Buffer])[]> => {
     const entries = await nullIfMissing(readdir(path, { withFileTypes: true }));
     const read = (entries ?? []).map(async (entry) => {
@@ -123,11 +123,11 @@ async function filesIn(folder: string): Promise<Objects> {
       if (entry.isDirectory()) return filesBelow(entryPath);
       if (!entry.isFile() || entry.name.startsWith('.')) return [];
       const bytes = await nullIfMissing(readFile(entryPath));
-      return bytes === null ? [] : [[entryPath.slice(folder.length + 1), bytes] as const];
+      return bytes === null ? [] : [[entryPath.slice(directory.length + 1), bytes] as const];
     });
     return (await Promise.all(read)).flat();
   };
-  return new Map(await filesBelow(folder));
+  return new Map(await filesBelow(directory));
 }
 
 async function nullIfMissing<T>(reading: Promise<T>): Promise<T | null> {

@@ -25,7 +25,7 @@ export const presumeLost = ['--restore-presume-lost-after', '1s'];
 
 /** Runs a single-node cluster until it has taken two snapshots. */
 export async function makeSnapshotLibrary(flags: readonly string[] = []): Promise<SnapshotLibrary> {
-  const { folder, shelf, remove } = fileTestStore(flags);
+  const { directory, shelf, remove } = fileTestStore(flags);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   try {
     await cluster.startHealthy();
@@ -46,7 +46,9 @@ export async function makeSnapshotLibrary(flags: readonly string[] = []): Promis
       // A different machine restores from the copy, and the original one is permanently gone.
       const storeCopy = fileTestStore([...flags, ...presumeLost, ...extraFlags]);
       for (const { snapshot } of snapshots) {
-        cpSync(join(folder, snapshot.id), join(storeCopy.folder, snapshot.id), { recursive: true });
+        cpSync(join(directory, snapshot.id), join(storeCopy.directory, snapshot.id), {
+          recursive: true,
+        });
       }
       return storeCopy;
     };
@@ -58,25 +60,26 @@ export async function makeSnapshotLibrary(flags: readonly string[] = []): Promis
 
 /** Ways to damage a listed snapshot. */
 export const damages = {
-  truncated: (folder: string) =>
-    rewrite(folder, 'etcd.backup.gz', (bytes) => bytes.subarray(0, -1)),
-  flipped: (folder: string) =>
-    rewrite(folder, 'etcd.backup.gz', (bytes) => {
+  truncated: (directory: string) =>
+    rewrite(directory, 'etcd.backup.gz', (bytes) => bytes.subarray(0, -1)),
+  flipped: (directory: string) =>
+    rewrite(directory, 'etcd.backup.gz', (bytes) => {
       const middle = bytes.length >> 1;
       bytes.writeUInt8(bytes.readUInt8(middle) ^ 1, middle);
       return bytes;
     }),
-  'of a newer etcd': (folder: string) =>
-    rewrite(folder, 'e2d.json', (bytes) =>
+  'of a newer etcd': (directory: string) =>
+    rewrite(directory, 'e2d.json', (bytes) =>
       Buffer.from(String(bytes).replace(/"etcdVersion":\s*"[^"]+"/, '"etcdVersion": "9.9.0"')),
     ),
-  empty: (folder: string) => rewrite(folder, 'etcd.backup.gz', () => Buffer.alloc(0)),
-  'without its record': (folder: string) => rewrite(folder, 'e2d.json', () => Buffer.from('{}')),
+  empty: (directory: string) => rewrite(directory, 'etcd.backup.gz', () => Buffer.alloc(0)),
+  'without its record': (directory: string) =>
+    rewrite(directory, 'e2d.json', () => Buffer.from('{}')),
 } as const;
 
 export type Damage = keyof typeof damages;
 
-function rewrite(folder: string, file: string, change: (bytes: Buffer) => Uint8Array): void {
-  const path = join(folder, file);
+function rewrite(directory: string, file: string, change: (bytes: Buffer) => Uint8Array): void {
+  const path = join(directory, file);
   writeFileSync(path, change(readFileSync(path)));
 }

@@ -25,7 +25,7 @@ export interface TestNodeOptions {
   /** Null omits `--name`. */
   readonly name: string | null;
   /** This node's own directory, for its data and logs. */
-  readonly folder: string;
+  readonly directory: string;
   /** `--required-cluster-size` */
   readonly size: number;
   readonly bootstrapAddresses: readonly string[];
@@ -61,7 +61,7 @@ export class TestNode {
     this.#options = options;
     this.host = options.host;
     this.name = options.name;
-    this.dataDir = join(options.folder, 'data');
+    this.dataDir = join(options.directory, 'data');
     if (options.tls !== undefined) registerTlsEndpoint(this.endpoint, options.tls);
     this.gateway = new EtcdGateway(this.endpoint);
   }
@@ -76,7 +76,7 @@ export class TestNode {
   }
 
   /** The directory of the node's event log. */
-  get eventsFolder(): string {
+  get eventsDir(): string {
     return join(this.dataDir, 'e2d', 'events');
   }
 
@@ -87,7 +87,7 @@ export class TestNode {
 
   /** The etcd processes of this data directory. More than one is a serious bug. */
   get etcdPids(): number[] {
-    return processesIn(this.#options.folder, 'etcd');
+    return processesIn(this.#options.directory, 'etcd');
   }
 
   /** The PID of the running etcd. Throws unless there is exactly one. */
@@ -102,15 +102,15 @@ export class TestNode {
   /** Starts e2d, and appends its output to the node's log. */
   start(...extraFlags: string[]): void {
     if (this.e2dPid !== null) throw new Error(`e2d of ${this.host} runs already`);
-    const { folder, commandPrefix = [] } = this.#options;
-    const log = openSync(join(folder, 'e2d.log'), 'a');
+    const { directory, commandPrefix = [] } = this.#options;
+    const log = openSync(join(directory, 'e2d.log'), 'a');
     const argv = [...commandPrefix, ...this.program, 'run', ...this.#flags(), ...extraFlags];
     const child = spawn(argv[0] ?? '', argv.slice(1), {
       stdio: ['ignore', log, log],
-      cwd: folder,
+      cwd: directory,
       env: {
         ...childEnvironment(),
-        STATE_DIRECTORY: join(folder, 'machine'),
+        STATE_DIRECTORY: join(directory, 'machine'),
         ...this.#options.etcdVariables,
       },
     });
@@ -129,9 +129,9 @@ export class TestNode {
 
   /** Like `run`, but with the daemon's marker directory, which `e2d reset` needs. */
   runWithMarkers(...args: readonly string[]): Promise<Output> {
-    const { commandPrefix = [], folder } = this.#options;
+    const { commandPrefix = [], directory } = this.#options;
     const command = [...commandPrefix, ...this.program, ...args, '--data-dir', this.dataDir];
-    return runCommand(command, { STATE_DIRECTORY: join(folder, 'machine') });
+    return runCommand(command, { STATE_DIRECTORY: join(directory, 'machine') });
   }
 
   /** Resolves when e2d exits or is killed. */
@@ -190,7 +190,7 @@ export class TestNode {
   }
 
   get log(): string {
-    const file = join(this.#options.folder, 'e2d.log');
+    const file = join(this.#options.directory, 'e2d.log');
     return existsSync(file) ? readFileSync(file, 'utf8') : '';
   }
 
@@ -210,7 +210,7 @@ export class TestNode {
 
   /** Waits until the marker file, which outlives the data disk, has recorded something. */
   async hasRecorded(what: string, isRecorded: (marker: MachineMarker) => boolean): Promise<void> {
-    const env = { STATE_DIRECTORY: join(this.#options.folder, 'machine') };
+    const env = { STATE_DIRECTORY: join(this.#options.directory, 'machine') };
     await waitUntil(
       async () => {
         const marker = await readMachineMarker({ dataDir: this.dataDir, env });
@@ -268,7 +268,7 @@ export class TestNode {
   }
 
   removeFolder(): void {
-    rmSync(this.#options.folder, { recursive: true, force: true, maxRetries: 5 });
+    rmSync(this.#options.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
   #e2dState(): string {
@@ -278,7 +278,7 @@ export class TestNode {
   }
 
   #pids(): number[] {
-    const others = processesIn(this.#options.folder);
+    const others = processesIn(this.#options.directory);
     return this.e2dPid === null ? others : [this.e2dPid, ...others];
   }
 

@@ -57,9 +57,9 @@ export function planLatest(all: StoreContents, requester: Requester): Outcome {
     const entry = all.entries.find(({ id }) => id === newer[0]?.id);
     return noUsableSnapshot(newer[0] ?? found.passedOver[0], entry, requester);
   }
-  const doubts = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
+  const blockingSnapshots = found.inDoubt.map(({ id, problem }) => ({ id, sentence: problem }));
   return planSkipping(
-    { first, newer, doubts: [...doubts, ...withoutRecord(first, all)] },
+    { first, newer, doubts: [...blockingSnapshots, ...withoutRecord(first, all)] },
     contents,
     requester,
   );
@@ -81,8 +81,12 @@ export function planEndOfHistory(
   const unread = all.unknown
     .filter((one) => one.lineage === lineage && mayBeNewer(one, first))
     .map(({ id, problem }) => ({ id, sentence: problem }));
-  const doubts = heir === undefined ? [...unread, ...withoutRecord(first, all)] : [];
-  const plan = planSkipping({ first, newer, doubts }, { ...all, entries }, requester);
+  const blockingSnapshots = heir === undefined ? [...unread, ...withoutRecord(first, all)] : [];
+  const plan = planSkipping(
+    { first, newer, doubts: blockingSnapshots },
+    { ...all, entries },
+    requester,
+  );
   if (plan.kind !== 'plan' || heir === undefined) return plan;
   const warning = `The cluster was rolled back after this point. Its later writes are in ${heir.id}@latest.`;
   return { ...plan, warnings: [...plan.warnings, warning] };

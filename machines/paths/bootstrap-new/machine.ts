@@ -8,7 +8,7 @@ import {
   nextPlanStep,
   planIsLaunched,
   planRetryMs,
-  planSaysTo,
+  planStepIs,
   planView,
   savePlanStepRequest,
 } from '../plan-steps.ts';
@@ -32,7 +32,7 @@ function stepPlan(context: BootstrapContext) {
 const chart = chartSetup({
   context: bootstrapContext,
   invokes: ['writeIdentity'],
-  guards: { planIsOver, planSaysTo, planIsLaunched },
+  guards: { planIsOver, planStepIs, planIsLaunched },
   actions: { launchFromPlan, stepPlan },
   delays: { planRetry: planRetryMs },
 });
@@ -59,22 +59,22 @@ const active = chart.createStateConfig({
           meta: { rule: 'S2' },
         },
         {
-          guard: { type: 'planSaysTo', params: 'acknowledge' },
+          guard: { type: 'planStepIs', params: 'acknowledge' },
           target: 'pinning',
           meta: { rule: 'S7' },
         },
         {
-          guard: { type: 'planSaysTo', params: 'commit' },
+          guard: { type: 'planStepIs', params: 'commit' },
           target: 'pinning',
           meta: { rule: 'S7' },
         },
         {
-          guard: { type: 'planSaysTo', params: 'launch' },
+          guard: { type: 'planStepIs', params: 'launch' },
           target: 'pinning',
           meta: { rule: 'S7' },
         },
         {
-          guard: { type: 'planSaysTo', params: 'release' },
+          guard: { type: 'planStepIs', params: 'release' },
           target: 'pinning',
           meta: { rule: 'S7' },
         },

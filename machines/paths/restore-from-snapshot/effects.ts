@@ -19,6 +19,7 @@ export const restoreActors = {
   /** Restores nothing yet (S4). */
   chooseSnapshot: effect<
     {
+      /** The operator's request. */
       readonly order: OperatorRestoreRequest | null;
       /** The lineage that this node remembers, and its parent. Empty if it remembers none. */
       readonly lineages: readonly string[];

@@ -40,7 +40,7 @@ export const watchServingEtcd = {
 /** Handles an exit of the etcd that serves until the rollback. */
 export const whenEtcdExits = [
   { guard: 'etcdIsNotNeeded' },
-  { guard: 'proposalStands', ...onEtcdExited, target: 'withdrawing' },
+  { guard: 'proposalIsPending', ...onEtcdExited, target: 'withdrawing' },
   onEtcdExited,
 ] as const;
 

@@ -2,7 +2,7 @@ import type { ErrorInfo, Peer } from '../../facts.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
-import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
+import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nextPlanStep, planIsLaunched } from '../plan-steps.ts';
 import type { RestoreContext, RestoreUpdate } from './context.ts';
 
@@ -51,7 +51,7 @@ export function rebuildIsOutdated({ identity }: RestoreContext, { code }: ErrorI
 }
 
 /** The plan rolls back a cluster of several members at an operator's request. */
-function goesBack({ identity, planStep }: RestoreContext): boolean {
+function isClusterRollback({ identity, planStep }: RestoreContext): boolean {
   const plan = planStep !== null && 'plan' in planStep ? planStep.plan : identity.plan?.plan;
   return plan?.snapshot?.replaces !== undefined && plan.members.length > 1;
 }
@@ -63,7 +63,7 @@ function goesBack({ identity, planStep }: RestoreContext): boolean {
 export function rollbackNeedsConfirmation(context: RestoreContext): boolean {
   const { planStep, vouchedPlan } = context;
   const isNew = planStep?.kind === 'acknowledge' && planStep.plan.id !== vouchedPlan;
-  return isNew && goesBack(context);
+  return isNew && isClusterRollback(context);
 }
 
 export function rollbackIsRequested({ order, identity }: RestoreContext): boolean {
@@ -122,7 +122,7 @@ export function proposalIsOwn({ planStep, identity }: RestoreContext): boolean {
 }
 
 /** This node has announced its proposal, but has not committed it. */
-export function proposalStands({ identity: { plan, nodeId } }: RestoreContext): boolean {
+export function proposalIsPending({ identity: { plan, nodeId } }: RestoreContext): boolean {
   return plan?.stage === 'acknowledged' && plan.plan.coordinator === nodeId;
 }
 
@@ -132,7 +132,7 @@ export function proposalStands({ identity: { plan, nodeId } }: RestoreContext): 
  */
 export function boundSnapshotIsNotStaged(context: RestoreContext): boolean {
   const { identity, planStep, stagedPlan } = context;
-  const isDue = proposalStands(context) || planStep?.kind === 'launch';
+  const isDue = proposalIsPending(context) || planStep?.kind === 'launch';
   return isDue && identity.plan?.plan.id !== stagedPlan;
 }
 
@@ -141,7 +141,7 @@ export function boundSnapshotIsNotStaged(context: RestoreContext): boolean {
  * (S2).
  */
 export function othersCannotRollBack(context: RestoreContext): boolean {
-  return proposalStands(context) && unableToGoBack(context).length > 0;
+  return proposalIsPending(context) && nodesUnableToRollBack(context).length > 0;
 }
 
 /** This node has done its part of the rollback. The others may take long, or never finish. */

@@ -1,6 +1,6 @@
 import type { ErrorInfo, OperatorRestoreRequest, PinnedSnapshot } from '../../facts.ts';
 import { message } from '../../messages.ts';
-import { unableToGoBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
+import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nothingPrepared, type RestoreContext, type RestoreUpdate } from './context.ts';
 
 /** Records the chosen snapshot and what the operator agreed to discard. The plan contains both. */
@@ -37,7 +37,7 @@ export function recordRestoreError(context: RestoreContext, fault: ErrorInfo): R
 
 /** Ends the request and reports why, so that it cannot run unexpectedly hours later (S2). */
 export function failForOtherNodes(context: RestoreContext): RestoreUpdate {
-  const names = unableToGoBack(context).map(({ name }) => name);
+  const names = nodesUnableToRollBack(context).map(({ name }) => name);
   const text = `${names.join(' and ')} cannot prepare the snapshot. Run "e2d status" there for the cause`;
   return recordRestoreError(context, { code: 'E2D_RESTORE_FAILED', message: text });
 }

@@ -2,7 +2,7 @@ import { processWasStalled } from '../../member/other-clusters.ts';
 import { gossipDelayMs } from '../../node/settings.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
 import { chartSetup } from '../../runtime/chart-setup.ts';
-import { launchFromPlan, planIsLaunched, planRetryMs, planSaysTo } from '../plan-steps.ts';
+import { launchFromPlan, planIsLaunched, planRetryMs, planStepIs } from '../plan-steps.ts';
 import { restoreContext } from './context.ts';
 import {
   boundSnapshotIsNotStaged,
@@ -14,7 +14,7 @@ import {
   othersCannotRollBack,
   plannedSnapshotIsStaged,
   proposalIsOwn,
-  proposalStands,
+  proposalIsPending,
   rebuildIsOutdated,
   rebuildIsProposed,
   replacedEtcdMayRun,
@@ -64,7 +64,7 @@ export const restoreSetup = chartSetup({
     processWasStalled,
     restoreIsOver,
     rollbackWaitsForOthers,
-    planSaysTo,
+    planStepIs,
     rollbackNeedsConfirmation,
     proposalIsOwn,
     plannedSnapshotIsStaged,
@@ -73,7 +73,7 @@ export const restoreSetup = chartSetup({
     lossIsUnconfirmed,
     othersCannotRollBack,
     rebuildIsProposed,
-    proposalStands,
+    proposalIsPending,
     replacedEtcdMayRun,
     rebuildIsOutdated,
     etcdIsNotNeeded,

@@ -155,9 +155,9 @@ async function findAbandonedUploads(
   });
   const abandoned = await inParallel(
     old,
-    async ({ id, begun }, workerSignal) => {
+    async ({ id, uploadMarker }, workerSignal) => {
       const bounds = { signal: workerSignal };
-      const reading = await reader.read(begun, bounds);
+      const reading = await reader.read(uploadMarker, bounds);
       if (!reading.ok || reading.value.lineage !== lineage) return [];
       const currentObjects = await objects.list(`${id}/`, bounds);
       const completionKeys = [recordKey(id), metaKey(id)];

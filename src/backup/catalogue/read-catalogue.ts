@@ -46,7 +46,7 @@ export interface Listing {
 export interface UnfinishedUpload {
   readonly id: string;
   /** Its `e2d.begun.json`. */
-  readonly begun: StoredObject;
+  readonly uploadMarker: StoredObject;
 }
 
 /**
@@ -60,7 +60,7 @@ export type VerifyStoreIdentity = (
 ) => Promise<UnknownSnapshot | null>;
 
 interface ListOptions extends Bounds {
-  readonly withHeirs?: boolean;
+  readonly withSuccessors?: boolean;
   /**
    * Lists only the latest snapshots, and takes the rest from a cache up to an hour old. Use it to
    * add or monitor snapshots, never to restore or remove them.
@@ -127,10 +127,14 @@ export class Catalogue {
 
   /**
    * Lists everything, or rejects with the backup store's `E2dError`. It never returns a partial
-   * listing (S1). Snapshots that are currently unreadable appear under `unknown`. Pass `withHeirs`
-   * to determine which lineage continued; see `withLaterChanges`.
+   * listing (S1). Snapshots that are currently unreadable appear under `unknown`. Pass
+   * `withSuccessors` to determine which lineage continued; see `withLaterChanges`.
    */
-  async list({ signal, withHeirs = false, isLatestEnough = false }: ListOptions): Promise<Listing> {
+  async list({
+    signal,
+    withSuccessors = false,
+    isLatestEnough = false,
+  }: ListOptions): Promise<Listing> {
     const objects = await (isLatestEnough
       ? this.#cachedListing.listLatest({ signal })
       : this.#cachedListing.listAll({ signal }));
@@ -141,7 +145,7 @@ export class Catalogue {
     const directories = found.filter(({ id }) => !isUnsafeName(id));
     const readings = await inParallel(
       directories.flatMap(shown),
-      (folder, workerSignal) => this.#readDirectory(folder, { signal: workerSignal }),
+      (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
       { atMost: READ_CONCURRENCY, signal },
     );
     const entries = readings.flatMap(({ entry }) => (entry === null ? [] : [entry]));
@@ -158,7 +162,7 @@ export class Catalogue {
     return {
       mark,
       names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),
-      entries: withHeirs
+      entries: withSuccessors
         ? await withLaterChanges(this.store.objects, ordered, { signal })
         : ordered,
       problems: [
@@ -198,29 +202,30 @@ export class Catalogue {
     return { mark, remembered: await this.#verifyIdentity(mark, hasSnapshot) };
   }
 
-  async #readDirectory(folder: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {
-    const { record, meta, files } = folder;
+  async #readDirectory(directory: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {
+    const { record, meta, files } = directory;
     const data = files.get(DATA_FILE);
-    if (record !== undefined) return this.#readE2dSnapshot(folder, { data, record, bounds });
+    if (record !== undefined) return this.#readE2dSnapshot(directory, { data, record, bounds });
     return data === undefined || meta === undefined
-      ? ignoredSnapshot(folder, `it has no ${DATA_FILE}`)
-      : this.#readForeignSnapshot(folder, { data, meta, bounds });
+      ? ignoredSnapshot(directory, `it has no ${DATA_FILE}`)
+      : this.#readForeignSnapshot(directory, { data, meta, bounds });
   }
 
   async #readE2dSnapshot(
-    folder: Directory,
+    directory: Directory,
     { data, record, bounds }: E2dFiles,
   ): Promise<DirectoryResult> {
     const reading = await this.#records.read(record, bounds);
-    if (!reading.ok) return this.#unknownSnapshot(folder, { file: RECORD_FILE, reading, bounds });
-    const { id } = folder;
+    if (!reading.ok)
+      return this.#unknownSnapshot(directory, { file: RECORD_FILE, reading, bounds });
+    const { id } = directory;
     if (reading.value.id !== id) {
       const problem = `belongs to snapshot "${sanitize(truncateText(reading.value.id, MAX_ID_LENGTH))}"`;
       const other = { ok: false, isBroken: true, problem } as const;
-      return this.#unknownSnapshot(folder, { file: RECORD_FILE, reading: other, bounds });
+      return this.#unknownSnapshot(directory, { file: RECORD_FILE, reading: other, bounds });
     }
     const { takenAt } = reading.value;
-    const { proof, problems } = await this.#latestRestoreTest(folder, bounds);
+    const { proof, problems } = await this.#latestRestoreTest(directory, bounds);
     // The record is written after the data, so missing data must have existed once.
     const stored = { id, takenAt, storedBytes: data?.sizeBytes ?? 0 };
     return { entry: { ...stored, kind: 'e2d', record: reading.value, proof }, problems };
@@ -244,16 +249,16 @@ export class Catalogue {
   }
 
   async #readForeignSnapshot(
-    folder: Directory,
+    directory: Directory,
     { data, meta, bounds }: ForeignFiles,
   ): Promise<DirectoryResult> {
     const reading = await this.#metas.read(meta, bounds);
-    if (!reading.ok) return this.#unknownSnapshot(folder, { file: META_FILE, reading, bounds });
+    if (!reading.ok) return this.#unknownSnapshot(directory, { file: META_FILE, reading, bounds });
     const { etcdVersion, takenAtSeconds } = reading.value;
-    const timeMs = timeOfName(folder.id) ?? takenAtSeconds * 1000;
-    if (!isValidTime(timeMs)) return ignoredSnapshot(folder, 'it has no valid timestamp');
+    const timeMs = timeOfName(directory.id) ?? takenAtSeconds * 1000;
+    if (!isValidTime(timeMs)) return ignoredSnapshot(directory, 'it has no valid timestamp');
     const takenAt = utcSeconds(timeMs);
-    const stored = { id: folder.id, takenAt, storedBytes: data.sizeBytes };
+    const stored = { id: directory.id, takenAt, storedBytes: data.sizeBytes };
     return { entry: { ...stored, kind: 'etcd-manager', etcdVersion }, problems: [] };
   }
 
@@ -261,8 +266,9 @@ export class Catalogue {
     { id, files }: Directory,
     { file, reading, bounds }: { file: string; reading: ReadFailure; bounds: Bounds },
   ): Promise<DirectoryResult> {
-    const begun = files.get(UPLOAD_MARKER_FILE);
-    const uploadMarker = begun === undefined ? null : await this.#uploadMarkers.read(begun, bounds);
+    const markerFile = files.get(UPLOAD_MARKER_FILE);
+    const uploadMarker =
+      markerFile === undefined ? null : await this.#uploadMarkers.read(markerFile, bounds);
     const problem = `Ignoring snapshot ${id}: its ${file} ${reading.problem}.`;
     const lineage = uploadMarker?.ok === true ? uploadMarker.value.lineage : null;
     const { isBroken } = reading;
@@ -354,7 +360,9 @@ function shown({ id, files }: Directory): SnapshotDirectory[] {
   return record === undefined && meta === undefined ? [] : [{ id, files, record, meta }];
 }
 
-function unfinishedUpload(folder: Directory): UnfinishedUpload[] {
-  const begun = folder.files.get(UPLOAD_MARKER_FILE);
-  return begun === undefined || shown(folder).length > 0 ? [] : [{ id: folder.id, begun }];
+function unfinishedUpload(directory: Directory): UnfinishedUpload[] {
+  const uploadMarker = directory.files.get(UPLOAD_MARKER_FILE);
+  return uploadMarker === undefined || shown(directory).length > 0
+    ? []
+    : [{ id: directory.id, uploadMarker }];
 }

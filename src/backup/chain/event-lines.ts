@@ -62,7 +62,7 @@ export type SegmentLine =
   | { readonly kind: 'hash'; readonly liveHash: LiveHash }
   | ({ readonly kind: 'revision' } & Pick<StoredRevision, 'revision' | 'seen'>)
   | { readonly kind: 'event'; readonly event: StoredEvent }
-  | { readonly kind: 'foot'; readonly foot: SegmentFooter };
+  | { readonly kind: 'footer'; readonly footer: SegmentFooter };
 
 /** Keyed by the first field of a line. */
 const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
@@ -83,7 +83,7 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   hashOf: liveHashSchema.transform(({ hashOf, ...rest }) => {
     return { kind: 'hash', liveHash: { revision: hashOf, ...rest } } as const;
   }),
-  last: footerSchema.transform((foot) => ({ kind: 'foot', foot }) as const),
+  last: footerSchema.transform((footer) => ({ kind: 'footer', footer }) as const),
 };
 
 /** Parses a line after the header. Returns null if it is not in e2d's format. */

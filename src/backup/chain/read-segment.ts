@@ -64,7 +64,7 @@ export async function* readSegment(
     else {
       hash.seal();
       if (pending !== null) yield pending;
-      if (line.kind === 'foot') footer = line.foot;
+      if (line.kind === 'footer') footer = line.footer;
       else {
         if (line.revision !== hash.revision + 1) {
           throw corruptError(`revision ${line.revision} follows ${hash.revision}`);

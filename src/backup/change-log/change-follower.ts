@@ -4,7 +4,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault } from '../../etcd/client/etcd-error.ts';
+import { CompactedError } from '../../etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../chain/event-lines.ts';
 import { RunningHash } from '../chain/running-hash.ts';
@@ -105,7 +105,7 @@ export class ChangeFollower {
     if (!isStalled || !this.#losesDeletions) return;
     await requireUncompacted(this.#parts.endpoint, this.#lastRevision + 1, signal).catch(
       (error) => {
-        if (error instanceof CompactedFault) throw error;
+        if (error instanceof CompactedError) throw error;
       },
     );
   }

@@ -1,4 +1,4 @@
-import { CompactedFault } from '../../etcd/client/etcd-error.ts';
+import { CompactedError } from '../../etcd/client/etcd-error.ts';
 
 /** The reason why the change log of a snapshot cannot be continued, as a clause. */
 export class ChangeLogEndedError extends Error {
@@ -20,7 +20,7 @@ export class ChangeLogSupersededError extends ChangeLogEndedError {}
 /** Returns why the change log cannot be continued, or null if the error may be temporary. */
 export function changeLogEndReason(error: unknown): string | null {
   if (error instanceof ChangeLogEndedError) return error.message;
-  return error instanceof CompactedFault
+  return error instanceof CompactedError
     ? 'etcd compacted revisions before e2d could read them'
     : null;
 }

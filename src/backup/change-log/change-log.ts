@@ -3,7 +3,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault } from '../../etcd/client/etcd-error.ts';
+import { CompactedError } from '../../etcd/client/etcd-error.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChangeFollower } from './change-follower.ts';
 import {
@@ -125,7 +125,7 @@ export class ChangeLog {
   }
 
   async #recordGap(error: unknown, signal: AbortSignal): Promise<void> {
-    if (!(error instanceof CompactedFault) || this.#session === null) return;
+    if (!(error instanceof CompactedError) || this.#session === null) return;
     const { records, clock } = this.#parts;
     const { log, follower } = this.#session;
     const [{ point }, upTo] = [follower.end, error.oldestRevision - 1];

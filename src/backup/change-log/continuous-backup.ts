@@ -92,7 +92,7 @@ export class ContinuousBackup {
    */
   async followDuring<T>(
     endpoint: EtcdEndpoint,
-    save: (onBegun: (snapshot: StartedSnapshot) => void) => Promise<T>,
+    save: (onStarted: (snapshot: StartedSnapshot) => void) => Promise<T>,
   ): Promise<T> {
     let early: EarlyChangeLog | undefined;
     try {

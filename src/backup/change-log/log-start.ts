@@ -27,6 +27,7 @@ export interface Anchor {
 export interface StartedSnapshot {
   readonly start: ChangeLogBase;
   readonly key: SnapshotKey | null;
+  /** A fingerprint of etcd's users and roles. */
   readonly usersMark: string | undefined;
   readonly takenAtMs: number;
 }

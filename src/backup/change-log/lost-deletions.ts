@@ -1,5 +1,5 @@
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { CompactedFault, EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { CompactedError, EtcdError } from '../../etcd/client/etcd-error.ts';
 
 /** A very large transaction blocks reads for seconds, and must not restart the watch. */
 const timeoutMs = 60_000;
@@ -13,7 +13,7 @@ export function losesDeletions(version: string): boolean {
   return major === 3 && (minor < 4 || (minor === 4 && patch < 36) || (minor === 5 && patch < 18));
 }
 
-/** Throws `CompactedFault` if etcd has been compacted at this revision or a later one. */
+/** Throws `CompactedError` if etcd has been compacted at this revision or a later one. */
 export async function requireUncompacted(
   endpoint: Pick<EtcdEndpoint, 'serializableRead' | 'status'>,
   revision: number,
@@ -23,7 +23,7 @@ export async function requireUncompacted(
     endpoint.serializableRead({ revision: at, signal, timeoutMs }).then(
       () => true,
       (error: unknown) => {
-        if (error instanceof EtcdFault && error.code === 'compacted') return false;
+        if (error instanceof EtcdError && error.code === 'compacted') return false;
         throw error;
       },
     );
@@ -35,5 +35,5 @@ export async function requireUncompacted(
     if (await isReadable(middle)) high = middle;
     else low = middle + 1;
   }
-  throw new CompactedFault(low + 1);
+  throw new CompactedError(low + 1);
 }

@@ -58,7 +58,7 @@ async function* inflateBlocks(
   }
   // The source may fail after the last block, for example on a wrong authentication code.
   if (feeder.failure !== null) throw feeder.failure;
-  feeder.giveBack();
+  feeder.unread();
 }
 
 /** Writes the reader's chunks to an inflater until either one ends. */
@@ -108,7 +108,7 @@ class Feeder {
   }
 
   /** Returns the bytes after the deflate stream to the reader. Call it after the stream ends. */
-  giveBack(): void {
+  unread(): void {
     const count = this.#writtenBytes - this.#inflater.bytesWritten;
     if (count > 0) this.#reader.putBack(Buffer.concat(this.#unused).subarray(-count));
   }

@@ -48,7 +48,7 @@ export function snapshotReport(
   const { last, failures, fault, thinning, proofFault } = backup;
   const state = snapshotState(snapshot);
   const ageMs = (atMs: number) => Math.max(0, clock.nowMs() - atMs);
-  const proof = restoreTestReport(backup, clock);
+  const restoreTest = restoreTestReport(backup, clock);
   const hasChangeLog = changeLogIsEnabled(snapshot.context);
   const restoreTime = estimateRestoreTime(snapshot.context, { hasChangeLog });
   return {
@@ -68,7 +68,7 @@ export function snapshotReport(
       refusal: thinning.refusal,
       ageMs: ageMs(thinning.atMs),
     },
-    proof,
+    proof: restoreTest,
     proofFault: proofFault?.message ?? null,
     intervalMs: changeLogIsSufficient(snapshot.context)
       ? (fullIntervalMs ?? intervalMs)
@@ -77,9 +77,9 @@ export function snapshotReport(
     // Only the leader keeps its restore test results up to date.
     proofOverdue:
       state !== 'idle' &&
-      proof !== null &&
+      restoreTest !== null &&
       verifyIntervalMs !== null &&
-      proof.ageMs > 2 * verifyIntervalMs,
+      restoreTest.ageMs > 2 * verifyIntervalMs,
     ...(state === 'idle' ? {} : changesReport(snapshot.context, inputs)),
     ...(state !== 'idle' && restoreTime && { restoreTime }),
     ...(inputs.backupHealth && { health: inputs.backupHealth }),

@@ -3,7 +3,7 @@ import { anySignal, deadline } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { BackupReader } from '../snapshots/backup-reader.ts';
 import { latin1Of } from '../snapshots/key-selection.ts';
 import { isManaged, kindOf, type SearchContext } from './changes-after.ts';
@@ -76,7 +76,7 @@ async function lastDeletionIn(
     }
   } catch (error) {
     // The history may be compacted, or this user may not watch all keys.
-    if (signal.aborted || !(bound.aborted || error instanceof EtcdFault)) throw error;
+    if (signal.aborted || !(bound.aborted || error instanceof EtcdError)) throw error;
   } finally {
     done.abort();
   }

@@ -176,8 +176,8 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
     return;
   }
   const isReleased = status?.phase === 'Released' || status?.phase === 'Failed';
-  const isDoomed = isReleased && spec?.persistentVolumeReclaimPolicy !== 'Retain';
-  if (volume === undefined || isDoomed || isMarkedForDeletion(volume)) {
+  const willBeDeleted = isReleased && spec?.persistentVolumeReclaimPolicy !== 'Retain';
+  if (volume === undefined || willBeDeleted || isMarkedForDeletion(volume)) {
     planned.warnings.push(
       `Its volume ${name} ${volume === undefined ? 'was' : 'is being'} deleted, and the backup ` +
         "does not have the volume's contents. Without the volume, the claim becomes Lost.",

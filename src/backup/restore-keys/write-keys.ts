@@ -1,5 +1,5 @@
 import { textOf } from '../../errors/e2d-error.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { isTooLarge, maxOperations, type RawKeys } from '../../etcd/client/raw-keys.ts';
 import { isWritten, type PlannedKey, type Verdict } from './key-plan.ts';
 
@@ -61,7 +61,7 @@ async function tryWrite(batch: readonly PlannedKey[], cluster: Cluster): Promise
       const message = `etcd rejected it: ${textOf(error)}.`;
       return { action: 'refuse', reason: 'rejected', message };
     }
-    if (!(error instanceof EtcdFault) || error.code !== 'not-found') throw error;
+    if (!(error instanceof EtcdError) || error.code !== 'not-found') throw error;
     const message = 'Its lease expired during the restore.';
     return { action: 'refuse', reason: 'lease-expired', message };
   }

@@ -36,6 +36,7 @@ type Choice = ChosenSnapshot['choice'];
 
 export interface ListingDeps extends Pick<SnapshotSelection, 'newestSeen'> {
   readonly backup: BackupReader;
+  /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
   /** Builds a plan's database and opens it. `passedOver` holds the warnings of the replay. */
   readonly admit: (plan: RestorePlan) => Promise<ChosenSnapshot>;
@@ -59,27 +60,34 @@ export async function chooseFromListing(
   const { backup } = parts;
   const name = restoreRequest?.snapshotId ?? null;
   const request = parseRestoreRequest(name ?? 'latest', backup.listing.entries);
-  const seeker = { ...parts.seeker, mayFallBack: name === null };
+  const requester = { ...parts.seeker, mayFallBack: name === null };
   let lastPlan: RestorePlan | undefined;
   try {
-    return await runWithPlan(backup, { request, seeker, optionFor: commandFor }, async (plan) => {
-      lastPlan = plan;
-      const verified = await (restoreRequest === null
-        ? verifyAutomaticRestore(plan, parts)
-        : parts.admit(plan));
-      const { entries } = backup.listing;
-      const seenRevisions = [
-        ...revisionsOf(entries),
-        parts.ownRevision,
-        seeker.lastSeen?.revision ?? 0,
-      ];
-      const choice = {
-        ...verified.choice,
-        ...discardedByRestore(plan.entry, entries, { ...verified.choice, isNamed: name !== null }),
-        ...jumpsBeyond(seenRevisions, verified.choice),
-      };
-      return { choice, passedOver: [...plan.warnings, ...verified.passedOver] };
-    });
+    return await runWithPlan(
+      backup,
+      { request, seeker: requester, optionFor: commandFor },
+      async (plan) => {
+        lastPlan = plan;
+        const verified = await (restoreRequest === null
+          ? verifyAutomaticRestore(plan, parts)
+          : parts.admit(plan));
+        const { entries } = backup.listing;
+        const seenRevisions = [
+          ...revisionsOf(entries),
+          parts.ownRevision,
+          requester.lastSeen?.revision ?? 0,
+        ];
+        const choice = {
+          ...verified.choice,
+          ...discardedByRestore(plan.entry, entries, {
+            ...verified.choice,
+            isNamed: name !== null,
+          }),
+          ...jumpsBeyond(seenRevisions, verified.choice),
+        };
+        return { choice, passedOver: [...plan.warnings, ...verified.passedOver] };
+      },
+    );
   } catch (error) {
     if (
       restoreRequest !== null ||
@@ -91,7 +99,7 @@ export async function chooseFromListing(
     throw await parts.failure.explain(error, lastPlan, async (revision) => {
       const earlier: RestoreRequest =
         revision === null ? { kind: 'snapshot', id } : { kind: 'revision', revision, from: id };
-      return runWithPlan(backup, { request: earlier, seeker }, async (plan) => {
+      return runWithPlan(backup, { request: earlier, seeker: requester }, async (plan) => {
         await parts.admit({ ...plan, isPinned: false });
         return nameOfPlan(plan);
       });
@@ -132,16 +140,20 @@ async function verifyAutomaticRestore(
  */
 export async function findUsableSnapshot(parts: ListingDeps): Promise<string | null> {
   const { backup, newestSeen, admit } = parts;
-  const seeker = { ...parts.seeker, mayFallBack: true };
-  const { obstructed } = candidatesOf(backup.listing, backup.requester(seeker));
+  const requester = { ...parts.seeker, mayFallBack: true };
+  const { obstructed } = candidatesOf(backup.listing, backup.requester(requester));
   if (obstructed.some(({ id }) => id === newestSeen)) return newestSeen;
   let hasTriedNewest = false;
   try {
-    return await runWithPlan(backup, { request: { kind: 'latest' }, seeker }, async (plan) => {
-      if (plan.skipped.some(({ id }) => id === newestSeen)) return newestSeen;
-      hasTriedNewest ||= plan.entry.id === newestSeen;
-      return (await admit(plan)).choice.id;
-    });
+    return await runWithPlan(
+      backup,
+      { request: { kind: 'latest' }, seeker: requester },
+      async (plan) => {
+        if (plan.skipped.some(({ id }) => id === newestSeen)) return newestSeen;
+        hasTriedNewest ||= plan.entry.id === newestSeen;
+        return (await admit(plan)).choice.id;
+      },
+    );
   } catch (error) {
     if (!(error instanceof E2dError) || !error.code.startsWith('E2D_SNAPSHOT_')) throw error;
     return hasTriedNewest ? newestSeen : null;

@@ -24,6 +24,7 @@ export interface ChooseDeps
     MemberProbeDeps,
     Pick<SnapshotSelection, 'foundFit' | 'newestSeen'> {
   readonly dataDir: string;
+  /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
 }
 
@@ -80,10 +81,10 @@ export async function chooseOwnData({
   // A damaged WAL may no longer name its member.
   const owner = await readOwner(join(member, 'wal')).catch(() => null);
   const { size } = await stat(join(member, 'snap', 'db')).catch(throwUnusableData);
-  await staging.requireRoom(2 * size);
-  const file = join(staging.folder, 'survived');
+  await staging.requireSpace(2 * size);
+  const file = join(staging.directory, 'survived');
   const { collectSurvivingData } = await import('./offline/surviving-data.ts');
-  await collectSurvivingData({ member, file, workDir: staging.folder, binaries, signal });
+  await collectSurvivingData({ member, file, workDir: staging.directory, binaries, signal });
   const sha256 = await hashOf(file, signal);
   await staging.keep(file, sha256);
   const choice = await staging.admit(

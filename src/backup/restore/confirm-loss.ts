@@ -58,7 +58,7 @@ async function probeLocalQuorum(
   if (pid === null) return 'lost';
   // Until it first finds a leader, etcd serves only its peers. An adopted etcd may have served
   // clients before this e2d started, and be rejecting only us. Its other port shows which applies.
-  const { responds, serves } = await host.vitalSigns(pid);
+  const { responds, serves } = await host.processActivity(pid);
   return !hasServed && responds && serves === false ? 'lost' : 'unknown';
 }
 

@@ -38,7 +38,7 @@ export function restoreEffects(resources: NodeResources) {
       return null;
     },
     installSnapshot: async ({ plan }) => {
-      if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.surveyData(), plan.snapshot);
+      if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.inspectData(), plan.snapshot);
       return host.installSnapshot(plan);
     },
     takeDataBack: () => trackPendingWork(resources, takeDataBack(host)),

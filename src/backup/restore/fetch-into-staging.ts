@@ -22,10 +22,10 @@ export async function fetchIntoStaging(
   const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
   const staged = await staging.contentFromSource(name);
   if (staged !== null) return staged;
-  await staging.requireRoom(
+  await staging.requireSpace(
     restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 }),
   );
-  const workDir = staging.folder;
+  const workDir = staging.directory;
   const to = join(workDir, 'fetched');
   const binaries = () => staging.binaries(signal);
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };

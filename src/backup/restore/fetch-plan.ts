@@ -25,7 +25,7 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly onReplayStart?: () => void;
   readonly onReplay?: (revision: number) => void;
   /** True to keep the key history that the last hash of the live cluster covers. */
-  readonly isToProve?: boolean;
+  readonly isForRestoreTest?: boolean;
   /** The bytes to leave free for others who write to the same disk. */
   readonly reserveBytes?: number;
 }
@@ -76,7 +76,7 @@ async function replay(
   request: FetchPlanRequest & { readonly hasTrailer: boolean },
   binaries: EtcdBinaries,
 ) {
-  const { to: file, backup, workDir, signal, onReplay, isToProve = false } = request;
+  const { to: file, backup, workDir, signal, onReplay, isForRestoreTest = false } = request;
   const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
   const last: { seen: WriteTimeRange | null; liveHash: LiveHash | null } = {
@@ -102,7 +102,7 @@ async function replay(
     signal,
     reserveBytes: request.reserveBytes ?? 0,
     // Otherwise the database would grow by a day of changes, and might exceed etcd's quota.
-    forgetBefore: () => (isToProve ? (last.liveHash?.compactRevision ?? 0) : Infinity),
+    forgetBefore: () => (isForRestoreTest ? (last.liveHash?.compactRevision ?? 0) : Infinity),
     // The download has already checked the SHA-256 at the end of the database.
     integrity: request.hasTrailer ? 'known' : 'pages',
     onWarning: (message) => warnings.push(message),

@@ -12,7 +12,7 @@ export async function chooseRebuildSource(
   request: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
-  const logEnd = logEndIn(await host.surveyData());
+  const logEnd = logEndIn(await host.inspectData());
   const { choice, passedOver } = await host.chooseSnapshot(request, signal);
   return { choice: logEnd === undefined ? choice : { ...choice, logEnd }, passedOver };
 }
@@ -21,10 +21,10 @@ export async function chooseRebuildSource(
  * S2: throws `E2D_DATA_AT_STAKE` if the local WAL has advanced since the data was chosen. The
  * cluster then had quorum, and may have acknowledged writes. The local etcd must be stopped first.
  */
-export function refuseLaterWrites(survey: HostCheck, { logEnd }: PinnedSnapshot): void {
-  const now = logEndIn(survey);
+export function refuseLaterWrites(hostCheck: HostCheck, { logEnd }: PinnedSnapshot): void {
+  const now = logEndIn(hostCheck);
   // An earlier attempt has already moved the data aside.
-  if (survey.data.kind === 'none') return;
+  if (hostCheck.data.kind === 'none') return;
   if (now?.term === logEnd?.term && now?.index === logEnd?.index) return;
   throw new E2dError(
     'The rebuild was cancelled because the cluster accepted writes after it started.',

@@ -86,7 +86,7 @@ export async function withManualRestore<T>(
     try {
       return await work(restore);
     } finally {
-      await restore.tidy();
+      await restore.cleanUp();
     }
   } finally {
     await lock.release();
@@ -152,9 +152,9 @@ export class ManualRestore {
   ): Promise<FetchedRestore> {
     const { signal, binaries } = this.#parts;
     await this.#discard();
-    await this.#staging.requireRoom(await restoreSpaceBytes(requestedSource));
-    const to = join(this.#staging.folder, 'fetched');
-    const request = { to, workDir: this.#staging.folder, binaries, signal, ...progress };
+    await this.#staging.requireSpace(await restoreSpaceBytes(requestedSource));
+    const to = join(this.#staging.directory, 'fetched');
+    const request = { to, workDir: this.#staging.directory, binaries, signal, ...progress };
     const { source, sha256, ...changes } = await fetchRestoreSource(requestedSource, request);
     const { identity } = this.present;
     const members = recordedMembers(source) ?? (await readMembersOrEmpty(to));
@@ -281,7 +281,7 @@ export class ManualRestore {
    * Removes the downloads of a restore that was not carried out. Data that an earlier restore
    * staged for "e2d run" is kept.
    */
-  async tidy(): Promise<void> {
+  async cleanUp(): Promise<void> {
     if (!this.#isPinned) await this.#discard();
   }
 

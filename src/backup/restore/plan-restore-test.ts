@@ -15,11 +15,11 @@ export async function planRestoreTest(
   backup: BackupReader,
 ): Promise<{ readonly plan: RestorePlan; readonly problem: string | null }> {
   const { id, record } = entry;
-  const seeker = { lineages: [], etcdVersion: anyEtcdVersion };
-  const latest = await backup.plan({ kind: 'latest', from: id }, seeker);
+  const requester = { lineages: [], etcdVersion: anyEtcdVersion };
+  const latest = await backup.plan({ kind: 'latest', from: id }, requester);
   if (latest.kind === 'plan' && latest.entry.id === id) return { plan: latest, problem: null };
   const revision = Math.max(record.revision, newestIn(await backup.logOf(entry)));
-  const ownLogPlan = await backup.plan({ kind: 'revision', revision, from: id }, seeker);
+  const ownLogPlan = await backup.plan({ kind: 'revision', revision, from: id }, requester);
   const isNewest = historyOf(entry, backup.listing.entries).snapshots[0]?.id === id;
   const isNearest = latest.kind === 'refusal' && latest.nearest[0]?.entry.id === id;
   const refused = [...(isNewest || isNearest ? [latest] : []), ownLogPlan].find(

@@ -22,7 +22,7 @@ interface RestoreHostDeps {
   readonly log: Log;
   readonly endpoints: EndpointPool;
   readonly chosen: EtcdSelector;
-  readonly disk: Pick<Host, 'readIdentity' | 'surveyData' | 'rememberMember'>;
+  readonly disk: Pick<Host, 'readIdentity' | 'inspectData' | 'rememberMember'>;
   readonly staging: RestoreStaging;
   readonly receipts: ReceiptManager;
   readonly snapshots: StoreManager | null;
@@ -72,7 +72,7 @@ async function choose(
   await cleanStaging(parts, null);
   const local = { dataDir: config.dataDir, staging, signal };
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
-    const binaries = await etcd.programs(signal);
+    const binaries = await etcd.binaries(signal);
     const revisionsSeen = async () => (await parts.snapshots?.memory.revisionsSeen(signal)) ?? [];
     const memberId = (await disk.readIdentity())?.memberId ?? null;
     return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
@@ -100,8 +100,8 @@ async function openStoreForLineages(
 ) {
   const manager = requireBackupStore(parts);
   const snapshots = await manager.open();
-  const seeker = await manager.seeker(lineages, signal);
-  return { snapshots, seeker, newestSeen: (await manager.memory.newest())?.id ?? null };
+  const requester = await manager.seeker(lineages, signal);
+  return { snapshots, seeker: requester, newestSeen: (await manager.memory.newest())?.id ?? null };
 }
 
 async function stage(
@@ -112,7 +112,7 @@ async function stage(
   const { config, disk, staging } = parts;
   const peerUrl = config.urls.peerAdvertise;
   const name = plan.members.find((member) => member.peerUrl === peerUrl)?.name ?? '';
-  refuseDataInPlace(await disk.surveyData(), plan, config.dataDir);
+  refuseDataInPlace(await disk.inspectData(), plan, config.dataDir);
   if (await staging.hasStaged(plan)) return;
   await cleanStaging(parts, plan);
   if (!(await staging.hasContent(plan.snapshot?.sha256 ?? ''))) {
@@ -139,7 +139,7 @@ async function install(
   { config, disk, staging, receipts, snapshots }: RestoreHostDeps,
   plan: BootstrapPlan,
 ): Promise<{ readonly movedTo: string | null }> {
-  const [identity, survey] = await Promise.all([disk.readIdentity(), disk.surveyData()]);
+  const [identity, hostCheck] = await Promise.all([disk.readIdentity(), disk.inspectData()]);
   if (identity?.plan?.stage !== 'launched' || identity.plan.plan.id !== plan.id) {
     throw new E2dError(
       `Cannot install the restored data: this node is not committed to plan ${plan.id} (S4).`,
@@ -148,9 +148,9 @@ async function install(
       },
     );
   }
-  refuseDataInPlace(survey, plan, config.dataDir);
+  refuseDataInPlace(hostCheck, plan, config.dataDir);
   await refuseWritesAfterCopy(plan, config.dataDir);
-  const { data } = survey;
+  const { data } = hostCheck;
   const installed = {
     plan,
     node: identity.name,

@@ -7,7 +7,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { isCertificateError, isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { isCertificateError, isEtcdAuthError, toEtcdError } from '../../etcd/client/etcd-error.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { clientUrlAt, hostOf } from '../../runtime/host-of.ts';
 
@@ -178,7 +178,7 @@ async function mayRespondAs(
   try {
     return (await endpoint.status({ signal, timeoutMs: 1_000 })).memberId === memberId;
   } catch (error) {
-    const etcdError = toEtcdFault(error);
+    const etcdError = toEtcdError(error);
     return isCertificateError(etcdError) || isEtcdAuthError(etcdError);
   }
 }

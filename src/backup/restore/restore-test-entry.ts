@@ -49,18 +49,18 @@ export async function restoreTestEntry(
 ): Promise<RestoreTestRecord> {
   if (needsNewerEtcd(entry, parts.binaries.version)) refuseNewerSnapshot(entry, parts.binaries);
   await requireRestoreTestSpace(entry, parts.workDir);
-  const proof = await testWithFallback(entry, parts);
+  const restoreTest = await testWithFallback(entry, parts);
   // The latest result wins, so an inconclusive test must not clear an earlier failure.
-  const keepsEarlierFailure = proof.outcome === 'inconclusive' && defectOf(entry) !== null;
+  const keepsEarlierFailure = restoreTest.outcome === 'inconclusive' && defectOf(entry) !== null;
   if (entry.kind === 'e2d' && !keepsEarlierFailure)
-    await storeRestoreTestResult(entry.id, proof, parts);
-  return proof;
+    await storeRestoreTestResult(entry.id, restoreTest, parts);
+  return restoreTest;
 }
 
 /** A result's name has a resolution of one second, so another test may have taken it. */
 async function storeRestoreTestResult(
   id: string,
-  proof: RestoreTestRecord,
+  restoreTest: RestoreTestRecord,
   parts: RestoreTestDeps,
 ): Promise<void> {
   const { snapshots, clock, signal } = parts;
@@ -68,9 +68,13 @@ async function storeRestoreTestResult(
   for (let offsetSeconds = 0; ; offsetSeconds += 1) {
     try {
       const key = restoreTestKey(id, nowMs + offsetSeconds * 1_000);
-      await snapshots.catalogue.store.objects.create(key, jsonBody(toStoredRestoreTest(proof)), {
-        signal,
-      });
+      await snapshots.catalogue.store.objects.create(
+        key,
+        jsonBody(toStoredRestoreTest(restoreTest)),
+        {
+          signal,
+        },
+      );
       return;
     } catch (problem) {
       if (!isAlreadyExistsError(problem) || offsetSeconds >= maxOffsetSeconds) throw problem;
@@ -82,9 +86,9 @@ async function storeRestoreTestResult(
  * S19: a restore test must not fill the live etcd's disk. It reserves enough space for that etcd to
  * rewrite its database, as defragmentation does, and to keep writing its WAL.
  */
-function requireRestoreTestSpace(entry: SnapshotEntry, folder: string): Promise<void> {
+function requireRestoreTestSpace(entry: SnapshotEntry, directory: string): Promise<void> {
   return requireDiskSpace({
-    directory: folder,
+    directory,
     // The snapshot content, the databases built from it, and the scratch etcd's WAL.
     bytes: replaySpaceBytes(contentBytesOf(entry)),
     reserveBytes: reserveBytesFor(entry),
@@ -126,7 +130,7 @@ async function attempt(
   fetchFor: typeof fetchForRestoreTest,
 ): Promise<Attempt> {
   const file = join(workDir, 'content');
-  const begunMs = clock.nowMs();
+  const startedMs = clock.nowMs();
   try {
     await rm(file, { force: true });
     const progress = onProgress === undefined ? {} : { onProgress };
@@ -134,10 +138,10 @@ async function attempt(
     const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries, clock });
     const fetched = await retryOnCorruptDownload(fetch, { signal });
     const { hasTrailer, hashKv, problem, measured, checkMs = 0 } = fetched;
-    const fetchedMs = clock.nowMs() - begunMs - checkMs;
-    const proof = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
-    const { proveSnapshot } = await import('./offline/verify-snapshot.ts');
-    const { outcome, sentence, keys, revision, servingMs } = await proveSnapshot(proof);
+    const fetchedMs = clock.nowMs() - startedMs - checkMs;
+    const restoreTest = { file, hasTrailer, hashKv, binaries, workDir, signal, clock };
+    const { testRestore } = await import('./offline/verify-snapshot.ts');
+    const { outcome, sentence, keys, revision, servingMs } = await testRestore(restoreTest);
     const rtoMs = servingMs === null ? null : Math.round(fetchedMs + servingMs);
     const changes = problem === null ? {} : { withoutChanges: problem };
     const timing = { rtoMs, ...(measured && rtoMs !== null && { measured }) };
@@ -154,9 +158,12 @@ async function attempt(
         isFinal: true,
       };
     }
-    const sentence = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
+    const message = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
     // A bug in e2d must not make a restore skip a snapshot that may be sound.
-    return { found: { outcome: 'inconclusive', sentence, ...emptyResult }, isFinal: false };
+    return {
+      found: { outcome: 'inconclusive', sentence: message, ...emptyResult },
+      isFinal: false,
+    };
   }
 }
 
@@ -201,7 +208,7 @@ async function fetchForRestoreTest(
     ...request,
     backup,
     binaries,
-    isToProve: true,
+    isForRestoreTest: true,
     onReplayStart: () => {
       replayStartMs = clock.nowMs();
     },

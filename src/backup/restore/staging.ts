@@ -42,16 +42,16 @@ export class RestoreStaging {
   readonly #contents = new Set<string>();
   /** The same files, keyed by the name of their source. */
   readonly #bySource = new Map<string, StagedContent>();
-  readonly folder: string;
+  readonly directory: string;
   readonly failure = new RepeatedFailure();
 
   constructor(parts: StagingDeps) {
     this.#parts = parts;
-    this.folder = join(parts.dataDir, 'restoring');
+    this.directory = join(parts.dataDir, 'restoring');
   }
 
   async ensureDirectory(): Promise<void> {
-    await mkdir(this.folder, { recursive: true, mode: 0o700 });
+    await mkdir(this.directory, { recursive: true, mode: 0o700 });
   }
 
   /** Checks that this process added the content with this hash, and that the file still exists. */
@@ -108,7 +108,7 @@ export class RestoreStaging {
   }
 
   /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
-  async requireRoom(bytes: number): Promise<void> {
+  async requireSpace(bytes: number): Promise<void> {
     await this.ensureDirectory();
     await requireDiskSpace({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
   }
@@ -133,7 +133,7 @@ export class RestoreStaging {
     if (!this.#contents.has(sha256)) throw new Error(`content ${sha256} is not staged`);
     const file = this.#contentPath(sha256);
     const { size } = await stat(file);
-    await this.requireRoom(size);
+    await this.requireSpace(size);
     const partialDir = `${staged}.part`;
     await rm(partialDir, { recursive: true, force: true });
     const tool = snapshotTool(await this.#parts.binaries(signal, copy?.etcdVersion));
@@ -150,7 +150,7 @@ export class RestoreStaging {
     });
     await verifyRestoredDataDir(partialDir);
     await rename(partialDir, staged);
-    await syncDirectory(this.folder);
+    await syncDirectory(this.directory);
     await this.#removeContent(sha256);
   }
 
@@ -163,17 +163,20 @@ export class RestoreStaging {
     const { dataDir, clock } = this.#parts;
     const [from, to] = [join(this.#stagedPath(plan), 'member'), join(dataDir, 'member')];
     if (!(await exists(from))) {
-      throw new E2dError(`The restored data of plan ${plan.id} is missing from ${this.folder}.`, {
-        code: 'E2D_RESTORE_FAILED',
-        remedy: 'Nothing else was changed. e2d will restore it again.',
-      });
+      throw new E2dError(
+        `The restored data of plan ${plan.id} is missing from ${this.directory}.`,
+        {
+          code: 'E2D_RESTORE_FAILED',
+          remedy: 'Nothing else was changed. e2d will restore it again.',
+        },
+      );
     }
     const movedTo =
       (await moveAside(dataDir, 'restored', clock.wallTime())) ??
       (await this.#findMovedAsideData(plan));
     await rename(from, to);
     await syncDirectory(dataDir);
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
     return { movedTo };
   }
 
@@ -196,7 +199,7 @@ export class RestoreStaging {
   /** Removes everything that earlier restores left, except the data restored by `keep`. */
   async discard(keep: BootstrapPlan | null): Promise<void> {
     this.#contents.clear();
-    if (keep === null) return rm(this.folder, { recursive: true, force: true });
+    if (keep === null) return rm(this.directory, { recursive: true, force: true });
     await this.removeAllExcept([keep]);
   }
 
@@ -210,8 +213,8 @@ export class RestoreStaging {
     }
     const contents = [...this.#contents].map((known) => this.#contentPath(known));
     const staged = keep.flatMap((plan) => (plan === null ? [] : [this.#stagedPath(plan)]));
-    for (const name of await readdir(this.folder).catch(() => [] as string[])) {
-      const path = join(this.folder, name);
+    for (const name of await readdir(this.directory).catch(() => [] as string[])) {
+      const path = join(this.directory, name);
       if ([...contents, ...staged].includes(path)) continue;
       await rm(path, { recursive: true, force: true });
     }
@@ -223,11 +226,11 @@ export class RestoreStaging {
   }
 
   #contentPath(sha256: string): string {
-    return join(this.folder, `${sha256}.snapshot`);
+    return join(this.directory, `${sha256}.snapshot`);
   }
 
   #stagedPath({ id }: BootstrapPlan): string {
-    return join(this.folder, id);
+    return join(this.directory, id);
   }
 }
 

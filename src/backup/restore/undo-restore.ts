@@ -27,7 +27,7 @@ export async function takeDataBack(host: Host): Promise<Identity> {
  * S2: moves the restored data aside. It never had a leader, so it holds nothing but its snapshot.
  */
 async function moveRestoredDataAside(host: Host): Promise<void> {
-  const { data } = await host.surveyData();
+  const { data } = await host.inspectData();
   if (data.kind === 'none') return;
   if (data.kind !== 'readable' || (data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm) {
     throw new E2dError(

@@ -30,7 +30,7 @@ import { type ChooseDeps, chooseFromStore } from './choose-snapshot.ts';
 import type { CopiedDatabase } from './offline/copy-for-version.ts';
 
 interface VersionCopyDeps extends ChooseDeps {
-  readonly etcd: Pick<EtcdSelector, 'programs' | 'fetch'>;
+  readonly etcd: Pick<EtcdSelector, 'binaries' | 'fetch'>;
   readonly memory: Pick<StoreMemory, 'revisionsSeen'>;
   readonly clock: Pick<Clock, 'wallTime'>;
 }
@@ -58,7 +58,7 @@ export function chooseForRequest(
 /**
  * S2: blocks client writes, copies all keys for another etcd version, and uploads the copy for all
  * nodes to restore. Writes stay blocked until the copy has replaced the cluster. On failure they
- * are unblocked here or, if this e2d is killed, by the steward.
+ * are unblocked here or, if this e2d is killed, by the managing node.
  */
 async function chooseVersionCopy(
   restoreRequest: OperatorRestoreRequest,
@@ -66,7 +66,7 @@ async function chooseVersionCopy(
 ): Promise<ChosenSnapshot> {
   const { etcd, endpoints, clientUrl, signal } = parts;
   const own = endpoints.at(clientUrl);
-  const from = await etcd.programs(signal);
+  const from = await etcd.binaries(signal);
   const to = await etcd.fetch(restoreRequest.etcdVersion ?? '', signal);
   const blocker = await blockerToCopy(own, { signal });
   if (blocker !== null) {
@@ -85,7 +85,7 @@ async function chooseVersionCopy(
     const copy = { etcdVersion: to.version, ofRevision };
     return { ...chosen, choice: { ...chosen.choice, jumps: 0, copy } };
   } catch (error) {
-    // If this fails, the steward unblocks them.
+    // If this fails, the managing node unblocks them.
     await readmitClients(own, { timeoutMs: unblockTimeoutMs }).catch(() => null);
     throw error;
   }
@@ -93,9 +93,9 @@ async function chooseVersionCopy(
 
 async function storeCopy(lineage: string, parts: CopyDeps) {
   const { own, staging, memory, signal } = parts;
-  const { sizeBytes } = await own.room({ signal });
-  await staging.requireRoom(5 * sizeBytes);
-  const path = join(staging.folder, 'last');
+  const { sizeBytes } = await own.quotaUsage({ signal });
+  await staging.requireSpace(5 * sizeBytes);
+  const path = join(staging.directory, 'last');
   const last = await saveToFile({
     source: snapshotSourceOf(own),
     path,
@@ -103,7 +103,7 @@ async function storeCopy(lineage: string, parts: CopyDeps) {
     signal,
   });
   const seenRevision = largest(await memory.revisionsSeen(signal), last.revision);
-  const request = { ...parts, file: path, seenRevision, workDir: staging.folder };
+  const request = { ...parts, file: path, seenRevision, workDir: staging.directory };
   const { copyForVersion } = await import('./offline/copy-for-version.ts');
   const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));
   return { id, ofRevision: last.revision };

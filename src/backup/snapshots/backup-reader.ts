@@ -39,7 +39,9 @@ export const anyEtcdVersion = '3.9999.0';
 type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
 
 export interface ChangesOptions {
-  /** Gets the running hash of a range. Its last value for each range is the hash at the range's end. */
+  /**
+   * Gets the running hash of a range. Its last value for each range is the hash at the range's end.
+   */
   readonly onDigest?: (range: ChangeRange, digest: string) => void;
   /** Skips segments that an index rules out. The caller still has to filter the events. */
   readonly filter?: KeyFilter | undefined;
@@ -65,7 +67,11 @@ export class BackupReader {
   }
 
   static async open(store: StoreView, { signal }: Bounds): Promise<BackupReader> {
-    return new BackupReader(store, await store.catalogue.list({ signal, withHeirs: true }), signal);
+    return new BackupReader(
+      store,
+      await store.catalogue.list({ signal, withSuccessors: true }),
+      signal,
+    );
   }
 
   get listing(): Listing {
@@ -77,23 +83,29 @@ export class BackupReader {
     return { entries, unknown, logs: this.#logs, listedFrom: this.#listedFrom, times: this.#times };
   }
 
-  requester(seeker: RestoreRequester): Requester {
-    return { ...seeker, keyIds: this.#store.keys.map(({ id }) => id) };
+  requester(requester: RestoreRequester): Requester {
+    return { ...requester, keyIds: this.#store.keys.map(({ id }) => id) };
   }
 
-  async plan(request: RestoreRequest, seeker: RestoreRequester): Promise<RestorePlan | Refusal> {
-    const outcome = await this.#plan(request, seeker);
+  async plan(request: RestoreRequest, requester: RestoreRequester): Promise<RestorePlan | Refusal> {
+    const outcome = await this.#plan(request, requester);
     if (outcome.kind === 'plan' || outcome.reason !== 'gap') return outcome;
     // A running cluster can store a snapshot between two listings, which looks like a gap.
-    this.#listing = await this.#store.catalogue.list({ signal: this.#signal, withHeirs: true });
+    this.#listing = await this.#store.catalogue.list({
+      signal: this.#signal,
+      withSuccessors: true,
+    });
     this.#logs.clear();
     this.#listedFrom.clear();
-    return this.#plan(request, seeker);
+    return this.#plan(request, requester);
   }
 
-  async #plan(request: RestoreRequest, seeker: RestoreRequester): Promise<RestorePlan | Refusal> {
+  async #plan(
+    request: RestoreRequest,
+    requester: RestoreRequester,
+  ): Promise<RestorePlan | Refusal> {
     for (;;) {
-      const outcome = planRestore(this.contents, request, this.requester(seeker));
+      const outcome = planRestore(this.contents, request, this.requester(requester));
       if (outcome.kind !== 'unread') return outcome;
       await this.#read(outcome);
     }

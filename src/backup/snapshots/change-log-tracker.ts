@@ -34,7 +34,7 @@ export class ChangeLogTracker {
   #gaps: ReadonlySet<string> = new Set();
 
   /** `own` is the cluster's snapshots, newest first. Returns null if there is no change log. */
-  async look(
+  async refresh(
     objects: ObjectStore,
     snapshots: readonly E2dEntry[],
     { signal }: Bounds,

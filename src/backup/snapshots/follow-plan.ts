@@ -15,6 +15,7 @@ import type { BackupReader, RestoreRequester } from './backup-reader.ts';
 /** A request to the restore planner. */
 export interface Query {
   readonly request: RestoreRequest;
+  /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
   /** True if the command only reads the backup, so its errors must not speak of a restore. */
   readonly isReadOnly?: boolean;

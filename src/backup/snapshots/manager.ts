@@ -126,7 +126,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   areMissed(): boolean {
-    return this.#watch.isStandingStill;
+    return this.#watch.isStalled;
   }
 
   /** Describes the cluster for which a snapshot is to be selected. */
@@ -149,13 +149,13 @@ export class StoreManager implements SnapshotManager {
 
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
     const snapshots = await this.open();
-    const listing = await snapshots.catalogue.list({ signal, withHeirs: true });
+    const listing = await snapshots.catalogue.list({ signal, withSuccessors: true });
     for (const error of listing.problems) {
       if (!this.#loggedProblems.includes(error)) this.#parts.onProblem(error);
     }
     this.#loggedProblems = listing.problems;
-    const seeker = await this.seeker(lineages, signal);
-    const reading = toStoreReading(listing, candidatesIn(listing, snapshots, seeker));
+    const requester = await this.seeker(lineages, signal);
+    const reading = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
     if (!snapshots.config.controlStore) return reading;
     const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
     const newestTakenAt = listing.entries
@@ -219,7 +219,7 @@ export class StoreManager implements SnapshotManager {
     };
   }
 
-  async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
+  async restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
     const { catalogue } = await this.open();
     const ownSnapshots =
       snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage) ?? [];
@@ -228,7 +228,7 @@ export class StoreManager implements SnapshotManager {
     return restoreTestStatus([...base, ...ownSnapshots], this.#parts.clock.wallTime());
   }
 
-  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
+  async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
     return runRestoreTest(snapshotId, { ...this.#parts, snapshots: await this.open() }, signal);
   }
 }

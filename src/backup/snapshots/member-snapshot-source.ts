@@ -1,5 +1,5 @@
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { SnapshotSource } from '../taking/snapshot-source.ts';
 
 /** Hashing all keys of a large database is slow. */
@@ -18,7 +18,7 @@ export function snapshotSourceOf(endpoint: EtcdEndpoint): SnapshotSource {
     isSilent: (bounds) =>
       endpoint.serializableRead({ ...bounds, timeoutMs: readTimeoutMs }).then(
         () => false,
-        (error) => error instanceof EtcdFault && error.code === 'deadline',
+        (error) => error instanceof EtcdError && error.code === 'deadline',
       ),
   };
 }

@@ -23,9 +23,9 @@ export function seenByRestore({ id: lineage, snapshot }: BootstrapPlan) {
 export function candidatesIn(
   listing: Pick<Listing, 'entries' | 'unknown'>,
   { keys }: Pick<OpenSnapshots, 'keys'>,
-  seeker: RestoreRequester,
+  requester: RestoreRequester,
 ): Candidates {
-  return candidatesOf(listing, { ...seeker, keyIds: keys.map(({ id }) => id) });
+  return candidatesOf(listing, { ...requester, keyIds: keys.map(({ id }) => id) });
 }
 
 /**
@@ -56,8 +56,8 @@ function classifyListing(
   }
   if (first !== undefined) {
     const reason = candidates.reasons.get(first.id);
-    const sentence = reason ?? `the newest snapshot is ${first.id}`;
-    return { fact: 'snapshot', sentence, ...originOf(first) };
+    const message = reason ?? `the newest snapshot is ${first.id}`;
+    return { fact: 'snapshot', sentence: message, ...originOf(first) };
   }
   if (entries.length === 0 && problems.length === 0) {
     const [upload] = unfinished;

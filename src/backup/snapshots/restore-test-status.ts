@@ -28,14 +28,14 @@ export function restoreTestStatus(snapshots: readonly E2dEntry[], now: Date): Re
  */
 export function reportedRestoreTest(
   snapshotId: string,
-  proof: RestoreTestRecord,
+  restoreTest: RestoreTestRecord,
 ): SnapshotRestoreTest {
-  const { provenAt, rtoMs, measured, withoutChanges } = proof;
+  const { provenAt, rtoMs, measured, withoutChanges } = restoreTest;
   const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
-  const sentence = `${prefix}${proof.sentence}`;
-  const outcome = reportedTestOutcome(proof);
+  const message = `${prefix}${restoreTest.sentence}`;
+  const outcome = reportedTestOutcome(restoreTest);
   const calibration = measured && outcome !== 'failed' ? { measured } : {};
-  return { snapshotId, outcome, sentence, provenAt, rtoMs, ...calibration };
+  return { snapshotId, outcome, sentence: message, provenAt, rtoMs, ...calibration };
 }
 
 /** Returns a warning if the latest restore test failed, or null. */

@@ -83,10 +83,10 @@ export class SnapshotTaker {
     const withHashKv = this.#isHashDue(ownSnapshots, request);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
-    const save = (extra: Pick<TakeRequest, 'onBegun'>) =>
+    const save = (extra: Pick<TakeRequest, 'onStarted'>) =>
       takeAndUploadSnapshot(snapshots, { ...taking, ...extra });
     const record = await (request.startsLog
-      ? changes.followDuring(request.endpoint, (onBegun) => save({ onBegun }))
+      ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted }))
       : save({}));
     this.#lister.recordTaken(record.id);
     if (withHashKv && record.hashKv === null) this.#hashFailedAtMs = clock.nowMs();

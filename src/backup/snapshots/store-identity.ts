@@ -22,7 +22,7 @@ export interface StoreIdentityOptions {
    * True for a CLI command, which reads the node's record if it is allowed to, and never writes it.
    */
   readonly isVisitor?: boolean;
-  readonly onProblem: (sentence: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
 /**

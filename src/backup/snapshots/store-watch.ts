@@ -135,7 +135,7 @@ export class StoreWatch {
     await this.#watching;
   }
 
-  get isStandingStill(): boolean {
+  get isStalled(): boolean {
     return this.#stalledWarning !== null;
   }
 
@@ -212,7 +212,7 @@ export class StoreWatch {
     const changes =
       config.backupDelayMs === null
         ? null
-        : await this.#logTracker.look(catalogue.store.objects, own, { signal });
+        : await this.#logTracker.refresh(catalogue.store.objects, own, { signal });
     this.#lastRead = { own, changes, atMs: clock.nowMs() };
     this.#points = { lineage, atMs: startedMs, ...restorePointsOf(own, this.#logTracker) };
     const nowMs = clock.wallTime().getTime();

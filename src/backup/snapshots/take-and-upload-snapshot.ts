@@ -29,7 +29,7 @@ export interface TakeRequest
   readonly signal: AbortSignal;
   readonly onProblem: (message: string) => void;
   readonly onProgress?: OnProgress;
-  readonly onBegun?: (snapshot: StartedSnapshot) => void;
+  readonly onStarted?: (snapshot: StartedSnapshot) => void;
 }
 
 /**
@@ -71,8 +71,8 @@ export async function takeAndUploadSnapshot(
     compression: config.compression ? 'gzip' : 'none',
     key: encryptionKey,
     withHashKv: request.withHashKv,
-    onBegun: ({ id: snapshotId, revision, takenAtMs }) =>
-      request.onBegun?.({
+    onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
+      request.onStarted?.({
         start: { lineage, snapshotId, revision },
         key: encryptionKey,
         takenAtMs,

@@ -17,7 +17,7 @@ interface QueuedCall {
   readonly begin: () => void;
   readonly refuse: (reason: NoAnswer) => void;
   /** True for a call that must still be made once the file system responds again. */
-  readonly isOwed: boolean;
+  readonly mustRun: boolean;
 }
 
 /**
@@ -38,7 +38,7 @@ export class FileCallLimiter {
   make<T>(call: () => Promise<T>, onLate?: (result: T) => void): Promise<T> {
     return new Promise((resolve, refuse) => {
       const begin = () => this.#start(call, { resolve, refuse, onLate });
-      this.#enqueue({ begin, refuse, isOwed: false });
+      this.#enqueue({ begin, refuse, mustRun: false });
     });
   }
 
@@ -49,7 +49,7 @@ export class FileCallLimiter {
   runEventually(call: () => Promise<void>): Promise<void> {
     return new Promise((resolve, refuse) => {
       const begin = () => this.#start(call, { resolve, refuse });
-      this.#enqueue({ begin, refuse, isOwed: true });
+      this.#enqueue({ begin, refuse, mustRun: true });
     });
   }
 
@@ -90,7 +90,7 @@ export class FileCallLimiter {
 
   #rejectQueued(): void {
     for (const { refuse } of this.#queue) refuse(new NoAnswer());
-    this.#queue = this.#queue.filter(({ isOwed }) => isOwed);
+    this.#queue = this.#queue.filter(({ mustRun }) => mustRun);
   }
 }
 

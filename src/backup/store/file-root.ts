@@ -6,12 +6,12 @@ import { storeError } from './store-error.ts';
 
 /** The directory of a backup store on disk, and how it relates to the configured path. */
 export interface FileRoot {
-  readonly folder: string;
+  readonly directory: string;
   /**
    * True if the path is the original e2d's single snapshot file. The directory is then next to that
    * file, and may not exist yet.
    */
-  readonly besideFile: boolean;
+  readonly isNextToFile: boolean;
   /**
    * The directory's device and inode, or null if it does not exist. A change means that a disk was
    * mounted or unmounted.
@@ -32,13 +32,13 @@ export interface FileRoot {
 export async function findFileRoot(path: string): Promise<FileRoot> {
   const found = await statPath(path);
   const siblingPath = `${path}.e2d`;
-  if (found?.isDirectory) return { folder: path, besideFile: false, identity: found.identity };
+  if (found?.isDirectory) return { directory: path, isNextToFile: false, identity: found.identity };
   const siblingInfo = await statPath(siblingPath);
   if (siblingInfo?.isDirectory)
-    return { folder: siblingPath, besideFile: true, identity: siblingInfo.identity };
+    return { directory: siblingPath, isNextToFile: true, identity: siblingInfo.identity };
   if (found === null) throw missingDirectoryError(path);
   if (found.isFile && siblingInfo === null)
-    return { folder: siblingPath, besideFile: true, identity: null };
+    return { directory: siblingPath, isNextToFile: true, identity: null };
   throw storeError('failed', {
     place: fileUrlOf(path),
     doing: 'open its directory',
@@ -49,13 +49,13 @@ export async function findFileRoot(path: string): Promise<FileRoot> {
 
 /** Creates a backup store's directory, unless it exists. The parent must exist. */
 export async function makeFileRoot(path: string): Promise<void> {
-  const folder = resolve(path);
+  const directory = resolve(path);
   try {
-    await mkdir(folder, { mode: 0o700 });
-    await syncDirectory(dirname(folder));
+    await mkdir(directory, { mode: 0o700 });
+    await syncDirectory(dirname(directory));
   } catch (error) {
     if (codeOf(error) !== 'EEXIST')
-      throw fileStoreError(error, fileUrlOf(folder), 'create its directory');
+      throw fileStoreError(error, fileUrlOf(directory), 'create its directory');
   }
 }
 

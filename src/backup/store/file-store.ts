@@ -91,7 +91,7 @@ class FileStore implements ObjectStore {
       const enter = (key: string) =>
         (`${key}/`.startsWith(prefix) || prefix.startsWith(`${key}/`)) && !isExcluded(`${key}/`);
       const closed = (found: InaccessibleDirectory) => objects.push({ ...found, sizeBytes: 0 });
-      for await (const file of filesUnder(root.folder, { enter, closed, after })) {
+      for await (const file of filesUnder(root.directory, { enter, closed, after })) {
         signal.throwIfAborted();
         const { key, name, sizeBytes } = file;
         if (isTemporary(file)) temporary.push(file);
@@ -130,7 +130,9 @@ class FileStore implements ObjectStore {
       await writeBody(file, body, { signal, guard });
       await guard(file.close());
       signal.throwIfAborted();
-      await guard(publish({ from: temporary.path, to: path, root: root.folder, link: this.#link }));
+      await guard(
+        publish({ from: temporary.path, to: path, root: root.directory, link: this.#link }),
+      );
       return true;
     } catch (error) {
       await discard(temporary, root);
@@ -158,7 +160,7 @@ class FileStore implements ObjectStore {
       const { path, root } = await this.#resolveKey(key);
       if ((await ignoreMissing(unlink(path), true)) === null) return;
       await syncDirectory(dirname(path));
-      await removeEmptyDirectories(dirname(path), root.folder);
+      await removeEmptyDirectories(dirname(path), root.directory);
     });
   }
 
@@ -182,14 +184,14 @@ class FileStore implements ObjectStore {
   async #resolveKey(key: string): Promise<ResolvedKey> {
     const parts = keyParts(key, this.place);
     const root = await findFileRoot(this.#path);
-    const path = join(root.folder, ...parts);
+    const path = join(root.directory, ...parts);
     for (let depth = 1; depth < parts.length; depth++) {
-      const folder = join(root.folder, ...parts.slice(0, depth));
-      const info = await ignoreMissing(lstat(folder), true);
+      const directory = join(root.directory, ...parts.slice(0, depth));
+      const info = await ignoreMissing(lstat(directory), true);
       if (info === null) break;
-      if (!info.isDirectory()) throw this.#directoryError(`${folder} is not a directory`);
+      if (!info.isDirectory()) throw this.#directoryError(`${directory} is not a directory`);
     }
-    return { root, path, folders: parts.slice(0, -1) };
+    return { root, path, directories: parts.slice(0, -1) };
   }
 
   /** Refuses to write if the disk has changed, because the last listing does not apply to it. */
@@ -209,23 +211,23 @@ class FileStore implements ObjectStore {
   async #openTemporaryFor(
     found: ResolvedKey,
   ): Promise<ResolvedKey & { readonly temporary: TemporaryFile }> {
-    const { root, folders } = found;
+    const { root, directories } = found;
     if (root.identity === null) {
-      await makeDirectory(root.folder);
-      await syncDirectory(dirname(root.folder));
+      await makeDirectory(root.directory);
+      await syncDirectory(dirname(root.directory));
     }
-    return { ...found, temporary: await openTemporary(root.folder, folders) };
+    return { ...found, temporary: await openTemporary(root.directory, directories) };
   }
 
   /**
    * Removes stale temporary files before each write, because they may be filling the disk. Failures
    * are retried next time.
    */
-  async #removeStaleTemporaries({ folder }: FileRoot, { file }: TemporaryFile): Promise<void> {
+  async #removeStaleTemporaries({ directory }: FileRoot, { file }: TemporaryFile): Promise<void> {
     if (this.#temporary.length === 0) return;
     const { mtimeMs: nowMs } = await file.stat();
     const known = this.#temporary;
-    this.#temporary = await removeStaleTemporaryFiles(folder, known, nowMs).catch(() => known);
+    this.#temporary = await removeStaleTemporaryFiles(directory, known, nowMs).catch(() => known);
   }
 
   /** Throws if the disk was mounted or unmounted during a listing, which is then incomplete. */
@@ -244,7 +246,7 @@ const mountChangedDetail = 'its disk was mounted or unmounted during the operati
 interface ResolvedKey {
   readonly root: FileRoot;
   readonly path: string;
-  readonly folders: readonly string[];
+  readonly directories: readonly string[];
 }
 
 /**
@@ -254,7 +256,7 @@ interface ResolvedKey {
 async function discard({ file, path }: TemporaryFile, root: FileRoot): Promise<void> {
   await file.close().catch(() => undefined);
   await unlinkEventually(path).catch(() => undefined);
-  await removeEmptyDirectories(dirname(path), root.folder).catch(() => undefined);
+  await removeEmptyDirectories(dirname(path), root.directory).catch(() => undefined);
 }
 
 async function singleFile(path: string, { signal }: Bounds): Promise<SingleObject | null> {

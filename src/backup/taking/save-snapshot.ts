@@ -63,7 +63,7 @@ export interface SaveSnapshotOptions {
    */
   readonly withHashKv: boolean;
   /** Called once the ID and the revision are fixed, before anything slow begins. */
-  readonly onBegun?: (uploadMarker: { id: string; revision: number; takenAtMs: number }) => void;
+  readonly onStarted?: (uploadMarker: { id: string; revision: number; takenAtMs: number }) => void;
   readonly onHashFailed?: (problem: unknown) => void;
   readonly signal: AbortSignal;
   readonly onProgress?: OnProgress;
@@ -89,12 +89,12 @@ export async function saveSnapshot(options: SaveSnapshotOptions): Promise<Snapsh
   // Also closes etcd's stream if the backup store fails before reading the first byte.
   const controller = new AbortController();
   const bounds = { signal: anySignal([options.signal, controller.signal]) };
-  const giveUp = (reason: E2dError) => controller.abort(reason);
+  const cancel = (reason: E2dError) => controller.abort(reason);
   try {
     const facts = await gatherFacts(options, bounds);
     const upload = new Upload(options, facts.id);
     try {
-      return await uploadAll(upload, facts, { options, bounds, giveUp });
+      return await uploadAll(upload, facts, { options, bounds, cancel });
     } catch (failure) {
       const problem = controller.signal.aborted ? controller.signal.reason : failure;
       controller.abort();
@@ -116,7 +116,7 @@ async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
   const status = await source.status(bounds);
   const members = await source.members(bounds);
   const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix: randomSuffix() });
-  options.onBegun?.({ id, revision: status.revision, takenAtMs });
+  options.onStarted?.({ id, revision: status.revision, takenAtMs });
   const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
   return { id, takenAtMs, status, members, hashKv };
 }
@@ -140,7 +140,7 @@ interface UploadContext {
   readonly options: SaveSnapshotOptions;
   readonly bounds: Bounds;
   /** Cancels the snapshot with this reason. */
-  readonly giveUp: (reason: E2dError) => void;
+  readonly cancel: (reason: E2dError) => void;
 }
 
 /**
@@ -176,10 +176,10 @@ async function uploadData(
   context: UploadContext,
 ): Promise<PackSummary> {
   const { source, store, compression, key, onProgress } = context.options;
-  const { giveUp, bounds } = context;
+  const { cancel, bounds } = context;
   const { totalBytes, chunks } = await source.stream(bounds);
   const { place } = store.objects;
-  const passed = withStallGuard(chunks, { source, place, giveUp, ...bounds });
+  const passed = withStallGuard(chunks, { source, place, cancel, ...bounds });
   const content = withProgress(passed, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );

@@ -39,12 +39,12 @@ export interface SavedFile {
 export async function saveToFile(options: SaveToFileOptions): Promise<SavedFile> {
   const controller = new AbortController();
   const bounds = { signal: anySignal([options.signal, controller.signal]) };
-  const giveUp = ({ message }: E2dError) => controller.abort(slowDiskError(message));
+  const cancel = ({ message }: E2dError) => controller.abort(slowDiskError(message));
   try {
     const status = await options.source.status(bounds);
     const file = await PrivateFile.create(options.path);
     try {
-      const { checksum, ...written } = await write(file, options, { ...bounds, giveUp });
+      const { checksum, ...written } = await write(file, options, { ...bounds, cancel });
       await file.flush();
       await verifyReadBack(file, { ...written, checksum }, options);
       options.signal.throwIfAborted();
@@ -70,7 +70,7 @@ interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
 async function write(
   file: PrivateFile,
   { source, path: place, compression, onProgress }: SaveToFileOptions,
-  bounds: Pick<StallGuardOptions, 'signal' | 'giveUp'>,
+  bounds: Pick<StallGuardOptions, 'signal' | 'cancel'>,
 ): Promise<Written> {
   const { totalBytes, chunks } = await source.stream(bounds);
   const guarded = withStallGuard(chunks, { source, place, ...bounds });

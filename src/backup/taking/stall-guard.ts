@@ -20,7 +20,7 @@ export interface StallGuardOptions {
   readonly place: string;
   readonly signal: AbortSignal;
   /** Cancels the snapshot, which closes the stream from etcd. */
-  readonly giveUp: (reason: E2dError) => void;
+  readonly cancel: (reason: E2dError) => void;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface StallGuardOptions {
  */
 export function withStallGuard(
   chunks: AsyncIterable<Uint8Array>,
-  { source, place, signal, giveUp }: StallGuardOptions,
+  { source, place, signal, cancel }: StallGuardOptions,
 ): AsyncIterable<Uint8Array> {
   const transferred = { bytes: 0 };
   let unansweredProbes = 0;
@@ -39,12 +39,12 @@ export function withStallGuard(
   const check = async (pollSignal: AbortSignal) => {
     unansweredProbes = (await source.isSilent({ signal: pollSignal })) ? unansweredProbes + 1 : 0;
     if (unansweredProbes >= maxUnansweredProbes)
-      giveUp(tooSlowError(place, 'etcd is unresponsive until the transfer ends'));
+      cancel(tooSlowError(place, 'etcd is unresponsive until the transfer ends'));
     if (systemClock.nowMs() - window.sinceMs < windowMs) return checkIntervalMs;
     const bytes = transferred.bytes - window.fromBytes;
     const mib = Math.floor(bytes / 1024 ** 2);
     if (bytes < minBytesPerWindow)
-      giveUp(tooSlowError(place, `only ${mib} MiB was written in ten minutes`));
+      cancel(tooSlowError(place, `only ${mib} MiB was written in ten minutes`));
     window = { sinceMs: systemClock.nowMs(), fromBytes: transferred.bytes };
     return checkIntervalMs;
   };

@@ -37,7 +37,7 @@ export interface RotationFollowerDeps {
    * Makes e2d itself reload the CAs and certificates. It is awaited before reporting progress,
    * because other nodes may rely on the report immediately.
    */
-  readonly takeUp: () => Promise<void>;
+  readonly reloadCertificates: () => Promise<void>;
   readonly clock: Pick<Clock, 'wallTime' | 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
   readonly access?: FileAccess;
@@ -92,8 +92,8 @@ export class RotationFollower {
     this.#stop.abort();
   }
 
-  /** Polls once and reports to the cluster. Rejects with an `EtcdFault` if etcd is unavailable. */
-  look(): Promise<void> {
+  /** Polls once and reports to the cluster. Rejects with an `EtcdError` if etcd is unavailable. */
+  refresh(): Promise<void> {
     return this.#serialize(() => this.#poll());
   }
 
@@ -171,7 +171,7 @@ export class RotationFollower {
     localMember: { id: MemberId; name: string },
     rotation: Rotation | null,
   ): Promise<void> {
-    const { own, files, trustOfEtcd, takeUp, clock, access = disk } = this.#parts;
+    const { own, files, trustOfEtcd, reloadCertificates, clock, access = disk } = this.#parts;
     const { problems: readProblems, ...facts } = await readCertificateFacts(files, access);
     if (rotation === null) this.#problems = [];
     const isFinished =
@@ -189,7 +189,7 @@ export class RotationFollower {
     const isReported =
       localMember.id === this.#reportedBy && isDeepStrictEqual(report, this.#lastReport);
     if (isReported) return;
-    await takeUp();
+    await reloadCertificates();
     const reportedAt = clock.wallTime().toISOString();
     const writeRequest = { report: { ...report, reportedAt }, bounds: this.#bounds() };
     await writeRotationReport(own, localMember.id, writeRequest);
@@ -208,7 +208,7 @@ export class RotationFollower {
    */
   async #pollAndLogErrors(signal: AbortSignal): Promise<void> {
     try {
-      await this.look();
+      await this.refresh();
       this.#lastWarning = '';
     } catch (error) {
       if (signal.aborted || this.#demand$.value === null) return;

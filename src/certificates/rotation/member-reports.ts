@@ -28,6 +28,7 @@ export interface MemberProgress {
   /** The member's name, or its ID if it has no name yet. */
   readonly name: string;
   readonly step: RotationStep | 'unheard';
+  /** The progress that the member has reported. */
   readonly standing: RotationProgress | null;
   readonly problems: readonly string[];
 }

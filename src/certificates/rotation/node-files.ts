@@ -56,8 +56,8 @@ export async function readCertificateFacts(
   };
   const trusted = await Promise.all(
     files.trusted.map(async (path) => {
-      const authorities = await certificatesIn(path);
-      return { path, authorities: authorities.map(({ fingerprint }) => fingerprint) };
+      const caCertificates = await certificatesIn(path);
+      return { path, authorities: caCertificates.map(({ fingerprint }) => fingerprint) };
     }),
   );
   const certificates = await Promise.all(

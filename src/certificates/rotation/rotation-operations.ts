@@ -28,7 +28,7 @@ export interface RotationState extends RotationRegister {
   readonly members: readonly Member[];
 }
 
-/** Rejects with an `EtcdFault`. */
+/** Rejects with an `EtcdError`. */
 export async function readRotationState(
   endpoint: EtcdEndpoint,
   bounds: CallOptions,
@@ -40,7 +40,7 @@ export async function readRotationState(
 export interface RotationOptions {
   readonly endpoint: EtcdEndpoint;
   /** The new CA, used for signing. Null if nothing is reissued, for example during an abort. */
-  readonly authority: Authority | null;
+  readonly ca: Authority | null;
   /** Allows dropping the old CA once no member needs it. */
   readonly mayDropOld: boolean;
   readonly now: () => Date;
@@ -54,11 +54,11 @@ export interface RotationOptions {
 export async function beginRotation(
   state: RotationState,
   old: KeyPair,
-  { endpoint, authority, now, bounds }: RotationOptions & { readonly authority: Authority },
+  { endpoint, ca, now, bounds }: RotationOptions & { readonly ca: Authority },
 ): Promise<boolean> {
   const currentTime = now();
   const from = parseSingleCa(old.certificate);
-  const to = parseSingleCa(authority.certificate);
+  const to = parseSingleCa(ca.certificate);
   throwIfProblems([
     ...caProblems(from, to, currentTime),
     ...memberProblems(state, { old: from, new: to }),
@@ -83,17 +83,17 @@ export async function beginRotation(
  */
 export async function advanceRotation(
   state: RotationState & { readonly rotation: Rotation },
-  { endpoint, authority, mayDropOld, now, bounds }: RotationOptions,
+  { endpoint, ca, mayDropOld, now, bounds }: RotationOptions,
 ): Promise<RotationAction | { readonly kind: 'overtaken' | 'held' }> {
   const { rotation, revision, members, reports } = state;
   const currentTime = now();
   const move = nextRotationAction(rotation, readMemberReports(state, currentTime));
   if (move.kind === 'wait') return move;
   if (move.kind === 'reissue') {
-    if (authority === null) return { kind: 'wait' };
+    if (ca === null) return { kind: 'wait' };
     const trusted = rotation.old.certificate;
     const issued = move.certificates.map(({ fingerprint, certificate }) => {
-      const signed = authority.reissue(certificate, { trusted, now: currentTime });
+      const signed = ca.reissue(certificate, { trusted, now: currentTime });
       return [fingerprint, signed.certificate] as const;
     });
     // Writing the rotation again raises its revision, so a second operator cannot also succeed.
@@ -210,10 +210,10 @@ function memberProblems(
       `Member ${name === '' ? id : name} has not reported which CAs it trusts. Run this ` +
       'version of e2d there, with TLS.',
   );
-  const authorities = { old: toStoredCa(rotation.old), new: toStoredCa(rotation.new) };
+  const caCertificates = { old: toStoredCa(rotation.old), new: toStoredCa(rotation.new) };
   const trustedFiles = members.flatMap(({ id }) => reports.get(id)?.trusted ?? []);
   const isTrusted = trustedFiles.some(({ authorities: held }) =>
-    ['old', 'both'].includes(trustOf(held, authorities)),
+    ['old', 'both'].includes(trustOf(held, caCertificates)),
   );
   if (isTrusted || trustedFiles.length === 0) return problems;
   return [...problems, `No node trusts the old CA "${rotation.old.subject}".`];

@@ -18,12 +18,12 @@ import { type AdoptionPlan, planAdoption } from './plan.ts';
 import { checkAdoption } from './preflight.ts';
 import { renderDone, renderPlan } from './render.ts';
 import {
+  acquireRestartLock,
   disableSupervisor,
   handOverProcess,
   prepareAdoption,
   refuseWithoutMargin,
   startService,
-  takeTurn,
   uninterrupted,
 } from './take-over.ts';
 
@@ -44,18 +44,18 @@ export async function run(invocation: Invocation): Promise<number> {
     try {
       const own = endpoints.at(clientUrlOf(plan.found));
       const isRunning = plan.found.pid !== null;
-      const look = () => probeCluster({ own, endpoints }, signal);
-      const seen = isRunning ? await look() : null;
+      const probe = () => probeCluster({ own, endpoints }, signal);
+      const seen = isRunning ? await probe() : null;
       terminal.out(sanitizeLines(renderPlan(plan, seen)));
       if (seen !== null) refuseWithoutMargin(plan.config.name ?? '', seen);
       const running = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : null;
       enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
       const name = plan.config.name ?? '';
-      const sentence = `e2d will manage ${name} from now on.`;
-      await confirmUnlessYes({ sentence, word: name }, invocation, signal);
+      const message = `e2d will manage ${name} from now on.`;
+      await confirmUnlessYes({ sentence: message, word: name }, invocation, signal);
       const restarted = endpoints.at(plan.config.urls.clientAdvertise);
-      await adopt(plan, { own, restarted, seen, look, signal });
+      await adopt(plan, { own, restarted, seen, probe, signal });
       terminal.out(sanitizeLines(renderDone(plan, seen)));
       return 0;
     } finally {
@@ -76,13 +76,13 @@ interface AdoptionContext {
   /** Null if etcd is not running. */
   readonly seen: ClusterObservation | null;
   /** Probes the cluster again. */
-  readonly look: () => Promise<ClusterObservation>;
+  readonly probe: () => Promise<ClusterObservation>;
   readonly signal: AbortSignal;
 }
 
 async function adopt(
   plan: AdoptionPlan,
-  { own, restarted, seen, look, signal }: AdoptionContext,
+  { own, restarted, seen, probe, signal }: AdoptionContext,
 ): Promise<void> {
   const { unit, isKept, config } = plan;
   if (isKept) {
@@ -93,14 +93,14 @@ async function adopt(
     return;
   }
   const name = config.name ?? '';
-  const lock = seen === null ? null : await takeTurn({ own, name, look }, signal);
+  const lock = seen === null ? null : await acquireRestartLock({ own, name, probe }, signal);
   await prepareAdoption(plan, signal).catch(async (problem) => {
-    await lock?.giveBack(own);
+    await lock?.release(own);
     throw problem;
   });
   await uninterrupted(signal, async (waiting) => {
     await disableSupervisor(plan);
     if (unit !== null) await startService({ ...plan, unit }, waiting);
-    await lock?.giveBack(restarted);
+    await lock?.release(restarted);
   });
 }

@@ -28,9 +28,9 @@ export async function checkAdoption(
   context: PreflightContext,
 ): Promise<readonly Finding[]> {
   const { tls, urls } = plan.config;
-  const flaws = tls === null ? [] : await tlsProblems(tls, urls, systemClock.wallTime());
+  const problems = tls === null ? [] : await tlsProblems(tls, urls, systemClock.wallTime());
   const findings = [
-    ...flaws.filter(isPermanentProblem).map(({ sentence, remedy }) => blocker(sentence, remedy)),
+    ...problems.filter(isPermanentProblem).map(({ sentence, remedy }) => blocker(sentence, remedy)),
     ...(await checkBackup(plan, context.signal)),
     ...(await checkRestart(plan, context)),
   ];

@@ -118,33 +118,33 @@ interface RestartingMember {
   readonly own: EtcdEndpoint;
   readonly name: string;
   /** Probes its cluster again. */
-  readonly look: () => Promise<ClusterObservation>;
+  readonly probe: () => Promise<ClusterObservation>;
 }
 
 /** The cluster-wide restart lock (S14). */
 interface RestartLock {
   /** Releases the lock through this endpoint. If that fails, the lock expires later. */
-  readonly giveBack: (etcd: EtcdEndpoint) => Promise<void>;
+  readonly release: (etcd: EtcdEndpoint) => Promise<void>;
 }
 
 /** Acquires the restart lock if no other member is down. Throws `E2D_ADOPT_REFUSED`. */
-export async function takeTurn(
-  { own, name, look }: RestartingMember,
+export async function acquireRestartLock(
+  { own, name, probe }: RestartingMember,
   signal: AbortSignal,
 ): Promise<RestartLock> {
   const lock = await takeLock(own, name, signal);
-  const giveBack = async (etcd: EtcdEndpoint) => {
+  const release = async (etcd: EtcdEndpoint) => {
     if (lock !== null) await releaseLock(etcd, lock).catch(() => undefined);
   };
   try {
     if (lock !== null) refuseUnusableLock(lock);
     // The member of the previous lock holder may not be back yet.
-    refuseWithoutMargin(name, await look());
+    refuseWithoutMargin(name, await probe());
   } catch (problem) {
-    await giveBack(own);
+    await release(own);
     throw problem;
   }
-  return { giveBack };
+  return { release };
 }
 
 /** S14: a lock without a lease does not block other restarts, and a pause forbids all restarts. */
@@ -253,8 +253,8 @@ function stillRunningError(dataDir: string, cause?: unknown): E2dError {
 }
 
 /** Returns the error for an operation that was started but not completed. */
-export function unfinishedError(sentence: string, remedy: string, cause?: unknown): E2dError {
-  return new E2dError(sentence, { code: 'E2D_ADOPT_UNFINISHED', remedy, cause });
+export function unfinishedError(message: string, remedy: string, cause?: unknown): E2dError {
+  return new E2dError(message, { code: 'E2D_ADOPT_UNFINISHED', remedy, cause });
 }
 
 /** Starts the e2d service if it is not running, and waits until its etcd has quorum. */

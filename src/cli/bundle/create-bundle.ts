@@ -32,7 +32,7 @@ export async function createBundle(invocation: Invocation): Promise<number> {
   const nodes = await collect(invocation, sinceMs);
   // A signal must not leave the temporary file behind.
   const { stop, release } = listenForStop();
-  const options = { isForced, signal: stop.orderly };
+  const options = { isForced, signal: stop.graceful };
   const bytes = await writeBundle(path, encodeBundle(period, nodes), options).finally(release);
   const { out } = invocation.terminal;
   if (isOn('json', invocation) || ownFlag('format', invocation) === 'json') {

@@ -23,7 +23,7 @@ export async function serveReplayPage(invocation: Invocation): Promise<number> {
     recorded,
     port: Number(ownFlag('port', invocation) ?? 0),
     terminal,
-    signal: stop.orderly,
+    signal: stop.graceful,
   }).finally(release);
 }
 

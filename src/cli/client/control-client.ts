@@ -70,13 +70,13 @@ export async function askNode(
     });
     const payload = token === null ? sent : { token, ...sent };
     const opened = () => createConnection(path);
-    return exchange({ place, opened, ready: 'connect', fault: socketError }, payload, options);
+    return exchange({ place, opened, ready: 'connect', toError: socketError }, payload, options);
   }
 
   function askRemote(remote: RemoteNode): Promise<string> {
     const opened = () => connectTo(remote);
     return exchange(
-      { place, opened, ready: 'secureConnect', fault: remoteConnectionError },
+      { place, opened, ready: 'secureConnect', toError: remoteConnectionError },
       sent,
       options,
     );
@@ -88,11 +88,11 @@ interface Transport {
   readonly opened: () => Socket;
   /** The socket event after which the other side's identity is verified. */
   readonly ready: 'connect' | 'secureConnect';
-  readonly fault: (place: string, cause: NodeJS.ErrnoException) => E2dError;
+  readonly toError: (place: string, cause: NodeJS.ErrnoException) => E2dError;
 }
 
 function exchange(
-  { place, opened, ready, fault }: Transport,
+  { place, opened, ready, toError }: Transport,
   request: object,
   { timeoutMs, signal }: AskOptions,
 ): Promise<string> {
@@ -112,7 +112,7 @@ function exchange(
     signal?.addEventListener('abort', abort, { once: true });
     const timer = setTimeout(() => fail(timeoutError(place, timeoutMs)), timeoutMs);
     socket.on(ready, () => socket.write(`${JSON.stringify(request)}\n`));
-    socket.on('error', (error) => fail(fault(place, error)));
+    socket.on('error', (error) => fail(toError(place, error)));
     socket.on('end', () => fail(connectionClosedError(place)));
     socket.on('data', (chunk: Buffer) => {
       const end = chunk.indexOf('\n');

@@ -5,7 +5,7 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { isEtcdAuthError, toEtcdError } from '../../etcd/client/etcd-error.ts';
 import { firstWithQuorum, requireQuorumOf } from '../../etcd/client/require-quorum.ts';
 import { withFailover } from '../../etcd/client/with-failover.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
@@ -126,7 +126,7 @@ function noLocalNodeError(url: string): E2dError {
 
 /** A failed connection or a rejected user says nothing about quorum. */
 function isAccessError(problem: unknown): boolean {
-  const failure = toEtcdFault(problem);
+  const failure = toEtcdError(problem);
   return failure.code === 'unavailable' || isEtcdAuthError(failure);
 }
 

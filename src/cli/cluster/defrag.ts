@@ -86,11 +86,11 @@ function databaseLines(databases: readonly MemberDatabase[]): readonly string[] 
 
 /** If live data takes up most of the quota, defragmentation helps only briefly. */
 async function liveDataLines({ etcd, bounds }: QuorumConnection): Promise<readonly string[]> {
-  const room = await etcd.room(bounds).catch(() => null);
-  if (room === null || isQuotaUsageLow(room)) return [];
+  const usage = await etcd.quotaUsage(bounds).catch(() => null);
+  if (usage === null || isQuotaUsageLow(usage)) return [];
   const walk = { clock: systemClock, signal: bounds.signal };
   const prefixes = await largestPrefixes(etcd, walk).catch(() => []);
-  const [inUse, quota] = [room.inUseBytes, room.quotaBytes].map(formatSize);
+  const [inUse, quota] = [usage.inUseBytes, usage.quotaBytes].map(formatSize);
   return [
     `Live data uses ${inUse} of the ${quota} quota${describeLargestPrefixes(prefixes)}. ` +
       'Defragmentation will not help for long: delete keys or raise the quota.',
@@ -168,10 +168,10 @@ function runDefragmentation(
   });
 }
 
-function blockedError(obstacle: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
-  const command = obstacle.kind === 'refused' ? obstacle.refusal.command : undefined;
+function blockedError(blocker: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
+  const command = blocker.kind === 'refused' ? blocker.refusal.command : undefined;
   const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
-  return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(obstacle)}.`, {
+  return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(blocker)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',
     remedy:
       first ??

@@ -53,7 +53,7 @@ export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCa
   const findings = [...(await checkNode(launches, call, terminal)), ...checkHazards(to)];
   enforcePreflight(findings, terminal.err);
   if (isOn('dry-run', invocation)) return;
-  const sentence = `This discards the key history of lineage ${lineage}.`;
-  await confirmLineage(lineage, invocation, session, sentence);
+  const message = `This discards the key history of lineage ${lineage}.`;
+  await confirmLineage(lineage, invocation, session, message);
   await executeRestore({ order, leftBehind: null }, invocation, session);
 }

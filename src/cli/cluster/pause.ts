@@ -18,7 +18,7 @@ import { callerOf } from './caller.ts';
 import { inCluster } from './cluster-session.ts';
 
 /** The membership lock is held for at most a minute. */
-const waitMs = { atMost: 90_000, betweenLooks: 500 };
+const waitMs = { atMost: 90_000, betweenChecks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
@@ -86,7 +86,7 @@ async function waitForLockRelease(
       () => true,
     );
     if (!isHeld) return true;
-    await wait(waitMs.betweenLooks, undefined, { signal: bounds.signal });
+    await wait(waitMs.betweenChecks, undefined, { signal: bounds.signal });
   }
   return false;
 }

@@ -7,11 +7,11 @@ import { inCluster } from './cluster-session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   return inCluster(invocation, async ({ etcd, bounds }) => {
     const ended = await endPause(etcd, bounds);
-    const sentence =
+    const message =
       ended === null
         ? 'The cluster is not paused.'
         : `The pause ${describePauseAuthor(ended)} has ended. e2d manages the cluster again.`;
-    invocation.terminal.out(`${sanitize(sentence)}\n`);
+    invocation.terminal.out(`${sanitize(message)}\n`);
     return 0;
   });
 }

@@ -36,8 +36,8 @@ export async function setSize(size: number, call: ClusterCall): Promise<void> {
   enforcePreflight(await checkSize(size, record, parts), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (plan.steps.length > 0 || desiredSizeOf(record) !== size) {
-    const sentence = `The cluster will be resized to ${countOf(size, 'member')}.`;
-    await confirmUnlessYes({ sentence, word: String(size) }, invocation, session.signal);
+    const message = `The cluster will be resized to ${countOf(size, 'member')}.`;
+    await confirmUnlessYes({ sentence: message, word: String(size) }, invocation, session.signal);
     const by = callerOf(session.environment);
     const changeRequest = { by, size, at: systemClock.wallTime(), seen: { record, orders } };
     await requestResize(etcd, changeRequest, bounds);
@@ -114,9 +114,9 @@ async function waitForSize(
       const names = members.map(memberName).toSorted().join(', ');
       const learner = learnersOf(members).map(memberName);
       const joining = learner.length === 0 ? '' : `; ${learner.join()} is catching up`;
-      const sentence = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
-      if (sentence !== lastMessage) terminal.err(sanitize(sentence).concat('\n'));
-      lastMessage = sentence;
+      const message = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
+      if (message !== lastMessage) terminal.err(sanitize(message).concat('\n'));
+      lastMessage = message;
       if (record.requiredSize === size && record.wantedSize === undefined) return;
     }
     const report = await askAgain();

@@ -47,8 +47,8 @@ async function switchOver(
 ): Promise<void> {
   const { terminal } = invocation;
   const isJson = isOn('json', invocation);
-  const print = (sentence: string, report?: SwitchoverReport) => {
-    if (!isJson) terminal.out(`${sanitize(sentence)}\n`);
+  const print = (message: string, report?: SwitchoverReport) => {
+    if (!isJson) terminal.out(`${sanitize(message)}\n`);
     else if (report !== undefined) terminal.out(`${JSON.stringify(report, null, 2)}\n`);
   };
   const target = ownFlag('to', invocation) as string | undefined;
@@ -98,11 +98,11 @@ interface Failure {
 
 function failedError({ from, to, leader, outcome: { fault } }: Failure): E2dError {
   const why = fault === null ? '' : ` (${fault.message})`;
-  const sentence =
+  const message =
     leader === undefined
       ? `No leader has been elected yet after the transfer from ${from} to ${to}${why}.`
       : `The transfer to ${to} failed${why}. The leader is ${memberName(leader)}.`;
-  return new E2dError(sentence, {
+  return new E2dError(message, {
     code: 'E2D_SWITCHOVER_FAILED',
     remedy: 'Check "e2d status", and run this command again when all members are healthy.',
   });

@@ -34,7 +34,7 @@ export async function run(invocation: Invocation): Promise<number> {
   // Closing the terminal must not leave a cluster running.
   const hangUpListener = listenForHangUp();
   const { hangUp } = hangUpListener;
-  const signal = anySignal([stop.orderly, hangUp.signal]);
+  const signal = anySignal([stop.graceful, hangUp.signal]);
   try {
     // This also validates the flags before anything else happens.
     const search = await etcdSearch(invocation, signal, { isOfNode: false });

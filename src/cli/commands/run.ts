@@ -47,15 +47,15 @@ export async function run(invocation: Invocation): Promise<number> {
   let control: NodeControl | null = null;
   try {
     const config = await awaitConfig(flags, environment, {
-      stop: stop.orderly,
-      onMissing: async (sentence) => {
+      stop: stop.graceful,
+      onMissing: async (message) => {
         log ??= await openLog(await earlyLogging(flags, environment), complete);
-        log.warn(`Waiting to start: ${sentence}`);
+        log.warn(`Waiting to start: ${message}`);
         const localAccess = await loadLocalAccessConfig(flags, environment).catch(() => null);
         // In observe mode, e2d must not create a data directory.
         if (localAccess === null || localAccess.observes) return;
         control ??= await openControl(log);
-        await control.waitFor({ sentence }, localAccess);
+        await control.waitFor({ sentence: message }, localAccess);
       },
     });
     if (config === null) {
@@ -68,7 +68,7 @@ export async function run(invocation: Invocation): Promise<number> {
     // If the configuration is now incomplete or invalid, the caller keeps the previous one.
     const reload = () =>
       awaitConfig(flags, environment, {
-        stop: deadline(reloadTimeoutMs, stop.orderly),
+        stop: deadline(reloadTimeoutMs, stop.graceful),
         onMissing: async () => undefined,
       }).catch(() => null);
     control ??= await openControl(log);
@@ -89,8 +89,8 @@ interface NoticeOptions {
 /** Reports the node's state to systemd. Returns null if systemd did not ask for notifications. */
 async function startSystemdNotifier(control: NodeControl, options: NoticeOptions) {
   if ((options.env['NOTIFY_SOCKET'] ?? '') === '') return null;
-  const { tellSystemd } = await import('../systemd/notify-systemd.ts');
-  return tellSystemd(control, { ...options, clock: systemClock });
+  const { sendToSystemd } = await import('../systemd/notify-systemd.ts');
+  return sendToSystemd(control, { ...options, clock: systemClock });
 }
 
 async function runConfigured(config: NodeConfig, log: Log, parts: RunParts): Promise<number> {

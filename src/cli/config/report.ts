@@ -40,12 +40,12 @@ export async function checkConfig(
     await checkStart(config, { findings, signal });
   }
   const tolerated = findings.tolerated.map(({ problem }) => problem);
-  const tidy = (messages: readonly string[]) =>
+  const formatMessages = (messages: readonly string[]) =>
     [...new Set(messages)].map((message) => truncateText(message, maxMessageLength));
   return {
     file,
-    errors: tidy([...findings.problems, ...tolerated, ...findings.missing]),
-    warnings: tidy(findings.warnings),
+    errors: formatMessages([...findings.problems, ...tolerated, ...findings.missing]),
+    warnings: formatMessages(findings.warnings),
     settings: isKnown ? effectiveSettings({ ...examined, config }) : [],
   };
 }

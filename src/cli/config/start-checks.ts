@@ -127,7 +127,7 @@ async function checkEtcd(config: NodeConfig, { findings, signal }: CheckContext)
   const own = withClusterSettings(config.etcd, identity?.settings?.flags);
   // Flags that e2d refuses are already reported.
   if (!hasFlags || extraArgumentProblems(own.extraArgs, own.passEnv).length > 0) return;
-  const binaries = await selector.programs(signal, requestedVersions(identity)[0]);
+  const binaries = await selector.binaries(signal, requestedVersions(identity)[0]);
   // S20: etcd repeats a value that it rejects.
   const redact = flagValueRedactor(config.etcd.extraArgs);
   for (const { cause } of await parseFlags({ binaries, ...own }, signal)) {

@@ -23,8 +23,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const { stop, release } = listenForStop();
   try {
     for (;;) {
-      await pause(pollIntervalMs, undefined, { signal: stop.orderly }).catch(() => undefined);
-      if (stop.orderly.aborted) return 0;
+      await pause(pollIntervalMs, undefined, { signal: stop.graceful }).catch(() => undefined);
+      if (stop.graceful.aborted) return 0;
       // While no member answers, clients should keep the endpoints that they have.
       const text = await askStatus(node, { timeoutMs }).then(textOf, () => null);
       if (text === null || text === lastOutput) continue;

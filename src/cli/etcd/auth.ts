@@ -47,7 +47,7 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: AuthRequest) 
     asAnonymous: (url) => createEtcdEndpoint(url, { tls: anonymousTls }),
     hasJsonGateway: (url) => hasJsonGateway(url, tls, bounds),
     serverKeyAt: (url) => serverKeyOf(url, tls, bounds),
-    onStep: (sentence) => invocation.terminal.err(`${sanitize(sentence)}\n`),
+    onStep: (message) => invocation.terminal.err(`${sanitize(message)}\n`),
   });
   const names = enabled.e2dUsers.map((user) => JSON.stringify(user)).join(', ');
   const already = enabled.wasEnabled ? 'was already' : 'is now';

@@ -10,7 +10,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const { stop, release } = listenForStop();
   try {
-    const search = await etcdSearch(invocation, stop.orderly);
+    const search = await etcdSearch(invocation, stop.graceful);
     const version = ownFlag('version', invocation);
     const binaries = await installEtcd({
       ...search,
@@ -21,7 +21,7 @@ export async function run(invocation: Invocation): Promise<number> {
     terminal.out(`etcd ${binaries.version} is installed in ${binaries.dir}\n`);
     return 0;
   } catch (error) {
-    throw stop.orderly.aborted ? interruptedError(error) : error;
+    throw stop.graceful.aborted ? interruptedError(error) : error;
   } finally {
     release();
   }

@@ -5,7 +5,7 @@ import { type HostEnvironment, realHostEnvironment } from '../../config/host-env
 import { loadValues } from '../../config/load-config.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { type IssuedPair, openAuthority } from '../../pki/authority.ts';
+import { type IssuedPair, openCa } from '../../pki/authority.ts';
 import { writeFiles } from '../../pki/certificate-files.ts';
 import { defaultCommonNames } from '../../pki/profiles.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
@@ -35,7 +35,7 @@ export async function issueFor(
   }
   const caCertificate = await readPemFile(resolve(environment.cwd, caCert));
   const key = await readPemFile(resolve(environment.cwd, caKey));
-  const signingCa = openAuthority({ certificate: caCertificate, key });
+  const signingCa = openCa({ certificate: caCertificate, key });
   const now = systemClock.wallTime();
   const wanted = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;
   // S20: copy only the certificates, because the file may also contain the key.

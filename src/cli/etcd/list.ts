@@ -9,7 +9,7 @@ import { etcdSearch } from './search.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const { stop, release } = listenForStop();
   try {
-    const listing = await listEtcd(await etcdSearch(invocation, stop.orderly));
+    const listing = await listEtcd(await etcdSearch(invocation, stop.graceful));
     const asJson = isOn('json', invocation);
     invocation.terminal.out(asJson ? `${JSON.stringify(listing, null, 2)}\n` : render(listing));
     return 0;

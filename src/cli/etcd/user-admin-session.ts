@@ -5,7 +5,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { isEtcdAuthError, toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { isEtcdAuthError, toEtcdError } from '../../etcd/client/etcd-error.ts';
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import { openUserAdmin, type UserAdmin } from '../../etcd/users/user-admin.ts';
 import type { Invocation } from '../command.ts';
@@ -61,7 +61,7 @@ export async function withUsersOf<T>(
   try {
     return await runAs(tls).catch(async (problem) => {
       const { values } = session;
-      const isLockedOut = isEtcdAuthError(toEtcdFault(problem)) && values['ca-key'] !== undefined;
+      const isLockedOut = isEtcdAuthError(toEtcdError(problem)) && values['ca-key'] !== undefined;
       if (!isLockedOut) throw problem;
       const help = helpOf(invocation.command);
       const root = await issueFor(rootUser, rootLifetimeMs, { ...session, help });

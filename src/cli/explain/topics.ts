@@ -37,6 +37,7 @@ export type TopicKind = (typeof kinds)[number];
 export interface Topic {
   readonly kind: TopicKind;
   readonly id: string;
+  /** The explanation. */
   readonly sentence: string;
   /** Lines of detail by heading. Empty headings are omitted. */
   readonly details: Readonly<Record<string, readonly string[]>>;
@@ -46,24 +47,20 @@ export interface Topic {
 export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
   const chartIndex = indexCharts(charts);
   const topics = [
-    ...Object.entries(rules).map(([id, sentence]) => ruleTopic(chartIndex, id, sentence)),
-    ...Object.entries(statusDescriptions).map(([id, sentence]) =>
-      topic('status word', id, sentence),
-    ),
-    ...Object.entries(logEventMeanings).map(([id, sentence]) => topic('log word', id, sentence)),
+    ...Object.entries(rules).map(([id, message]) => ruleTopic(chartIndex, id, message)),
+    ...Object.entries(statusDescriptions).map(([id, message]) => topic('status word', id, message)),
+    ...Object.entries(logEventMeanings).map(([id, message]) => topic('log word', id, message)),
     ...chartIndex.states.map((state) => stateTopic(chartIndex, state)),
-    ...Object.entries(pathDescriptions).map(([id, sentence]) =>
-      pathTopic(chartIndex, id, sentence),
-    ),
-    ...Object.entries(eventDescriptions).map(([id, sentence]) =>
-      eventTopic(chartIndex, id, sentence),
+    ...Object.entries(pathDescriptions).map(([id, message]) => pathTopic(chartIndex, id, message)),
+    ...Object.entries(eventDescriptions).map(([id, message]) =>
+      eventTopic(chartIndex, id, message),
     ),
     ...messageTopics(chartIndex),
-    ...Object.entries(effectDescriptions).map(([id, sentence]) =>
-      actorTopic(chartIndex, 'effect', { id, sentence }),
+    ...Object.entries(effectDescriptions).map(([id, message]) =>
+      actorTopic(chartIndex, 'effect', { id, sentence: message }),
     ),
-    ...Object.entries(observerDescriptions).map(([id, sentence]) =>
-      actorTopic(chartIndex, 'observer', { id, sentence }),
+    ...Object.entries(observerDescriptions).map(([id, message]) =>
+      actorTopic(chartIndex, 'observer', { id, sentence: message }),
     ),
     ...guardTopics(chartIndex),
     ...delayTopics(chartIndex),
@@ -88,17 +85,17 @@ function indexCharts(charts: readonly Chart[]): ChartIndex {
 function topic(
   kind: TopicKind,
   id: string,
-  sentence: string,
+  message: string,
   details: Topic['details'] = {},
 ): Topic {
   const nonEmpty = Object.entries(details).filter(([, lines]) => lines.length > 0);
-  return { kind, id, sentence, details: Object.fromEntries(nonEmpty) };
+  return { kind, id, sentence: message, details: Object.fromEntries(nonEmpty) };
 }
 
-function ruleTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+function ruleTopic(chartIndex: ChartIndex, id: string, message: string): Topic {
   const served = chartIndex.transitions.filter(({ rules: named }) => named.includes(id));
   const states = chartIndex.states.filter(({ description }) => description?.includes(`(${id})`));
-  return topic('rule', id, sentence, {
+  return topic('rule', id, message, {
     'states it explains': states.map((state) => state.id),
     'transitions it guards': served.map(describeTransition),
   });
@@ -119,17 +116,17 @@ function stateTopic(chartIndex: ChartIndex, state: ChartState): Topic {
   });
 }
 
-function pathTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+function pathTopic(chartIndex: ChartIndex, id: string, message: string): Topic {
   const chosen = chartIndex.transitions.filter(({ guard }) => guard === `decidedTo(${id})`);
-  return topic('path', id, sentence, {
+  return topic('path', id, message, {
     rule: chosen.flatMap(({ rules: named }) => named),
     'carried out in': chosen.flatMap(({ targets }) => targets),
   });
 }
 
-function eventTopic(chartIndex: ChartIndex, id: string, sentence: string): Topic {
+function eventTopic(chartIndex: ChartIndex, id: string, message: string): Topic {
   const taken = chartIndex.transitions.filter(({ trigger }) => trigger === id);
-  return topic('event', id, sentence, { 'taken by': taken.map(describeTransition) });
+  return topic('event', id, message, { 'taken by': taken.map(describeTransition) });
 }
 
 function messageTopics(chartIndex: ChartIndex): readonly Topic[] {

@@ -58,7 +58,7 @@ function waitTexts({ waitingFor }: InspectReport): readonly Text[] {
 
 /** The latest steps in which something happened. */
 function recentTexts({ recent, atMs }: InspectReport): readonly Text[] {
-  const shown = recent.filter(isEventful).slice(-stepsShown);
+  const shown = recent.filter(isSignificant).slice(-stepsShown);
   const ages = shown.map((step) => ageText(Math.max(0, atMs - step.lastAtMs)));
   const width = Math.max(0, ...ages.map((age) => age.length));
   return shown.map((step, index) => ({
@@ -67,7 +67,7 @@ function recentTexts({ recent, atMs }: InspectReport): readonly Text[] {
   }));
 }
 
-function isEventful({ from, to, effects, decision }: InspectedStep): boolean {
+function isSignificant({ from, to, effects, decision }: InspectedStep): boolean {
   return from !== to || decision !== null || effects.length > 0;
 }
 

@@ -59,7 +59,7 @@ async function serve(invocation: Invocation, ask: AskInspection): Promise<number
       (await import('./backup-ranges.ts')).readRanges(invocation, signal),
     port,
     terminal,
-    signal: stop.orderly,
+    signal: stop.graceful,
   }).finally(release);
 }
 
@@ -125,7 +125,7 @@ async function watch(first: InspectReport, ask: AskInspection, only?: Subject): 
       output: process.stdout,
       colour: screenOf({ stream: process.stdout, env: process.env }).colour,
       nowMs: () => performance.now(),
-      signal: anySignal([stop.orderly, hangUp.signal, ended.signal]),
+      signal: anySignal([stop.graceful, hangUp.signal, ended.signal]),
     });
     return 0;
   } finally {

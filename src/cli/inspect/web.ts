@@ -55,7 +55,7 @@ export async function serveInspection(inspection: Inspection): Promise<number> {
     port,
     ask: pageReports(inspection),
   });
-  terminal.out(`${server.entrance}\n`);
+  terminal.out(`${server.loginUrl}\n`);
   terminal.err('Open this single-use URL in a browser on this machine. Press Ctrl-C to stop.\n');
   if (!signal.aborted) await once(signal, 'abort');
   await server.close();

@@ -7,7 +7,10 @@ import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
-import { orderDeparture, readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import {
+  readClusterRequests,
+  storeDepartureRequest,
+} from '../../etcd/membership/cluster-requests.ts';
 import {
   type ClusterObservation,
   probeCluster,
@@ -64,13 +67,13 @@ export async function requestDeparture(
     const before = record.leaving?.find(({ id }) => id === member.id);
     const isAlreadyRequested = before?.isEnding !== true && before?.mayReturn === after.mayReturn;
     if (before === undefined || !isAlreadyRequested || alarm !== null) {
-      const sentence = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
-      await confirmUnlessYes({ sentence, word: name }, invocation, session.signal);
+      const message = `${name} will ${after.mayReturn ? 'be replaced' : 'leave permanently'}.`;
+      await confirmUnlessYes({ sentence: message, word: name }, invocation, session.signal);
       if (alarm !== null) await disarmCorruptAlarm(other, bounds);
       const by = callerOf(session.environment);
       const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
       const changeRequest = { ...asked, member: { id: member.id, name, ...after } };
-      await orderDeparture(etcd, changeRequest, bounds).catch(async (problem: unknown) => {
+      await storeDepartureRequest(etcd, changeRequest, bounds).catch(async (problem: unknown) => {
         // The request failed and the data still differs, so raise the alarm again.
         if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
         throw problem;
@@ -91,8 +94,8 @@ export async function requestDeparture(
     const nextStep = after.mayReturn
       ? 'its node or a standby node will join as a new member'
       : `to undo this, run "e2d node return ${shellQuote(name)}"`;
-    const sentence = `${name} ${done}; ${nextStep}.`;
-    terminal.out(`${sanitize(sentence)}\n`);
+    const message = `${name} ${done}; ${nextStep}.`;
+    terminal.out(`${sanitize(message)}\n`);
     return 0;
   });
 }

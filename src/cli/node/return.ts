@@ -1,7 +1,10 @@
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
-import { orderDeparture, readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import {
+  readClusterRequests,
+  storeDepartureRequest,
+} from '../../etcd/membership/cluster-requests.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';
@@ -23,7 +26,7 @@ export async function run(invocation: Invocation): Promise<number> {
       );
     }
     const request = { by: callerOf(session.environment), at: systemClock.wallTime(), member };
-    await orderDeparture(etcd, { ...request, isOff: true }, bounds);
+    await storeDepartureRequest(etcd, { ...request, isOff: true }, bounds);
     invocation.terminal.out(
       `${sanitize(`${member.name} stays, or rejoins as soon as the cluster needs a member.`)}\n`,
     );

@@ -3,7 +3,7 @@ import { basename, join, resolve } from 'node:path';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
-import { openAuthority } from '../../pki/authority.ts';
+import { openCa } from '../../pki/authority.ts';
 import { checkEtcdCanRead } from '../../pki/etcd-compatibility.ts';
 import { checkCaBundle, checkCertificate, type PemFile, type Purpose } from '../../pki/examine.ts';
 import { toPem } from '../../pki/pem.ts';
@@ -96,7 +96,7 @@ function caProblems(file: PemFile, { certificates, key, now }: CheckContext): st
   const messages = [...bundle, ...single].map(({ sentence, remedy }) => `${sentence} ${remedy}`);
   if (key === undefined) return messages;
   try {
-    openAuthority({ certificate: String(file.pem), key: String(key.pem) });
+    openCa({ certificate: String(file.pem), key: String(key.pem) });
     return messages;
   } catch (error) {
     return [...messages, `${key.path}: ${textOf(error)}`];

@@ -1,4 +1,4 @@
-import { createCa, openAuthority } from '../../pki/authority.ts';
+import { createCa, openCa } from '../../pki/authority.ts';
 import { checkOutputPaths, filesOf, writeFiles } from '../../pki/certificate-files.ts';
 import type { KeyAlgorithm } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
@@ -20,7 +20,7 @@ export async function run(invocation: Invocation): Promise<number> {
     now: new Date(),
   });
   await writeFiles(filesOf(pair, { certFile, keyFile }));
-  const { notAfter } = openAuthority(pair);
+  const { notAfter } = openCa(pair);
   reportWrittenCertificates([{ certFile, keyFile, notAfter, isCutShort: false }], invocation);
   if (isOn('json', invocation)) return 0;
   invocation.terminal.out(

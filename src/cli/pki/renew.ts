@@ -24,7 +24,7 @@ interface SignedFiles extends PairFiles {
 }
 
 interface Signable extends SignedFiles {
-  readonly authority: Authority;
+  readonly ca: Authority;
 }
 
 /** Issues all certificates before writing any, so that nothing changes if one of them fails. */
@@ -39,11 +39,11 @@ export async function run(invocation: Invocation): Promise<number> {
   };
   const shared = await sharedKeyFiles(files);
   const renewed: (PairFiles & IssuedPair)[] = [];
-  for (const { authority, ...pair } of signable) {
+  for (const { ca, ...pair } of signable) {
     const { certFile: path, keyFile } = pair;
     const old = await readPemFile(path);
     const key = shared.has(keyFile) ? await readPemFile(keyFile) : undefined;
-    renewed.push({ ...pair, ...(await renew(authority, old, { ...options, path, key })) });
+    renewed.push({ ...pair, ...(await renew(ca, old, { ...options, path, key })) });
   }
   await writeFiles(renewed.flatMap((one) => filesOf(one, one)));
   reportWrittenCertificates(renewed, invocation);
@@ -63,8 +63,8 @@ async function withCas(
   const skipped: (SignedFiles & { readonly problem: E2dError })[] = [];
   for (const one of files) {
     try {
-      const authority = await loadCa({ caCertFile: one.caCertFile, caKeyFile });
-      signable.push({ ...one, authority });
+      const ca = await loadCa({ caCertFile: one.caCertFile, caKeyFile });
+      signable.push({ ...one, ca: ca });
     } catch (problem) {
       if (!(problem instanceof E2dError) || problem.code !== 'E2D_PKI_AUTHORITY') throw problem;
       skipped.push({ ...one, problem });
@@ -83,11 +83,11 @@ async function withCas(
 }
 
 async function renew(
-  authority: Authority,
+  ca: Authority,
   old: string,
   { path, ...options }: RenewOptions & { readonly path: string },
 ): Promise<IssuedPair> {
-  return authority.renew(old, options).catch((error: unknown) => {
+  return ca.renew(old, options).catch((error: unknown) => {
     if (!(error instanceof E2dError)) throw error;
     const { code, message } = error;
     const errorMessage = `Cannot renew ${path}, so nothing was written. ${message}`;

@@ -14,9 +14,9 @@ import { badConfig } from '../../config/bad-config.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
-import { type Authority, type KeyPair, openAuthority } from '../../pki/authority.ts';
+import { type Authority, type KeyPair, openCa } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf } from '../etcd/own-cluster.ts';
@@ -34,17 +34,17 @@ export async function run(invocation: Invocation): Promise<number> {
   refuseConflictingFlags(invocation);
   return inSession(invocation, async (session) => {
     const config = await nodeConfigOf(invocation, session);
-    const authority = await loadNewCa(invocation, session);
+    const ca = await loadNewCa(invocation, session);
     const progress = new RotationProgress(invocation.terminal);
     const etcd = await RotationEtcd.open(config, {
-      authority,
+      ca: ca,
       signal: session.signal,
-      onTrouble: (message) => progress.trouble(message),
+      onProblem: (message) => progress.warn(message),
     });
     try {
       if (isOn('status', invocation)) return printState((await etcd.state()).state, invocation);
-      const old = authority === null ? null : () => loadOldCa(invocation, session, config);
-      const context = { etcd, authority, old, progress, session, invocation };
+      const old = ca === null ? null : () => loadOldCa(invocation, session, config);
+      const context = { etcd, ca: ca, old, progress, session, invocation };
       const ended = await runRotation(context);
       return printState(ended, invocation);
     } catch (problem) {
@@ -60,7 +60,7 @@ const resumeHint = 'Run the command again at any time to resume the CA rotation.
 
 interface RotationParts {
   readonly etcd: RotationEtcd;
-  readonly authority: Authority | null;
+  readonly ca: Authority | null;
   readonly old: (() => Promise<KeyPair>) | null;
   readonly progress: RotationProgress;
   readonly session: Session;
@@ -72,21 +72,21 @@ type Outcome = 'begun' | 'goes-on' | 'over';
 /** Advances the CA rotation until this command has nothing left to do. */
 async function runRotation(parts: RotationParts): Promise<RotationState> {
   const { etcd, progress, session, invocation } = parts;
-  let hasBegun = false;
+  let hasStarted = false;
   for (let isFirst = true; ; isFirst = false) {
     const current = await etcd.state();
-    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(current.state, parts.authority);
+    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(current.state, parts.ca);
     progress.show(current.state, systemClock.wallTime());
-    const outcome: Outcome = await step(current, { ...parts, hasBegun }).catch(
+    const outcome: Outcome = await step(current, { ...parts, hasBegun: hasStarted }).catch(
       (problem: unknown) => {
-        if (!(problem instanceof EtcdFault)) throw problem;
-        progress.trouble(`The request to etcd failed (${problem.message}). Retrying.`);
+        if (!(problem instanceof EtcdError)) throw problem;
+        progress.warn(`The request to etcd failed (${problem.message}). Retrying.`);
         return 'goes-on';
       },
     );
     if (outcome === 'over') return current.state;
     const { rotation } = current.state;
-    hasBegun ||= outcome === 'begun' || (rotation !== null && !isEnded(rotation, true));
+    hasStarted ||= outcome === 'begun' || (rotation !== null && !isEnded(rotation, true));
     await pause(pollIntervalMs, undefined, { signal: session.signal });
   }
 }
@@ -95,11 +95,11 @@ async function runRotation(parts: RotationParts): Promise<RotationState> {
  * Throws `E2D_ROTATION_REFUSED` if `--drop-old` is given too early. Clients need new certificates
  * between the phases, and a single flag must not skip that step.
  */
-function refuseEarlyDrop(state: RotationState, authority: Authority | null): void {
+function refuseEarlyDrop(state: RotationState, ca: Authority | null): void {
   const { rotation } = state;
-  const hasBegun = rotation !== null && !isEnded(rotation, isDifferentCa(authority, rotation));
+  const hasStarted = rotation !== null && !isEnded(rotation, isDifferentCa(ca, rotation));
   const now = systemClock.wallTime();
-  if (hasBegun && mayDropOldCa(rotation, readMemberReports({ ...state, rotation }, now))) return;
+  if (hasStarted && mayDropOldCa(rotation, readMemberReports({ ...state, rotation }, now))) return;
   throw new E2dError(
     'Cannot drop the old CA yet: clients first need certificates from the new CA.',
     {
@@ -115,7 +115,7 @@ async function step(
   { state, endpoint, bounds }: RotationRead,
   parts: RotationParts & { readonly hasBegun: boolean },
 ): Promise<Outcome> {
-  const { authority, old, progress, invocation, hasBegun } = parts;
+  const { ca, old, progress, invocation, hasBegun } = parts;
   const now = () => systemClock.wallTime();
   const { rotation } = state;
   const isAbort = isOn('abort', invocation);
@@ -124,22 +124,22 @@ async function step(
     return 'goes-on';
   }
   const context = { endpoint, now, bounds, mayDropOld: isOn('drop-old', invocation) };
-  const isOtherCa = isDifferentCa(authority, rotation);
+  const isOtherCa = isDifferentCa(ca, rotation);
   // If another operator aborted the rotation meanwhile, do not start a new one.
   const isAborted = rotation?.phase === 'abort' || (hasBegun && rotation?.phase === 'aborted');
   if (!isAbort && isAborted) throw abortedError();
-  if (authority !== null && old !== null && (rotation === null || isEnded(rotation, isOtherCa))) {
-    const begun = await beginRotation(state, await old(), { ...context, authority });
-    if (begun) progress.say('CA rotation started.');
+  if (ca !== null && old !== null && (rotation === null || isEnded(rotation, isOtherCa))) {
+    const begun = await beginRotation(state, await old(), { ...context, ca });
+    if (begun) progress.print('CA rotation started.');
     return begun ? 'begun' : 'goes-on';
   }
   if (rotation === null) return 'over';
   if (!isAbort && isOtherCa) throw otherRotationError(rotation);
-  const result = await advanceRotation({ ...state, rotation }, { ...context, authority });
+  const result = await advanceRotation({ ...state, rotation }, { ...context, ca });
   for (const { member, role, subject } of result.kind === 'reissue' ? result.certificates : []) {
-    progress.say(sanitize(`Reissued the ${role} certificate of ${member} ("${subject}").`));
+    progress.print(sanitize(`Reissued the ${role} certificate of ${member} ("${subject}").`));
   }
-  if (result.kind === 'held') progress.say(held);
+  if (result.kind === 'held') progress.print(held);
   const isOver = result.kind === 'held' || !isUnderWay(rotation.phase);
   return isOver ? 'over' : 'goes-on';
 }
@@ -149,8 +149,8 @@ const held =
   'command again with --drop-old. After that, certificates from the old CA are rejected.';
 
 /** Checks whether a CA is given and differs from the rotation's new CA. */
-function isDifferentCa(authority: Authority | null, rotation: Rotation | null): boolean {
-  return authority !== null && fingerprintOf(authority) !== rotation?.new.fingerprint;
+function isDifferentCa(ca: Authority | null, rotation: Rotation | null): boolean {
+  return ca !== null && fingerprintOf(ca) !== rotation?.new.fingerprint;
 }
 
 /**
@@ -193,7 +193,7 @@ async function loadNewCa(
   if (certFile === undefined || keyFile === undefined || isOn('abort', invocation)) return null;
   const certificate = await readPemFile(resolve(environment.cwd, certFile));
   const key = await readPemFile(resolve(environment.cwd, keyFile));
-  return openAuthority({ certificate, key });
+  return openCa({ certificate, key });
 }
 
 /**

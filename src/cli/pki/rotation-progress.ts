@@ -35,24 +35,24 @@ export class RotationProgress {
     const line = phaseLine(state.rotation);
     const members = progressOf({ ...state, rotation: state.rotation }, now);
     const isNewPhase = line !== this.#phase;
-    if (isNewPhase) this.say(line);
+    if (isNewPhase) this.print(line);
     for (const change of progressChanges(isNewPhase ? [] : this.#members, members))
-      this.say(change);
+      this.print(change);
     this.#phase = line;
     this.#members = members;
   }
 
   /** Prints a permanent line. The table is then redrawn below it. */
-  say(line: string): void {
+  print(line: string): void {
     this.#drawn = '';
     this.#terminal.err(`${line}\n`);
   }
 
   /** Prints a problem, and suppresses repeats until the cluster answers again. */
-  trouble(message: string): void {
+  warn(message: string): void {
     if (message === this.#lastError) return;
     this.#lastError = message;
-    this.say(sanitize(message));
+    this.print(sanitize(message));
   }
 
   /** Draws over the previous table, unless a line was written since. */

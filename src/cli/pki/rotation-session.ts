@@ -12,7 +12,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointTls } from '../../etcd/client/connection.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { Authority } from '../../pki/authority.ts';
 
@@ -24,9 +24,9 @@ export interface RotationRead {
 }
 
 interface RotationEtcdParts {
-  readonly authority: Authority | null;
+  readonly ca: Authority | null;
   readonly signal: AbortSignal;
-  readonly onTrouble: (message: string) => void;
+  readonly onProblem: (message: string) => void;
 }
 
 /**
@@ -63,11 +63,11 @@ export class RotationEtcd {
 
   /** Tries each member in turn, this node's first, until one answers or the signal aborts. */
   async state(): Promise<RotationRead> {
-    const { signal, onTrouble } = this.#parts;
+    const { signal, onProblem } = this.#parts;
     const bounds = { signal, timeoutMs: 3_000 };
     for (;;) {
       await this.#reloadTls();
-      const errors: EtcdFault[] = [];
+      const errors: EtcdError[] = [];
       for (const url of this.#urls) {
         signal.throwIfAborted();
         const endpoint = this.#pool.at(url);
@@ -77,11 +77,11 @@ export class RotationEtcd {
           this.#updateUrls(state);
           return { state, endpoint, bounds };
         } catch (problem) {
-          if (!(problem instanceof EtcdFault) || !isTransient(problem)) throw problem;
+          if (!(problem instanceof EtcdError) || !isTransient(problem)) throw problem;
           errors.push(problem);
         }
       }
-      onTrouble(`No member is reachable (${errors.at(0)?.message ?? ''}). Retrying.`);
+      onProblem(`No member is reachable (${errors.at(0)?.message ?? ''}). Retrying.`);
       await pause(1_000, undefined, { signal });
     }
   }
@@ -100,8 +100,8 @@ export class RotationEtcd {
   async #reloadTls(): Promise<void> {
     const { tls } = await endpointTls(this.#tls);
     if (tls?.ca === undefined || tls.certificate === undefined || tls.key === undefined) return;
-    const { authority } = this.#parts;
-    const added = [authority?.certificate, this.#rotation?.new.certificate];
+    const { ca } = this.#parts;
+    const added = [ca?.certificate, this.#rotation?.new.certificate];
     const known = added.filter((one) => one !== undefined);
     const clientTls = {
       ca: Buffer.from([String(tls.ca), ...new Set(known)].join('\n')),
@@ -116,15 +116,14 @@ export class RotationEtcd {
    * the certificate file, so it is reissued in memory if the new CA's key is available.
    */
   #ownCertificate(certificate: Buffer): Buffer {
-    const { authority } = this.#parts;
+    const { ca } = this.#parts;
     const rotation = this.#rotation;
     const before = String(certificate);
     const shouldReissue = rotation?.phase === 'reissue' || rotation?.phase === 'drop-old';
-    if (authority === null || !shouldReissue || issuerOf(before, rotation) !== 'old')
-      return certificate;
+    if (ca === null || !shouldReissue || issuerOf(before, rotation) !== 'old') return certificate;
     if (this.#reissued?.before !== before) {
       const trusted = rotation.old.certificate;
-      const issued = authority.reissue(before, { trusted, now: systemClock.wallTime() });
+      const issued = ca.reissue(before, { trusted, now: systemClock.wallTime() });
       this.#reissued = { before, certificate: Buffer.from(issued.certificate) };
     }
     return this.#reissued.certificate;
@@ -138,7 +137,7 @@ function isSame(clientTls: EndpointTls, before: EndpointTls): boolean {
 }
 
 /** Checks whether an error is transient, as during a restart, an election or a file replacement. */
-function isTransient({ code }: EtcdFault): boolean {
+function isTransient({ code }: EtcdError): boolean {
   return ['unavailable', 'deadline', 'no-leader', 'learner-refuses', 'unknown'].includes(code);
 }
 

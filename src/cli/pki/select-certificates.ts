@@ -19,7 +19,7 @@ export interface SelectedCertificates extends CaFiles {
   /** The directory to search for other certificates. */
   readonly dir: string;
   /** True if a flag or the configuration names the CA, which must then exist. */
-  readonly isAuthorityNamed: boolean;
+  readonly isCaNamed: boolean;
 }
 
 /**
@@ -51,6 +51,6 @@ export async function selectCertificates(invocation: Invocation): Promise<Select
     dir,
     caCertFile,
     caKeyFile: caKey === undefined ? join(dir, 'ca.key') : resolvePath(caKey),
-    isAuthorityNamed: caCert !== undefined,
+    isCaNamed: caCert !== undefined,
   };
 }

@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
-import { type Authority, type IssueOptions, openAuthority } from '../../pki/authority.ts';
+import { type Authority, type IssueOptions, openCa } from '../../pki/authority.ts';
 import {
   checkOutputPaths,
   filesOf,
@@ -36,7 +36,7 @@ export function caFiles(invocation: Invocation): CaFiles {
 /** Rejects with `E2D_PKI_FILE` or `E2D_PKI_AUTHORITY`. */
 export async function loadCa({ caCertFile, caKeyFile }: CaFiles): Promise<Authority> {
   const [certificate, key] = [await readPemFile(caCertFile), await readPemFile(caKeyFile)];
-  return openAuthority({ certificate, key });
+  return openCa({ certificate, key });
 }
 
 /** Rejects with `E2D_PKI_FILE`. */

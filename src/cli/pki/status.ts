@@ -38,11 +38,11 @@ async function ofNode(
   const signers = [...new Set(pairs.map(({ caCertFile }) => caCertFile))];
   const known = await Promise.all(signers.map(readCaFile));
   const leaves = pairs.map(({ certFile, caCertFile, ...more }) => {
-    const authorities = known.find(({ path }) => path === caCertFile);
-    return checkCertificateFile(certFile, { ...more, authorities, now });
+    const caCertificates = known.find(({ path }) => path === caCertFile);
+    return checkCertificateFile(certFile, { ...more, authorities: caCertificates, now });
   });
-  const trusted = known.map((authorities) =>
-    checkCertificateFile(authorities.path, { authorities, now }),
+  const trusted = known.map((caCertificates) =>
+    checkCertificateFile(caCertificates.path, { authorities: caCertificates, now }),
   );
   return Promise.all([...trusted, ...leaves]);
 }
@@ -54,11 +54,11 @@ interface CheckOptions extends Pick<Invocation, 'terminal'> {
 
 async function checkFiles(
   named: readonly string[],
-  { asked: { caCertFile, dir, isAuthorityNamed }, now, terminal }: CheckOptions,
+  { asked: { caCertFile, dir, isCaNamed }, now, terminal }: CheckOptions,
 ): Promise<readonly CheckedCertificateFile[]> {
-  const isTrusted = isAuthorityNamed || (await isFile(caCertFile));
-  const authorities = isTrusted ? await readCaFile(caCertFile) : undefined;
-  if (authorities === undefined) {
+  const isTrusted = isCaNamed || (await isFile(caCertFile));
+  const caCertificates = isTrusted ? await readCaFile(caCertFile) : undefined;
+  if (caCertificates === undefined) {
     terminal.err(
       `Warning: ${caCertFile} does not exist, so issuers are not verified. Pass the CA ` +
         'certificate with --ca-cert.\n',
@@ -66,9 +66,11 @@ async function checkFiles(
   }
   const files =
     named.length > 0 ? named.map((path) => resolve(path)) : await requireCertificateFiles(dir);
-  const listed = isAuthorityNamed ? [caCertFile, ...files] : files;
+  const listed = isCaNamed ? [caCertFile, ...files] : files;
   return Promise.all(
-    [...new Set(listed)].map((file) => checkCertificateFile(file, { authorities, now })),
+    [...new Set(listed)].map((file) =>
+      checkCertificateFile(file, { authorities: caCertificates, now }),
+    ),
   );
 }
 

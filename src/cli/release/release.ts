@@ -53,8 +53,12 @@ export async function run(invocation: Invocation): Promise<number> {
       sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${stepLines}`),
     );
     if (isOn('dry-run', invocation)) return 0;
-    const sentence = 'This member will no longer be repaired automatically.';
-    await confirmUnlessYes({ sentence, word: release.etcd.name }, invocation, session.signal);
+    const message = 'This member will no longer be repaired automatically.';
+    await confirmUnlessYes(
+      { sentence: message, word: release.etcd.name },
+      invocation,
+      session.signal,
+    );
     if (returning === null) await executeRelease(release, session.signal);
     else {
       await withOwnCluster(invocation, session, (cluster) =>

@@ -6,11 +6,11 @@ import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { type EtcdCluster, probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import {
+  acquireRestartLock,
   disabledManifestPath,
   neverAborts,
   refuseWithoutMargin,
   serveTimeoutMs,
-  takeTurn,
   unfinishedError,
   uninterrupted,
 } from '../adopt/take-over.ts';
@@ -71,8 +71,8 @@ export async function returnToKubelet(
   signal: AbortSignal,
 ): Promise<void> {
   const { own } = cluster;
-  const look = () => probeCluster(cluster, signal);
-  const lock = await takeTurn({ own, name, look }, signal);
+  const probe = () => probeCluster(cluster, signal);
+  const lock = await acquireRestartLock({ own, name, probe }, signal);
   await uninterrupted(signal, async (waiting) => {
     if (service !== null) await systemctl(['disable', '--now', service], neverAborts);
     await rename(disabledManifestPath(manifest), manifest);
@@ -88,11 +88,11 @@ export async function returnToKubelet(
       }
       await pause(500, systemClock, waiting).catch(() => undefined);
     }
-    await lock.giveBack(own);
+    await lock.release(own);
   });
 }
 
 /** Returns the error for a refused release. */
-export function refused(sentence: string, remedy: string): E2dError {
-  return new E2dError(sentence, { code: 'E2D_ADOPT_REFUSED', remedy });
+export function refused(message: string, remedy: string): E2dError {
+  return new E2dError(message, { code: 'E2D_ADOPT_REFUSED', remedy });
 }

@@ -42,7 +42,7 @@ export function disagreementLines(
 /** The JSON form of one disagreement. */
 export function disagreementRecord(one: Disagreement): object {
   const time = new Date(one.atMs).toISOString();
-  if (one.kind === 'deed') return { time, other: one.words, e2d: one.instead };
+  if (one.kind === 'otherAction') return { time, other: one.words, e2d: one.instead };
   const { end, words, because } = one;
   const until = new Date(end.atMs).toISOString();
   const why = end.kind === 'lapsed' ? { why: end.why } : {};
@@ -51,7 +51,7 @@ export function disagreementRecord(one: Disagreement): object {
 
 function describeDisagreement(one: Disagreement): string {
   const at = `  At ${timeOfDay(one.atMs)}`;
-  if (one.kind === 'deed') return `${at} the other manager ${one.words}; ${one.instead}.`;
+  if (one.kind === 'otherAction') return `${at} the other manager ${one.words}; ${one.instead}.`;
   const { words, because, end } = one;
   const isSameDay = dayOf(end.atMs) === dayOf(one.atMs);
   const until = isSameDay ? timeOfDay(end.atMs) : `${timeOfDay(end.atMs)} on ${dayOf(end.atMs)}`;

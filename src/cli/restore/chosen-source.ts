@@ -27,7 +27,7 @@ export function chosenSource(
     const status = own?.source.kind === 'survivor' ? own.source.survivor.status : null;
     // Data from before an earlier restore may be all that is left, so an operator may choose it.
     if (own !== undefined && status !== null) return own;
-    const why = own?.unfit ?? 'it was not checked';
+    const why = own?.excludedBecause ?? 'it was not checked';
     throw refused(`Cannot use this node's data: ${why}.`, 'Choose another source with --source.');
   }
   const snapshot = find(named);
@@ -39,16 +39,21 @@ export function chosenSource(
     );
   }
   const source: Source = { kind: 'snapshot', snapshot };
-  return { source, revision: snapshot.revision, lost: lossOf(source, ranked), unfit: null };
+  return {
+    source,
+    revision: snapshot.revision,
+    lost: lossOf(source, ranked),
+    excludedBecause: null,
+  };
 }
 
 function recommendedSource(
-  { best, unfathomed, sources }: RankedSources,
+  { best, withUnknownRevision, sources }: RankedSources,
   ownDataCommand: string,
 ): RankedSource {
-  if (unfathomed.length > 0) {
+  if (withUnknownRevision.length > 0) {
     throw refused(
-      `${describeUnknownData(unfathomed)}, and may be newer than every known source.`,
+      `${describeUnknownData(withUnknownRevision)}, and may be newer than every known source.`,
       'Wait until etcd responds there, or run "e2d status" there to see why it does not. To ' +
         `continue anyway, run "${ownDataCommand}" for this node's data, or pass --source ID for a ` +
         'snapshot.',

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { isUnchecked, reportOfCheck, salvageOf } from '../../../machines/recovery/survivor.ts';
+import { isUnchecked, readablePartOf, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkData } from '../../etcd/data-dir/check-data.ts';
 import { dataFingerprintOf } from '../../etcd/data-dir/data-fingerprint.ts';
@@ -39,7 +39,7 @@ export async function withLocalDataCheck(
 export function damagedDataRevision({
   etcd,
 }: StatusReport): Pick<OperatorRestoreRequest, 'ownRevision'> {
-  return etcd.check === undefined ? {} : { ownRevision: salvageOf(etcd.check)?.revision ?? 0 };
+  return etcd.check === undefined ? {} : { ownRevision: readablePartOf(etcd.check)?.revision ?? 0 };
 }
 
 /** Returns the last revision that is known to be in this node's damaged data, or 0. */

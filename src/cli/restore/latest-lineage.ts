@@ -25,20 +25,20 @@ export function latestLineage(
   const since = lineagesSince(entries, known).filter((one) => !hasLeftLineage || one !== own);
   const [latest, ...others] = since;
   if (latest === undefined) {
-    const sentence =
+    const message =
       "This node's data is outdated: the machine later belonged to cluster " +
       `${successor?.clusterId}, which has no data on this node or in the backup store.`;
-    return { lineage: null, sentence };
+    return { lineage: null, sentence: message };
   }
   if (others.length > 0) {
-    const sentence =
+    const message =
       `Cannot tell which of the lineages ${joinWithAnd(since)} is the latest: one continues ` +
       'from the other, but may be only a copy of the cluster.';
-    return { lineage: null, sentence };
+    return { lineage: null, sentence: message };
   }
   if (latest === own) return { lineage: latest, sentence: null };
-  const sentence =
+  const message =
     `This node's data is outdated: the cluster later continued as lineage ${latest}, whose ` +
     'writes take precedence.';
-  return { lineage: latest, sentence };
+  return { lineage: latest, sentence: message };
 }

@@ -86,12 +86,12 @@ async function restoreFrom(
 }
 
 function membersGiven(invocation: Invocation) {
-  const moment = pointInTimeOf(invocation);
+  const pointInTime = pointInTimeOf(invocation);
   return {
     initialCluster: ownFlag('initial-cluster', invocation) as string | undefined,
     token: ownFlag('initial-cluster-token', invocation) as string | undefined,
     generateToken: () => `restored-${randomBytes(5).toString('hex')}`,
-    isLatest: moment === null ? invocation.argument === 'latest' : moment.kind === 'time',
+    isLatest: pointInTime === null ? invocation.argument === 'latest' : pointInTime.kind === 'time',
   };
 }
 

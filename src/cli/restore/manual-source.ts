@@ -24,14 +24,14 @@ export async function withSource<T>(
   work: (source: ManualRestoreSource) => Promise<T>,
 ): Promise<T> {
   const { environment, values } = session;
-  const moment = pointInTimeOf(invocation);
+  const pointInTime = pointInTimeOf(invocation);
   const { argument } = invocation;
-  if (argument === undefined && moment === null) {
+  if (argument === undefined && pointInTime === null) {
     throw usageError('Specify a snapshot, a file or a point in time.', invocation);
   }
   const path = resolve(environment.cwd, argument ?? '');
   if (argument !== undefined && (await isFile(path))) {
-    if (moment !== null)
+    if (pointInTime !== null)
       throw usageError(
         '--to-time and --to-revision cannot be used with a file, which has no change log.',
         invocation,

@@ -38,6 +38,7 @@ interface RecoveryInputs {
 }
 
 interface RecoveryPlan {
+  /** The operator's request. */
   readonly order: OperatorRestoreRequest & { readonly lineage: string };
   readonly chosen: RankedSource;
 }

@@ -19,6 +19,7 @@ import { settledRestoreBlocker } from './settled-restore-blocker.ts';
 import { fetchRestoreBlocker, nodeOf } from './submit-request.ts';
 
 interface RestoreIntent {
+  /** The operator's request. */
   readonly order: OperatorRestoreRequest;
   readonly report: StatusReport;
   /** Null for the node's own data. */

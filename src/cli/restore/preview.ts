@@ -4,7 +4,7 @@ import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import { salvageOf } from '../../../machines/recovery/survivor.ts';
+import { readablePartOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
@@ -101,7 +101,7 @@ export function renderRebuild(parts: PreviewParts): string {
   const range = discardedRangeOf(parts);
   const unreachable = unreachableVoters(report, entry);
   const isOwn = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
-  const salvageable = [{ name: node.name, salvage: salvageOf(etcd.check) }, ...peers].flatMap(
+  const salvageable = [{ name: node.name, salvage: readablePartOf(etcd.check) }, ...peers].flatMap(
     ({ name, salvage }) =>
       salvage === undefined || (isOwn && salvage.revision <= entry.record.revision)
         ? []
@@ -186,13 +186,13 @@ function snapshotFacts({
   nowMs,
 }: PreviewParts): readonly (readonly [string, string])[] {
   const record = entry.kind === 'e2d' ? entry.record : null;
-  const proof = entry.kind === 'e2d' ? entry.proof : null;
+  const restoreTest = entry.kind === 'e2d' ? entry.proof : null;
   const age = (utc: string) => formatAge(nowMs - Date.parse(utc));
   const agoOf = (utc: string) => `${age(utc)} ago (${utc})`;
   const testResult =
-    proof === null
+    restoreTest === null
       ? 'none'
-      : `${testOutcomeNames[reportedTestOutcome(proof)]}, ${age(proof.provenAt)} ago`;
+      : `${testOutcomeNames[reportedTestOutcome(restoreTest)]}, ${age(restoreTest.provenAt)} ago`;
   return [
     ['lineage', record?.lineage ?? '?'],
     ['revision', String(record?.revision ?? '?')],
@@ -203,7 +203,7 @@ function snapshotFacts({
       : [['restore point', agoOf(utcSeconds(changedAtMs))] as const]),
     ['size', formatSize(record?.content.sizeBytes ?? entry.storedBytes)],
     // Only a restore test counts the keys.
-    ...(proof?.keys == null ? [] : [['keys', String(proof.keys)] as const]),
+    ...(restoreTest?.keys == null ? [] : [['keys', String(restoreTest.keys)] as const]),
     ['restore test', testResult],
   ];
 }

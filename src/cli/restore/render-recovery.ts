@@ -62,8 +62,9 @@ export function renderRecoverySources(view: RecoveryView): string {
     .join('\n');
 }
 
-function describeRecommendation({ best, unfathomed }: RankedSources): string {
-  if (unfathomed.length > 0) return `Recommended: none. ${describeUnknownData(unfathomed)}.`;
+function describeRecommendation({ best, withUnknownRevision }: RankedSources): string {
+  if (withUnknownRevision.length > 0)
+    return `Recommended: none. ${describeUnknownData(withUnknownRevision)}.`;
   return best === null
     ? 'Recommended: none. No usable source is left.'
     : `Recommended: ${sourceName(best.source)}, the most complete known source.`;
@@ -124,17 +125,17 @@ function partitionWarning(unreachable: readonly string[]): readonly string[] {
 
 function describeLoss(
   ranked: RankedSource,
-  { lineage, unfathomed, sources }: RankedSources,
+  { lineage, withUnknownRevision, sources }: RankedSources,
 ): string {
-  const { source, lost, unfit } = ranked;
-  if (unfit !== null) {
-    return `${isFromOtherLineage(source, lineage) ? 'ALL current data' : '?'} (${unfit})`;
+  const { source, lost, excludedBecause } = ranked;
+  if (excludedBecause !== null) {
+    return `${isFromOtherLineage(source, lineage) ? 'ALL current data' : '?'} (${excludedBecause})`;
   }
   if (isFromOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
     ({ source: one }) => one.kind === 'survivor' && one.survivor.damage,
   );
-  if (unfathomed.length > 0 || isAnyDamaged)
+  if (withUnknownRevision.length > 0 || isAnyDamaged)
     return lost === null ? '?' : `${formatRevisionRange(lost)} or more`;
   if (lost !== null) return formatRevisionRange(lost);
   const isOlder = source.kind === 'survivor' && source.survivor.status?.isOlder;
@@ -209,20 +210,20 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
 }
 
 function describeDiscarded(
-  { source, lost, unfit }: RankedSource,
+  { source, lost, excludedBecause }: RankedSource,
   { report, latest: { lineage }, ranked }: RecoveryView,
 ): string {
   const status = source.kind === 'survivor' ? source.survivor.status : null;
-  if (unfit !== null && status !== null && status.clusterId === report.cluster.id) {
-    return `Will be discarded: ALL writes that this source lacks (${unfit}).`;
+  if (excludedBecause !== null && status !== null && status.clusterId === report.cluster.id) {
+    return `Will be discarded: ALL writes that this source lacks (${excludedBecause}).`;
   }
-  if (unfit !== null || isFromOtherLineage(source, lineage)) {
+  if (excludedBecause !== null || isFromOtherLineage(source, lineage)) {
     return (
       'Will be discarded: ALL data in the cluster. This source is not from ' +
       `${lineage === null ? 'its latest lineage' : `lineage ${lineage}`}.`
     );
   }
-  const unread = ranked.unfathomed
+  const unread = ranked.withUnknownRevision
     .map(({ name }) => name)
     .filter((name) => source.kind === 'snapshot' || source.survivor.name !== name);
   const holders = [...new Set([...unread, ...uncomparedMembers(report)])];

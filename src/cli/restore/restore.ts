@@ -131,8 +131,8 @@ export async function findInBackup(
   invocation: Invocation,
 ): Promise<RestoreTarget> {
   const { lineage } = report.cluster;
-  const seeker = restoreTargetFor(lineage, backup);
-  const query = { request: requestOf(invocation, backup), seeker };
+  const requester = restoreTargetFor(lineage, backup);
+  const query = { request: requestOf(invocation, backup), seeker: requester };
   const { plan, shown, ...changes } = await runWithPlan(backup, query, async (tried) => ({
     plan: tried,
     ...(await previewPlan(tried, backup)),

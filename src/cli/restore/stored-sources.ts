@@ -90,9 +90,9 @@ export async function plannedSources(
   invocation: Invocation,
 ): Promise<StoredSources> {
   const { lineage } = latestLineage(search.cluster, backup.listing.entries);
-  const seeker = restoreTargetFor(lineage, backup);
+  const requester = restoreTargetFor(lineage, backup);
   const planOf = (name: string) =>
-    backup.plan(parseRestoreRequest(name, backup.listing.entries), seeker);
+    backup.plan(parseRestoreRequest(name, backup.listing.entries), requester);
   const latest = await planOf('latest');
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
@@ -101,7 +101,7 @@ export async function plannedSources(
   if (refusal !== undefined) printWarnings([refusal.message], invocation);
   const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
   const { listing } = backup;
-  const { keyIds } = backup.requester(seeker);
+  const { keyIds } = backup.requester(requester);
   const sourcesWith = (plan: RestorePlan | Refusal, entry: SnapshotEntry | null) => {
     const isBase = ({ id }: SnapshotEntry) => plan.kind === 'plan' && id === plan.entry.id;
     const entries = listing.entries.map((one) => (isBase(one) ? (entry ?? one) : one));

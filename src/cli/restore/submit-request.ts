@@ -71,13 +71,13 @@ export async function confirmLineage(
   lineage: string,
   invocation: Invocation,
   { signal }: Session,
-  sentence = "This replaces the cluster's current data as described above.",
+  message = "This replaces the cluster's current data as described above.",
 ): Promise<void> {
   const named = ownFlag('lineage', invocation);
   if (typeof named === 'string') refuseOtherLineage(named, lineage);
   if (isOn('yes', invocation) && named !== undefined) return;
   await confirm({
-    sentence,
+    sentence: message,
     word: lineage,
     command: commandLineWith(`--yes --lineage ${shellQuote(lineage)}`, invocation),
     ...(isOn('yes', invocation) && { problem: '--yes requires --lineage' }),

@@ -14,10 +14,10 @@ export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const fromGossip = [
     survivorOf(own, true),
     ...peers.filter(mayBeAlive).map((one) => survivorOf(one, false)),
-  ].map((survivor) => ({ ...survivor, isHeard: true }));
+  ].map((survivor) => ({ ...survivor, isReachable: true }));
   const withoutE2d = members.flatMap(({ name, clientUrl }) => {
     if (clientUrl === null || fromGossip.some((one) => one.clientUrl === clientUrl)) return [];
-    const known = { clusterId: cluster.id, hasData: true, isHeard: false };
+    const known = { clusterId: cluster.id, hasData: true, isReachable: false };
     return [{ name, isOwn: false, clientUrl, ...known, status: null, problem: null }];
   });
   return [...fromGossip, ...withoutE2d];
@@ -30,7 +30,7 @@ function mayBeAlive({ liveness }: StatusReport['peers'][number]): boolean {
 /** A node as its e2d reports it, with the status of its data files. */
 interface Candidate extends Survivor {
   /** False if its e2d is unreachable. It then counts as a survivor only if its etcd answers. */
-  readonly isHeard: boolean;
+  readonly isReachable: boolean;
 }
 
 /**
@@ -53,7 +53,7 @@ export async function askSurvivors(
   },
 ): Promise<readonly Survivor[]> {
   const results = await Promise.all(
-    candidates.map(async ({ isHeard, ...candidate }): Promise<Survivor | null> => {
+    candidates.map(async ({ isReachable, ...candidate }): Promise<Survivor | null> => {
       if (candidate.damage !== undefined) return candidate;
       const { status: atRest } = candidate;
       try {
@@ -71,7 +71,7 @@ export async function askSurvivors(
         return { ...candidate, status, problem: null };
       } catch (problem) {
         signal.throwIfAborted();
-        if (!isHeard) return null;
+        if (!isReachable) return null;
         const inFiles = candidate.isOwn ? await readOwn() : null;
         const status = inFiles === null ? atRest : mergeFileStatus(atRest, inFiles);
         if (status !== null) return { ...candidate, status, problem: null };

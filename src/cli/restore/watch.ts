@@ -141,10 +141,10 @@ export class RestoreWatch {
 
   /** Returns a line if the node is now waiting for something different. */
   #waitLines({ waitingFor }: InspectReport): readonly string[] {
-    const sentence = waitingFor?.sentence ?? null;
-    if (sentence === this.#wait) return [];
-    this.#wait = sentence;
-    return sentence === null ? [] : [`Waiting: ${sentence}.`];
+    const message = waitingFor?.sentence ?? null;
+    if (message === this.#wait) return [];
+    this.#wait = message;
+    return message === null ? [] : [`Waiting: ${message}.`];
   }
 
   /** Checks whether the node ignored the request because its state did not allow it after all. */

@@ -44,6 +44,7 @@ export function restoreTargetFor(
 /** One cluster's history in the backup store. */
 export interface BackupHistory extends StoreSession {
   readonly backup: BackupReader;
+  /** The node that is looking for a snapshot to restore. */
   readonly seeker: RestoreRequester;
   /** The histories that the cluster went through, the latest first. */
   readonly lived: readonly History[];
@@ -63,13 +64,13 @@ export async function withBackupHistory(
     const named = ownFlag('lineage', invocation) as string | undefined;
     const lineage =
       named === undefined ? await localLineage(session) : lineageNamed(named, entries);
-    const seeker = restoreTargetFor(lineage, backup);
-    const lived = historiesOf(entries, seeker);
+    const requester = restoreTargetFor(lineage, backup);
+    const lived = historiesOf(entries, requester);
     if ('kind' in lived) {
       const remedy = 'Pass the lineage, or one of its snapshot IDs, with --lineage.';
       throw new E2dError(lived.message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
     }
-    return work({ ...session, backup, seeker, lived });
+    return work({ ...session, backup, seeker: requester, lived });
   });
 }
 

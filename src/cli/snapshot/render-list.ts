@@ -52,19 +52,19 @@ function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
   const size = formatSize(storedBytes);
   if (entry.kind === 'e2d') {
     const { revision, lineage, etcdVersion, encryptionKeyId, trigger } = entry.record;
-    const proven = describeRestoreTest(entry.proof, nowMs);
+    const restoreTest = describeRestoreTest(entry.proof, nowMs);
     const encrypted = encryptionKeyId === null ? 'no' : 'yes';
-    return [...common, `${revision}`, size, lineage, etcdVersion, proven, encrypted, trigger];
+    return [...common, `${revision}`, size, lineage, etcdVersion, restoreTest, encrypted, trigger];
   }
   const etcd = entry.kind === 'etcd-manager' ? entry.etcdVersion : '?';
   const origin = entry.kind === 'etcd-manager' ? 'etcd-manager' : 'original e2d';
   return [...common, '?', size, '?', etcd, '-', '?', `(${origin})`];
 }
 
-function describeRestoreTest(proof: RestoreTestRecord | null, nowMs: number): string {
-  if (proof === null) return '-';
-  const age = `${formatAge(nowMs - Date.parse(proof.provenAt))} ago`;
+function describeRestoreTest(restoreTest: RestoreTestRecord | null, nowMs: number): string {
+  if (restoreTest === null) return '-';
+  const age = `${formatAge(nowMs - Date.parse(restoreTest.provenAt))} ago`;
   return { proven: age, inconclusive: `inconclusive ${age}`, failed: `FAILED ${age}` }[
-    reportedTestOutcome(proof)
+    reportedTestOutcome(restoreTest)
   ];
 }

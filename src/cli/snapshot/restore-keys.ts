@@ -94,8 +94,14 @@ async function confirmAndWrite(
   const command = pinnedCommand(source, context, ['--yes']);
   if (!isOn('yes', invocation)) {
     const count = countOf(groups.flat().filter(isWritten).length, 'key');
-    const sentence = `Write ${count} to the running cluster?`;
-    await confirm({ sentence, word: 'restore', command, terminal: invocation.terminal, signal });
+    const message = `Write ${count} to the running cluster?`;
+    await confirm({
+      sentence: message,
+      word: 'restore',
+      command,
+      terminal: invocation.terminal,
+      signal,
+    });
   }
   await writeKeys(groups, cluster).catch((cause: unknown) => {
     const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;

@@ -90,7 +90,7 @@ async function saveIntoStore(
       clock: systemClock,
       withHashKv: true,
       signal,
-      onProblem: (sentence) => terminal.err(`Warning: ${sentence}\n`),
+      onProblem: (message) => terminal.err(`Warning: ${message}\n`),
       onProgress: (update) => progress.show(toTaskProgress(update)),
     }).finally(() => progress.end());
     const tookMs = systemClock.nowMs() - startedMs;

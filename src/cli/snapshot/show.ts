@@ -23,10 +23,10 @@ export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async ({ snapshots, ...session }) => {
     const { catalogue } = snapshots;
     const backup = await BackupReader.open(snapshots, session);
-    const seeker = await localRestoreTarget(invocation, session);
-    const entry = findEntry(backup.listing.entries, invocation.argument ?? '', seeker.lineage);
-    const lineages = seeker.lineage === null ? [] : [seeker.lineage];
-    const automatic = { lineages, etcdVersion: seeker.etcdVersion, mayFallBack: true };
+    const requester = await localRestoreTarget(invocation, session);
+    const entry = findEntry(backup.listing.entries, invocation.argument ?? '', requester.lineage);
+    const lineages = requester.lineage === null ? [] : [requester.lineage];
+    const automatic = { lineages, etcdVersion: requester.etcdVersion, mayFallBack: true };
     const latest = await backup.plan({ kind: 'latest' }, automatic);
     const { listing } = backup;
     const chances = eligibilityWithPlan(
@@ -37,7 +37,7 @@ export async function run(invocation: Invocation): Promise<number> {
     const { place } = catalogue.store.objects;
     const { terminal } = invocation;
     if (isOn('json', invocation)) {
-      const output = { place, ...entry, restore: { ...chances, ...seeker } };
+      const output = { place, ...entry, restore: { ...chances, ...requester } };
       terminal.out(`${JSON.stringify({ ...output, problems: listing.problems }, null, 2)}\n`);
       return 0;
     }
@@ -101,10 +101,10 @@ export function restoreEligibility(
 ) {
   const place = candidates.findIndex((entry) => entry.id === id);
   if (ambiguous !== null) {
-    const sentence =
+    const message =
       `No. The backup store has lineages ${ambiguous.join(', ')}, and an ` +
       'operator must choose one.';
-    return { chosen: false, sentence };
+    return { chosen: false, sentence: message };
   }
   if (place < 0) {
     const why = passedOver.find((one) => one.id === id)?.sentence ?? 'The reason is unknown.';

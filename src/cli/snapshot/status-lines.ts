@@ -26,7 +26,7 @@ export function snapshotLines(report: BackupStatus): string[] {
   return [
     ...(backup === null ? [] : [`Backup: ${backup}`]),
     ...(first === undefined ? [] : [`Snapshots: ${first}`]),
-    ...others.map((sentence) => `  ${sentence}`),
+    ...others.map((message) => `  ${message}`),
   ];
 }
 
@@ -157,6 +157,6 @@ function describeRetention({ kept, removed, refusal, ageMs }: RetentionReport): 
     : `pruning was refused ${formatAge(ageMs)} ago: ${withoutPeriod(refusal)}`;
 }
 
-function withoutPeriod(sentence: string): string {
-  return sentence.replace(/\.$/, '');
+function withoutPeriod(message: string): string {
+  return message.replace(/\.$/, '');
 }

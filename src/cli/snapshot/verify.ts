@@ -21,6 +21,7 @@ interface Verdict {
   readonly id: string;
   /** Null if it could not be verified here. That does not mean that it is bad. */
   readonly sound: boolean | null;
+  /** The message for the operator. */
   readonly sentence: string;
   /** The time from the download until etcd serves, or null if no restore was attempted. */
   readonly rtoMs: number | null;
@@ -104,11 +105,11 @@ function checksumCheck({ snapshots, signal }: StoreSession): Check {
     const { id, kind } = entry;
     try {
       await verifyStored(entry, snapshots, { signal, onProgress });
-      const sentence =
+      const message =
         kind === 'e2d'
           ? 'Size and SHA-256 match. Use --restore to test its change log too.'
           : 'Readable, but it has no recorded checksum. Use --restore to test it.';
-      return { id, sound: true, sentence, rtoMs: null };
+      return { id, sound: true, sentence: message, rtoMs: null };
     } catch (problem) {
       if (!isCorruptSnapshot(problem)) throw problem;
       return { id, sound: false, sentence: problem.message, rtoMs: null };
@@ -141,8 +142,8 @@ async function withRestoreTests(
       } catch (problem) {
         // Continue, because the other snapshots can still be tested.
         if (!(problem instanceof E2dError) || problem.code !== 'E2D_SNAPSHOT_NEWER') throw problem;
-        const sentence = `Not restore-tested: ${problem.message}`;
-        return { id: entry.id, sound: null, sentence, rtoMs: null };
+        const message = `Not restore-tested: ${problem.message}`;
+        return { id: entry.id, sound: null, sentence: message, rtoMs: null };
       } finally {
         await rm(workDir, { recursive: true, force: true });
       }

@@ -17,7 +17,7 @@ export interface ServiceStatus {
   /**
    * True if the statechart has stopped receiving events, although etcd is probed every few seconds.
    */
-  readonly isDeaf: boolean;
+  readonly isStalled: boolean;
 }
 
 /** The states in which etcd is running and being probed. */
@@ -29,31 +29,35 @@ const minIntervalMs = 1_000;
 /** Returns the state to report. `quietMs` is the time since the statechart's last step. */
 export function serviceStatusOf(status: StatusReport | E2dError, quietMs: number): ServiceStatus {
   if (status instanceof E2dError) {
-    return { serves: false, words: sanitize(status.message), isDeaf: false };
+    return { serves: false, words: sanitize(status.message), isStalled: false };
   }
   const { state } = status.etcd;
   return {
     serves: state === 'healthy',
     words: sanitize(oneLineStatus(status)),
-    isDeaf: probedStates.includes(state) && quietMs > chartStalledAfterMs,
+    isStalled: probedStates.includes(state) && quietMs > chartStalledAfterMs,
   };
 }
 
 /**
  * Returns the `sd_notify` variables of the next notification, or none if it is not due. Each one
- * resets the watchdog unless `isDeaf` is set. systemd then restarts e2d, which reattaches to its
+ * resets the watchdog unless `isStalled` is set. systemd then restarts e2d, which reattaches to its
  * etcd.
  */
 export function nextNotification(
   last: LastNotification,
-  { serves, words, isDeaf }: ServiceStatus,
+  { serves, words, isStalled }: ServiceStatus,
   { nowMs, everyMs }: { readonly nowMs: number; readonly everyMs: number },
 ): readonly string[] {
   const ageMs = nowMs - last.atMs;
   const isReadyNow = serves && !last.isReady;
   const isNew = withoutAges(words) !== withoutAges(last.words);
   if (!isReadyNow && ageMs < everyMs && !(isNew && ageMs >= minIntervalMs)) return [];
-  return [...(isReadyNow ? ['READY=1'] : []), `STATUS=${words}`, ...(isDeaf ? [] : ['WATCHDOG=1'])];
+  return [
+    ...(isReadyNow ? ['READY=1'] : []),
+    `STATUS=${words}`,
+    ...(isStalled ? [] : ['WATCHDOG=1']),
+  ];
 }
 
 /** Removes ages, so that `n3 silent for 4m` does not count as a change a minute later. */

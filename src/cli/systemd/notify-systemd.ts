@@ -27,7 +27,7 @@ const refreshEveryMs = 60_000;
  * Reports the node's state to systemd, for a `Type=notify` unit. Node.js cannot send datagrams to a
  * Unix socket, so each notification runs `systemd-notify`.
  */
-export function tellSystemd(
+export function sendToSystemd(
   node: Pick<NodeControl, 'status' | 'quietMs'>,
   { env, clock, log, complete }: SystemdOptions,
 ): { readonly stop: () => void } {
@@ -50,8 +50,8 @@ export function tellSystemd(
         if (!signal.aborted) warn(`Cannot report the node's status to systemd: ${textOf(problem)}`);
         return retryAfterMs;
       }
-      // With `isDeaf`, the notification did not reset the watchdog.
-      const atMs = now.isDeaf ? last.atMs : nowMs;
+      // With `isStalled`, the notification did not reset the watchdog.
+      const atMs = now.isStalled ? last.atMs : nowMs;
       last = { isReady: last.isReady || now.serves, words: now.words, atMs };
     }
     return last.isReady ? pollIntervalMs.ready : pollIntervalMs.starting;

@@ -18,7 +18,7 @@ export async function installRelease(
   installation: Installation,
 ): Promise<EtcdBinaries> {
   const { cacheDir, env, signal, onProgress } = installation;
-  const { version, folder } = release;
+  const { version, directory } = release;
   const what = `etcd ${version}`;
   return withWorkDir(cacheDir, async (workDir) => {
     const file = join(workDir, 'archive.tar.gz');
@@ -27,10 +27,10 @@ export async function installRelease(
     const { url, authorization } = release;
     const sha256 = await download({ url, authorization, file, signal, onBytes });
     if (sha256 !== release.sha256) throw checksumError(release, sha256);
-    const members = ['etcd', 'etcdctl', 'etcdutl'].map((name) => `${folder}/${name}`);
+    const members = ['etcd', 'etcdctl', 'etcdutl'].map((name) => `${directory}/${name}`);
     const args = ['-xzf', file, '-C', workDir, '--no-same-owner', ...members];
     await runBinary('tar', { args, env, signal, timeoutMs: unpackTimeoutMs });
-    const dir = join(workDir, folder);
+    const dir = join(workDir, directory);
     return installToCache({ cacheDir, dir, version, source: 'official release', signal });
   });
 }

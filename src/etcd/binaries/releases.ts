@@ -18,7 +18,7 @@ export interface EtcdRelease {
   /** The value of an Authorization header, from credentials in the base address; or null. */
   readonly authorization: string | null;
   /** The directory inside the archive. */
-  readonly folder: string;
+  readonly directory: string;
   readonly sha256: string;
 }
 
@@ -43,10 +43,10 @@ export function chooseRelease(
   const checksums: Readonly<Record<string, string>> = releaseChecksums[arch];
   const sha256 = checksums[version];
   if (sha256 === undefined) return null;
-  const folder = `etcd-v${version}-linux-${arch}`;
+  const directory = `etcd-v${version}-linux-${arch}`;
   const { base, authorization } = baseAddress(env);
-  const url = new URL(`v${version}/${folder}.tar.gz`, base);
-  return { version, url, authorization, folder, sha256 };
+  const url = new URL(`v${version}/${directory}.tar.gz`, base);
+  return { version, url, authorization, directory, sha256 };
 }
 
 function releaseArchOf(processorArch: string): ReleaseArch | null {

@@ -6,9 +6,9 @@ const blockBytes = 256 * 1024;
 const fullBytes = 2 * 1024 * 1024;
 
 export interface BlockQueueOptions {
-  /** `onFull` tells the writer to pause, and `onRoom` to resume. */
+  /** `onFull` tells the writer to pause, and `onDrain` to resume. */
   readonly onFull: () => void;
-  readonly onRoom: () => void;
+  readonly onDrain: () => void;
 }
 
 /**
@@ -65,7 +65,7 @@ export class BlockQueue {
     this.#queuedBytes -= block.length;
     if (this.#isFull && this.#queuedBytes <= fullBytes / 2) {
       this.#isFull = false;
-      this.#options.onRoom();
+      this.#options.onDrain();
     }
     return block;
   }

@@ -4,7 +4,7 @@ import type { Etcd3, IResponseHeader } from 'etcd3';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-error.ts';
+import { EtcdError, errorAtEndpoint, toEtcdError } from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */
@@ -36,7 +36,7 @@ export interface ConnectionOptions {
   /**
    * Called for every failed call, because an operator may need to see errors that callers ignore.
    */
-  readonly onFault?: (error: EtcdFault) => void;
+  readonly onError?: (error: EtcdError) => void;
   /** The default timeout of a call. */
   readonly timeoutMs?: number;
 }
@@ -86,7 +86,7 @@ const redialAfterMs = 4_000;
 export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
 
 /**
- * The connection to one endpoint. Every call has a deadline and fails with an `EtcdFault`. A call
+ * The connection to one endpoint. Every call has a deadline and fails with an `EtcdError`. A call
  * is retried only if it was never sent.
  */
 export class Connection {
@@ -145,7 +145,7 @@ export class Connection {
       return response;
     } catch (thrown) {
       this.#lastResponder = null;
-      const error = toEtcdFault(thrown);
+      const error = toEtcdError(thrown);
       if (error.code === 'deadline') this.#redialIfUnresponsive(client);
       if (aborted()) throw this.#aborted();
       // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.
@@ -154,7 +154,7 @@ export class Connection {
         return this.#call(rpc, { ...options, timeoutMs: remainingMs }, leader);
       }
       const endpointError = errorAtEndpoint(this.#url, error);
-      this.#options.onFault?.(endpointError);
+      this.#options.onError?.(endpointError);
       throw endpointError;
     }
   }
@@ -198,8 +198,8 @@ export class Connection {
     client.close();
   }
 
-  #aborted(): EtcdFault {
-    return new EtcdFault('aborted', `The request to ${this.#url} was cancelled.`);
+  #aborted(): EtcdError {
+    return new EtcdError('aborted', `The request to ${this.#url} was cancelled.`);
   }
 }
 

@@ -15,7 +15,7 @@ import {
   statusFromWire,
 } from './decode.ts';
 import type { AddedMember, CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, ignoreAuthError } from './etcd-error.ts';
+import { EtcdError, ignoreAuthError } from './etcd-error.ts';
 import { readHashKv } from './hash-kv.ts';
 import { keepAlive } from './keep-alive.ts';
 import {
@@ -70,7 +70,7 @@ export function createEtcdEndpoint(
     ...leasesOf(connection),
     ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
-    room: (callOptions) => metricsText(callOptions).then(parseDatabaseSize),
+    quotaUsage: (callOptions) => metricsText(callOptions).then(parseDatabaseSize),
     metrics: (callOptions) => metricsText(callOptions).then(parseMetrics),
     transfers: (callOptions) => metricsText(callOptions).then(parseTransfers),
     wasSentDatabase: (callOptions) => metricsText(callOptions).then(parseHasReceivedSnapshot),
@@ -271,7 +271,7 @@ function leasesOf(connection: Connection) {
         ({ leaseClient }, callOptions) => keepAlive(leaseClient, [id], callOptions),
         options,
       );
-      if (seconds <= 0) throw new EtcdFault('not-found', `Lease ${id} has expired or was revoked.`);
+      if (seconds <= 0) throw new EtcdError('not-found', `Lease ${id} has expired or was revoked.`);
     },
     async timeToLive(id, options) {
       const { TTL: seconds } = await readLease(id, options);

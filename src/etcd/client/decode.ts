@@ -1,7 +1,7 @@
 import type { IKeyValue, IMember, IResponseHeader, IStatusResponse } from 'etcd3';
 import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { Alarm, KeyValue, StatusResponse } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 /** etcd's API uses decimal ids. Its logs and e2d use hexadecimal. */
 export function idFromWire(decimal: string): MemberId {
@@ -12,11 +12,11 @@ export function idToWire(id: MemberId): string {
   return BigInt(`0x${id}`).toString(10);
 }
 
-/** @throws EtcdFault when a number from the wire is not a safe integer. */
+/** @throws EtcdError when a number from the wire is not a safe integer. */
 export function integerFromWire(decimal: string): number {
   const value = Number(decimal);
   if (Number.isSafeInteger(value)) return value;
-  throw new EtcdFault(
+  throw new EtcdError(
     'unexpected-answer',
     `etcd sent the number ${decimal}, which is out of range.`,
   );

@@ -117,14 +117,14 @@ export interface SnapshotOptions {
   /** Closes the stream and its connection. A stream that is not read to the end needs it. */
   readonly signal: AbortSignal;
   /** The longest wait for more bytes from etcd. The default is 30 s. */
-  readonly silenceMs?: number;
+  readonly idleTimeoutMs?: number;
 }
 
 export interface SnapshotStream {
   /** The total size of the chunks: the database, followed by 32 bytes of SHA-256. */
   readonly totalBytes: number;
   /**
-   * The content, which can be read only once. It throws an `EtcdFault` if it is truncated. At most
+   * The content, which can be read only once. It throws an `EtcdError` if it is truncated. At most
    * a few megabytes are buffered, however slowly it is read.
    */
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -143,7 +143,7 @@ export interface WatchOptions {
 }
 
 /**
- * One etcd member's client endpoint, over one connection. Every method rejects with an `EtcdFault`
+ * One etcd member's client endpoint, over one connection. Every method rejects with an `EtcdError`
  * and never retries, so the caller sees exactly what happened.
  */
 export interface EtcdEndpoint {
@@ -217,7 +217,7 @@ export interface EtcdEndpoint {
   revokeLease(id: LeaseId, options?: CallOptions): Promise<void>;
 
   /** Reads the size of the database, as the member itself reports it. */
-  room(options?: CallOptions): Promise<QuotaUsageReport>;
+  quotaUsage(options?: CallOptions): Promise<QuotaUsageReport>;
   /** Reads the member's disk latencies and leader changes. The caller must check the member id. */
   metrics(options?: CallOptions): Promise<EtcdMetrics>;
   /**

@@ -13,7 +13,7 @@ import { truncateText } from '../../errors/sanitize.ts';
  * - `unauthenticated`: auth is enabled, and etcd does not know the user
  * - `aborted`: the caller's signal cancelled the call
  */
-export type EtcdFaultCode =
+export type EtcdErrorCode =
   | 'unavailable'
   | 'deadline'
   | 'no-leader'
@@ -40,23 +40,23 @@ export type EtcdFaultCode =
 /** Messages are truncated to this many characters, because a server can send any length. */
 const maxMessageLength = 2000;
 
-/** The only error type that the etcd client throws. `fault()` returns it as plain data. */
-export class EtcdFault extends Error {
-  override readonly name = 'EtcdFault';
-  readonly code: EtcdFaultCode;
+/** The only error type that the etcd client throws. `toInfo()` returns it as plain data. */
+export class EtcdError extends Error {
+  override readonly name = 'EtcdError';
+  readonly code: EtcdErrorCode;
 
-  constructor(code: EtcdFaultCode, message: string, cause?: unknown) {
+  constructor(code: EtcdErrorCode, message: string, cause?: unknown) {
     super(truncateText(message, maxMessageLength), cause === undefined ? undefined : { cause });
     this.code = code;
   }
 
-  fault(): ErrorInfo {
+  toInfo(): ErrorInfo {
     return { code: this.code, message: this.message };
   }
 }
 
 /** A watch cannot deliver the revisions before `oldestRevision`, because etcd compacted them. */
-export class CompactedFault extends EtcdFault {
+export class CompactedError extends EtcdError {
   readonly oldestRevision: number;
 
   constructor(oldestRevision: number) {
@@ -66,7 +66,7 @@ export class CompactedFault extends EtcdFault {
 }
 
 /** Returns true for an auth error: etcd is healthy and would have answered another user. */
-export function isEtcdAuthError({ code }: Pick<EtcdFault, 'code'>): boolean {
+export function isEtcdAuthError({ code }: Pick<EtcdError, 'code'>): boolean {
   return code === 'permission' || code === 'unauthenticated';
 }
 
@@ -75,17 +75,17 @@ export function isEtcdAuthError({ code }: Pick<EtcdFault, 'code'>): boolean {
  * through the quorum, so the error proves quorum and the member's health as well as a result does.
  */
 export function ignoreAuthError(error: unknown): void {
-  if (!isEtcdAuthError(toEtcdFault(error))) throw error;
+  if (!isEtcdAuthError(toEtcdError(error))) throw error;
 }
 
-const refusalCodes: readonly EtcdFaultCode[] = [
+const refusalCodes: readonly EtcdErrorCode[] = [
   ...(['unhealthy-cluster', 'too-many-learners', 'already-exists'] as const),
   ...(['learner-refuses', 'permission', 'unauthenticated'] as const),
 ];
 
 /** Returns true if etcd definitely refused a membership change, so it cannot take effect later. */
 export function isRefusal(error: unknown): boolean {
-  return error instanceof EtcdFault && refusalCodes.includes(error.code);
+  return error instanceof EtcdError && refusalCodes.includes(error.code);
 }
 
 /** Returns true if either side rejected the other's certificate, or received none. */
@@ -99,9 +99,9 @@ export function wasNeverSent({ code, message }: ErrorInfo): boolean {
 }
 
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
-export function errorAtEndpoint(url: string, { code, message, cause }: EtcdFault): EtcdFault {
+export function errorAtEndpoint(url: string, { code, message, cause }: EtcdError): EtcdError {
   const hint = isEtcdAuthError({ code }) ? authErrorHint : '';
-  return new EtcdFault(code, `${url}: ${message}${hint}`, cause);
+  return new EtcdError(code, `${url}: ${message}${hint}`, cause);
 }
 
 const authErrorHint =
@@ -109,14 +109,14 @@ const authErrorHint =
 
 /** Converts any thrown value to a `Fault`, which is plain data. */
 export function plainErrorOf(thrown: unknown): ErrorInfo {
-  return toEtcdFault(thrown).fault();
+  return toEtcdError(thrown).toInfo();
 }
 
 /**
  * Fragments of etcd's error messages, with their codes. They take precedence over the gRPC status,
  * which several errors share.
  */
-const codesByMessage: readonly (readonly [string, EtcdFaultCode])[] = [
+const codesByMessage: readonly (readonly [string, EtcdErrorCode])[] = [
   ['in sync with leader', 'learner-not-ready'],
   ['can only promote a learner', 'not-learner'],
   ['too many learner members', 'too-many-learners'],
@@ -150,7 +150,7 @@ const codesByMessage: readonly (readonly [string, EtcdFaultCode])[] = [
  * Maps gRPC statuses to codes. Unless e2d cancelled the call, `CANCELLED` means that the server saw
  * the deadline pass first.
  */
-const codesByStatus: Readonly<Record<string, EtcdFaultCode>> = {
+const codesByStatus: Readonly<Record<string, EtcdErrorCode>> = {
   CANCELLED: 'deadline',
   DEADLINE_EXCEEDED: 'deadline',
   NOT_FOUND: 'not-found',
@@ -165,13 +165,13 @@ const notConnected =
   /^No connection established\. Last error: (?:Error: )?(.*?)\.? Resolution note: ?.*$/s;
 
 /** Converts an etcd3 error, which has the gRPC status only as a prefix of its message. */
-export function toEtcdFault(thrown: unknown): EtcdFault {
-  if (thrown instanceof EtcdFault) return thrown;
+export function toEtcdError(thrown: unknown): EtcdError {
+  if (thrown instanceof EtcdError) return thrown;
   const text = textOf(thrown);
   const [, status, statusMessage] = /^(?:\w+: )?\d+ ([A-Z_]+): (.*)$/s.exec(text) ?? [];
   const details = statusMessage?.replace(notConnected, 'no connection ($1)');
   const matched = codesByMessage.find(([part]) => (details ?? text).includes(part));
   const code =
     matched?.[1] ?? (status === undefined ? undefined : codesByStatus[status]) ?? 'unknown';
-  return new EtcdFault(code, details ?? text, thrown);
+  return new EtcdError(code, details ?? text, thrown);
 }

@@ -6,7 +6,7 @@ import {
 } from 'node:http2';
 import { connect as dialSocket } from 'node:net';
 import { type EndpointTls, socketTls } from './connection.ts';
-import type { EtcdFault } from './etcd-error.ts';
+import type { EtcdError } from './etcd-error.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 
 /** The flow control window: how many unread bytes etcd may send. */
@@ -58,12 +58,12 @@ export function grpcRequest(
   return request;
 }
 
-/** Reads the one message of a response. Rejects with an `EtcdFault` if etcd sent an error. */
+/** Reads the one message of a response. Rejects with an `EtcdError` if etcd sent an error. */
 export function grpcResponse(request: ClientHttp2Stream, maxBytes = Infinity): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let sizeBytes = 0;
-    let statusError: EtcdFault | null | undefined;
+    let statusError: EtcdError | null | undefined;
     const recordStatus = (headers: IncomingHttpHeaders) => {
       statusError = errorOfGrpcStatus(headers);
     };

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http2';
-import { type EtcdFault, toEtcdFault } from './etcd-error.ts';
+import { type EtcdError, toEtcdError } from './etcd-error.ts';
 
 /** The names of the gRPC statuses, in the order of their numbers. */
 const names = [
@@ -26,14 +26,14 @@ const names = [
  * Reads a call's error from its trailers, or from the headers of a trailers-only response. Null if
  * the call succeeded, and undefined if there is no status.
  */
-export function errorOfGrpcStatus(headers: IncomingHttpHeaders): EtcdFault | null | undefined {
+export function errorOfGrpcStatus(headers: IncomingHttpHeaders): EtcdError | null | undefined {
   const status = headers['grpc-status'];
   if (status === undefined) return undefined;
   if (status === '0') return null;
   const message = headers['grpc-message'];
   const details = typeof message === 'string' ? percentDecoded(message) : 'no reason was given';
   const name = names[Number(status)] ?? 'UNKNOWN';
-  return toEtcdFault(new Error(`${status} ${name}: ${details}`));
+  return toEtcdError(new Error(`${status} ${name}: ${details}`));
 }
 
 function percentDecoded(text: string): string {

@@ -1,7 +1,7 @@
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions, KeyspaceHash } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint } from './etcd-error.ts';
+import { EtcdError, errorAtEndpoint } from './etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
 
@@ -27,12 +27,12 @@ export async function readHashKv(
   const cancel = deadline(timeoutMs, signal);
   const requestError = (text: string, cause: unknown) =>
     hasExpired(cancel)
-      ? new EtcdFault(
+      ? new EtcdError(
           'deadline',
           `${url}: the hash request timed out after ${timeoutMs} ms.`,
           cause,
         )
-      : new EtcdFault(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
+      : new EtcdError(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
   if (cancel.aborted) throw requestError('the request was cancelled.', cancel.reason);
   const session = dialHttp2(url, tls);
   const destroy = () => session.destroy(new Error('the request was cancelled'));
@@ -45,7 +45,7 @@ export async function readHashKv(
     const found = decodeMessage('HashKVResponse', bytes, 'etcd sent an invalid hash response.');
     return { revision, hash: found.hash, compactRevision: found.compactRevision.toNumber() };
   } catch (error) {
-    if (error instanceof EtcdFault) throw errorAtEndpoint(url, error);
+    if (error instanceof EtcdError) throw errorAtEndpoint(url, error);
     throw requestError('the hash request failed.', error);
   } finally {
     cancel.removeEventListener('abort', destroy);

@@ -2,14 +2,14 @@ import { request } from 'node:https';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 const defaultTimeoutMs = 5_000;
 
 /**
  * Returns true if a member serves etcd's JSON gateway at an `https:` client URL. With auth enabled,
  * that is a back door: the gateway calls etcd with its own certificate, so any client whose
- * certificate has no CN gets the gateway's CN. Rejects with an `EtcdFault`.
+ * certificate has no CN gets the gateway's CN. Rejects with an `EtcdError`.
  */
 export async function hasJsonGateway(
   url: string,
@@ -32,7 +32,7 @@ export async function hasJsonGateway(
     });
     outgoing.on('error', (error) => {
       const code = hasExpired(timeoutSignal) ? 'deadline' : 'unavailable';
-      reject(new EtcdFault(code, `${url}: the request to the JSON gateway failed.`, error));
+      reject(new EtcdError(code, `${url}: the request to the JSON gateway failed.`, error));
     });
     outgoing.end('{}');
   });

@@ -3,7 +3,7 @@ import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type { Connection, EndpointTls } from './connection.ts';
 import { idToWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, ReportedVersions } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 import { sampleOf } from './read-metrics.ts';
 import { readText } from './read-text.ts';
 
@@ -24,7 +24,7 @@ export function maintenanceCallsOf(connection: Connection): MaintenanceCalls {
       const callOptions = { timeoutMs: maintenanceTimeoutMs, ...options };
       const pending = connection.quorum(({ kv }, call) => kv.compact(request, call), callOptions);
       await pending.catch((error) => {
-        if (!(error instanceof EtcdFault) || error.code !== 'compacted') throw error;
+        if (!(error instanceof EtcdError) || error.code !== 'compacted') throw error;
       });
     },
     async defragment(options) {
@@ -67,7 +67,7 @@ export function rolesOf(connection: Connection): RoleCalls {
     async usersMark(options) {
       const pending = connection.quorum(({ auth }, call) => auth.authStatus(call), options);
       const response = await pending.catch((error: unknown) => {
-        if (error instanceof EtcdFault && error.message.includes('AuthStatus')) return null;
+        if (error instanceof EtcdError && error.message.includes('AuthStatus')) return null;
         throw error;
       });
       return response && `${response.authRevision}${response.enabled ? ' on' : ''}`;
@@ -132,6 +132,6 @@ export async function readVersions(
     const { etcdcluster: cluster, storage } = versionsSchema.parse(JSON.parse(text));
     return { cluster, storage };
   } catch (error) {
-    throw new EtcdFault('unexpected-answer', `${url} did not report its version.`, error);
+    throw new EtcdError('unexpected-answer', `${url} did not report its version.`, error);
   }
 }

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 /**
  * The fields of etcd's API that e2d uses in the calls that it makes without etcd3. Absent bytes
@@ -81,6 +81,6 @@ export function decodeMessage<Name extends keyof Responses>(
     // With a length, the decoder also rejects a number that runs past the end.
     return root.lookupType(name).decode(bytes, bytes.length) as unknown as Responses[Name];
   } catch (cause) {
-    throw new EtcdFault('unexpected-answer', errorMessage, cause);
+    throw new EtcdError('unexpected-answer', errorMessage, cause);
   }
 }

@@ -1,7 +1,7 @@
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import type { EndpointPool } from './endpoint-pool.ts';
-import { EtcdFault, toEtcdFault } from './etcd-error.ts';
+import { EtcdError, toEtcdError } from './etcd-error.ts';
 import { endpointMethods } from './read-only-endpoint.ts';
 
 export interface OwnEtcd {
@@ -33,13 +33,13 @@ async function ownStatus(
   options: CallOptions | undefined,
 ): ReturnType<EtcdEndpoint['status']> {
   const owner = await own.owner();
-  if (owner === null) throw new EtcdFault('unavailable', 'etcd is not running on this node.');
+  if (owner === null) throw new EtcdError('unavailable', 'etcd is not running on this node.');
   const answer = await open().status(options);
   if (isOwner(answer, owner)) return answer;
   const { memberId, clusterId } = answer;
   const responder = `member ${memberId} of cluster ${clusterId}`;
   const message = `${own.clientUrl} is served by ${responder}, which is not this node's etcd (S22).`;
-  throw new EtcdFault('wrong-member', message);
+  throw new EtcdError('wrong-member', message);
 }
 
 function isOwner(responder: DataOwner | null, owner: DataOwner | null): boolean {
@@ -79,7 +79,7 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
       if (!isCheckedAfter) return response;
       const result = await response.catch(async (error: unknown) => {
         // An error has no header, and may be the other etcd's too.
-        if (!['aborted', 'deadline'].includes(toEtcdFault(error).code)) await check();
+        if (!['aborted', 'deadline'].includes(toEtcdError(error).code)) await check();
         throw error;
       });
       if (!isOwner(endpoint.lastResponder?.() ?? null, last)) await check();

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { RaftProgress } from '../../../machines/facts.ts';
 import type { EndpointTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 import { readText } from './read-text.ts';
 
 const variablesSchema = z.object({
@@ -17,7 +17,7 @@ const variablesSchema = z.object({
 /**
  * Reads each member's match index from the leader. etcd has no RPC for this, but has published the
  * raft status at `/debug/vars` on its client port since before 3.4.
- * @throws EtcdFault `not-leader` if the member is not the leader.
+ * @throws EtcdError `not-leader` if the member is not the leader.
  */
 export async function readRaftProgress(
   url: string,
@@ -26,7 +26,7 @@ export async function readRaftProgress(
 ): Promise<RaftProgress> {
   const text = await readText(`${url}/debug/vars`, tls, options);
   const { id, lead, commit, progress } = parse(text, url);
-  if (id !== lead) throw new EtcdFault('not-leader', `The member at ${url} is not the leader.`);
+  if (id !== lead) throw new EtcdError('not-leader', `The member at ${url} is not the leader.`);
   const match = Object.entries(progress).map(([member, known]) => [member, known.match] as const);
   return { commit, match: Object.fromEntries(match) };
 }
@@ -35,6 +35,6 @@ function parse(text: string, url: string) {
   try {
     return variablesSchema.parse(JSON.parse(text))['raft.status'];
   } catch (error) {
-    throw new EtcdFault('unexpected-answer', `${url} did not report Raft progress.`, error);
+    throw new EtcdError('unexpected-answer', `${url} did not report Raft progress.`, error);
   }
 }

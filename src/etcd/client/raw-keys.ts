@@ -2,7 +2,7 @@ import type { IKeyValue } from 'etcd3';
 import { prefixRange } from '../users/key-range.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import type { LeaseId, Revision } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 import { keyPages } from './key-pages.ts';
 
 export interface LiveValue {
@@ -105,7 +105,7 @@ export class RawKeys {
 /** Tells whether a request or its response exceeded a limit of etcd or gRPC. */
 export function isTooLarge(error: unknown): boolean {
   const limits = /too many operations|request is too large|larger than max/;
-  return error instanceof EtcdFault && limits.test(error.message);
+  return error instanceof EtcdError && limits.test(error.message);
 }
 
 function bytesOf(key: string): Buffer {

@@ -1,5 +1,5 @@
 import type { EtcdMetrics, Histogram } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 export function parseMetrics(text: string): EtcdMetrics {
   const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];
@@ -29,6 +29,6 @@ export function sampleOf(text: string, name: string): number {
   throw missing(name);
 }
 
-function missing(name: string): EtcdFault {
-  return new EtcdFault('unexpected-answer', `etcd does not report the metric ${name}.`);
+function missing(name: string): EtcdError {
+  return new EtcdError('unexpected-answer', `etcd does not report the metric ${name}.`);
 }

@@ -2,7 +2,7 @@ import type { ConnectionOptions } from './connection.ts';
 import { createEtcdEndpoint } from './create-endpoint.ts';
 import type { EtcdEndpoint, Transaction } from './endpoint.ts';
 import { createEndpointPool, type EndpointPool } from './endpoint-pool.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 type Method = Exclude<keyof EtcdEndpoint, 'url' | 'lastResponder' | 'close' | 'transact'>;
 
@@ -18,7 +18,7 @@ export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   countKeys: true,
   timeToLive: true,
   grantedTime: true,
-  room: true,
+  quotaUsage: true,
   metrics: true,
   wasSentDatabase: true,
   transfers: true,
@@ -73,7 +73,7 @@ export function readOnlyEndpoint(
 ): EtcdEndpoint {
   const refuse = async (): Promise<never> => {
     onRefused();
-    throw new EtcdFault('aborted', 'This e2d is in observe mode and makes no changes.');
+    throw new EtcdError('aborted', 'This e2d is in observe mode and makes no changes.');
   };
   const methods = Object.entries(isReadOnlyMethod).map(([name, isReadOnly]) => [
     name,

@@ -3,7 +3,7 @@ import { request as requestHttps } from 'node:https';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import { type EndpointTls, socketTls } from './connection.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 const maxResponseBytes = 4 * 1024 * 1024;
 const defaultTimeoutMs = 1_000;
@@ -27,7 +27,7 @@ export function readText(
   return new Promise((resolve, reject) => {
     const fail = (error: Error) =>
       reject(
-        new EtcdFault(
+        new EtcdError(
           hasExpired(timeoutSignal) ? 'deadline' : 'unavailable',
           `The request to ${url} failed.`,
           error,

@@ -1,12 +1,12 @@
 import type { ClusterId } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
-import { EtcdFault, plainErrorOf } from './etcd-error.ts';
+import { EtcdError, plainErrorOf } from './etcd-error.ts';
 
 /**
  * Resolves once an endpoint has shown that it reaches the quorum of the expected cluster. S22:
  * another cluster's etcd may answer at a member's address, and nothing must be written there.
  * @param clusterId Null if no cluster is known yet, which accepts any cluster.
- * @throws EtcdFault `wrong-member` if the endpoint belongs to another cluster.
+ * @throws EtcdError `wrong-member` if the endpoint belongs to another cluster.
  */
 export async function requireQuorumOf(
   clusterId: ClusterId | null,
@@ -18,7 +18,7 @@ export async function requireQuorumOf(
     endpoint.linearizableRead(callOptions),
   ]);
   if (clusterId === null || status.clusterId === clusterId) return;
-  throw new EtcdFault(
+  throw new EtcdError(
     'wrong-member',
     `${endpoint.url} is served by cluster ${status.clusterId}, not ${clusterId} (S22).`,
   );
@@ -26,7 +26,7 @@ export async function requireQuorumOf(
 
 /**
  * Returns the first endpoint that reaches the quorum of the expected cluster.
- * @throws EtcdFault `unavailable` if none does.
+ * @throws EtcdError `unavailable` if none does.
  */
 export async function firstWithQuorum(
   clusterId: ClusterId | null,
@@ -42,5 +42,5 @@ export async function firstWithQuorum(
       reason = plainErrorOf(error).message;
     }
   }
-  throw new EtcdFault('unavailable', `No member with quorum is reachable: ${reason}`);
+  throw new EtcdError('unavailable', `No member with quorum is reachable: ${reason}`);
 }

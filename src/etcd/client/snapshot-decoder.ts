@@ -1,4 +1,4 @@
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 
 /** Receives the part of a blob in `chunk` from `start` to `end`, and must copy it. */
 type OnBlob = (chunk: Uint8Array, start: number, end: number) => void;
@@ -50,7 +50,7 @@ export class SnapshotDecoder {
     return this.#expect === 'prefix' && this.#prefixLeft === prefixBytes;
   }
 
-  /** @throws EtcdFault `unexpected-answer` if the bytes are malformed. */
+  /** @throws EtcdError `unexpected-answer` if the bytes are malformed. */
   push(chunk: Uint8Array): void {
     let at = 0;
     while (at < chunk.length) {
@@ -144,6 +144,6 @@ export class SnapshotDecoder {
   }
 }
 
-function malformed(): EtcdFault {
-  return new EtcdFault('unexpected-answer', 'etcd sent a malformed snapshot message.');
+function malformed(): EtcdError {
+  return new EtcdError('unexpected-answer', 'etcd sent a malformed snapshot message.');
 }

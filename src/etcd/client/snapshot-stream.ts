@@ -2,7 +2,7 @@ import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2';
 import { BlockQueue } from './block-queue.ts';
 import type { EndpointTls } from './connection.ts';
 import type { SnapshotStream } from './endpoint.ts';
-import { EtcdFault, errorAtEndpoint, toEtcdFault } from './etcd-error.ts';
+import { EtcdError, errorAtEndpoint, toEtcdError } from './etcd-error.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 import { SnapshotDecoder } from './snapshot-decoder.ts';
@@ -11,7 +11,7 @@ export interface SnapshotCall {
   readonly tls?: EndpointTls | undefined;
   readonly signal: AbortSignal;
   /** The longest wait for more bytes from etcd. */
-  readonly silenceMs?: number;
+  readonly idleTimeoutMs?: number;
 }
 
 const defaultIdleTimeoutMs = 30_000;
@@ -47,19 +47,19 @@ class SnapshotReader {
   /** Runs only while waiting for etcd, and not while the consumer applies backpressure. */
   #idleTimer: NodeJS.Timeout | null = null;
   #receivedBytes = 0;
-  #outcome: EtcdFault | null | undefined;
+  #outcome: EtcdError | null | undefined;
   #settleTotal: { resolve(total: number): void; reject(error: Error): void } | null = null;
 
-  constructor(url: string, { tls, signal, silenceMs = defaultIdleTimeoutMs }: SnapshotCall) {
+  constructor(url: string, { tls, signal, idleTimeoutMs = defaultIdleTimeoutMs }: SnapshotCall) {
     this.#url = url;
     this.#signal = signal;
-    this.#idleTimeoutMs = silenceMs;
+    this.#idleTimeoutMs = idleTimeoutMs;
     this.totalBytes = new Promise((resolve, reject) => {
       this.#settleTotal = { resolve, reject };
     });
     this.#queue = new BlockQueue({
       onFull: () => this.#pause(),
-      onRoom: () => this.#resume(),
+      onDrain: () => this.#resume(),
     });
     this.#decoder = new SnapshotDecoder((chunk, start, end) => {
       this.#receivedBytes += end - start;
@@ -107,7 +107,7 @@ class SnapshotReader {
     try {
       this.#decoder.push(chunk);
     } catch (error) {
-      this.#end(toEtcdFault(error));
+      this.#end(toEtcdError(error));
       return;
     }
     const { databaseBytes } = this.#decoder;
@@ -122,13 +122,13 @@ class SnapshotReader {
     else if (this.#outcome === undefined) this.#end(this.#unavailable('the connection was closed'));
     else if (this.#receivedBytes !== total || !this.#decoder.betweenMessages) {
       const message = `received ${this.#receivedBytes} bytes of the snapshot, expected ${total}`;
-      this.#end(new EtcdFault('unexpected-answer', `${this.#url}: ${message}.`));
+      this.#end(new EtcdError('unexpected-answer', `${this.#url}: ${message}.`));
     } else this.#end(null);
   }
 
   #startIdleTimer(): void {
     const message = `received no snapshot data for ${this.#idleTimeoutMs} ms`;
-    const onIdle = () => this.#end(new EtcdFault('deadline', `${this.#url}: ${message}.`));
+    const onIdle = () => this.#end(new EtcdError('deadline', `${this.#url}: ${message}.`));
     this.#idleTimer = setTimeout(onIdle, this.#idleTimeoutMs);
   }
 
@@ -142,7 +142,7 @@ class SnapshotReader {
   }
 
   /** Only the first call decides the result. */
-  #end(error: EtcdFault | null): void {
+  #end(error: EtcdError | null): void {
     this.#queue.end(error);
     if (error !== null) this.#settleTotal?.reject(error);
     this.#settleTotal = null;
@@ -163,11 +163,11 @@ class SnapshotReader {
     this.#request.resume();
   }
 
-  #unavailable(reason: string, cause?: unknown): EtcdFault {
-    return new EtcdFault('unavailable', `${this.#url}: ${reason}.`, cause);
+  #unavailable(reason: string, cause?: unknown): EtcdError {
+    return new EtcdError('unavailable', `${this.#url}: ${reason}.`, cause);
   }
 }
 
-function abortedAt(url: string): EtcdFault {
-  return new EtcdFault('aborted', `The request to ${url} was cancelled.`);
+function abortedAt(url: string): EtcdError {
+  return new EtcdError('aborted', `The request to ${url} was cancelled.`);
 }

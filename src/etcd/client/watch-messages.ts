@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
-import { CompactedFault, EtcdFault } from './etcd-error.ts';
+import { CompactedError, EtcdError } from './etcd-error.ts';
 import { decodeMessage, encodeMessage, type Responses } from './messages.ts';
 
 export interface WatchedEvent {
@@ -39,17 +39,17 @@ export function encodeWatch(
 }
 
 /**
- * @throws EtcdFault `compacted` if the requested revision was compacted, or etcd's own error if it
+ * @throws EtcdError `compacted` if the requested revision was compacted, or etcd's own error if it
  * cancels the watch for another reason.
  */
 export function decodeWatchAnswer(message: Buffer): WatchResponse {
   const response = decodeMessage('WatchResponse', message);
   const compacted = response.compactRevision.toNumber();
-  if (compacted > 0) throw new CompactedFault(compacted);
+  if (compacted > 0) throw new CompactedError(compacted);
   if (response.canceled) {
     const reason = response.cancelReason.toString();
     const code = reason.includes('permission') ? 'permission' : 'unavailable';
-    throw new EtcdFault(code, `etcd cancelled the watch (${reason || 'no reason was given'}).`);
+    throw new EtcdError(code, `etcd cancelled the watch (${reason || 'no reason was given'}).`);
   }
   return {
     revision: response.header?.revision.toNumber() ?? 0,

@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { EtcdFault } from './etcd-error.ts';
+import { EtcdError } from './etcd-error.ts';
 import { decodeWatchAnswer, type WatchResponse } from './watch-messages.ts';
 
 const prefixBytes = 5;
@@ -38,7 +38,7 @@ async function* piecesIn(
     while (rest.length >= (remainingBytes ?? prefixBytes)) {
       if (remainingBytes === null) {
         if (rest[0] !== 0)
-          throw new EtcdFault(
+          throw new EtcdError(
             'unexpected-answer',
             'etcd sent compressed watch events, which e2d does not support.',
           );

@@ -1,7 +1,7 @@
 import type { ClientHttp2Session } from 'node:http2';
 import type { EndpointTls } from './connection.ts';
 import type { WatchOptions } from './endpoint.ts';
-import { CompactedFault, EtcdFault, errorAtEndpoint } from './etcd-error.ts';
+import { CompactedError, EtcdError, errorAtEndpoint } from './etcd-error.ts';
 import { dialHttp2, grpcRequest } from './grpc-over-http2.ts';
 import { errorOfGrpcStatus } from './grpc-status.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
@@ -37,7 +37,7 @@ export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerato
         if (inFragments) break;
       }
     } catch (error) {
-      const isTooLong = error instanceof EtcdFault && tooLong.test(error.message);
+      const isTooLong = error instanceof EtcdError && tooLong.test(error.message);
       if (!isTooLong || inFragments) throw error;
     }
   }
@@ -50,7 +50,7 @@ async function* watchResponses(
 ): AsyncGenerator<WatchResponse> {
   const { answersIn, encodeWatch } = await loadEtcd3();
   const watchError = (text: string, cause?: unknown) =>
-    new EtcdFault(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
+    new EtcdError(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
   if (signal.aborted) throw watchError('the request was cancelled.');
   const session = dialHttp2(url, tls);
   const closeSession = () => session.destroy();
@@ -67,7 +67,7 @@ async function* watchResponses(
     // The reader gets the error. Once there is no reader, an unhandled error would crash the
     // process.
     request.on('error', () => undefined);
-    let outcome: EtcdFault | null | undefined;
+    let outcome: EtcdError | null | undefined;
     const recordStatus = (headers: Parameters<typeof errorOfGrpcStatus>[0]) => {
       outcome ??= errorOfGrpcStatus(headers);
     };
@@ -76,8 +76,8 @@ async function* watchResponses(
     throw outcome ?? watchError('the watch ended.');
   } catch (error) {
     if (signal.aborted) throw watchError('the request was cancelled.', error);
-    if (error instanceof CompactedFault) throw error;
-    if (error instanceof EtcdFault) throw errorAtEndpoint(url, error);
+    if (error instanceof CompactedError) throw error;
+    if (error instanceof EtcdError) throw errorAtEndpoint(url, error);
     throw watchError('the watch was interrupted.', error);
   } finally {
     stopPinging?.();

@@ -1,5 +1,5 @@
 import type { EtcdEndpoint, Transaction } from './endpoint.ts';
-import { toEtcdFault, wasNeverSent } from './etcd-error.ts';
+import { toEtcdError, wasNeverSent } from './etcd-error.ts';
 import { endpointMethods, isReadOnlyMethod, isReadOnlyTransaction } from './read-only-endpoint.ts';
 
 type Method = (typeof endpointMethods)[number];
@@ -21,7 +21,7 @@ export function withFailover(
         method === 'transact'
           ? isReadOnlyTransaction(args[0] as Transaction)
           : isReadOnlyMethod[method];
-      const failure = toEtcdFault(error);
+      const failure = toEtcdError(error);
       if (!(isRead ? failure.code === 'unavailable' : wasNeverSent(failure))) throw error;
       current = await findMember().catch(() => Promise.reject(error));
       return Reflect.apply(current[method], current, args);

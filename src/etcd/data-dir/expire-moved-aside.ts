@@ -36,7 +36,7 @@ export interface ExpiryOptions {
   readonly policy: ExpiryPolicy;
   readonly now: Date;
   /** The file that stores the ages between checks. */
-  readonly ledger: string;
+  readonly agesFile: string;
   /**
    * Returns the fraction of free space on the disk of `directory`. Called again after each removal.
    */
@@ -72,18 +72,18 @@ export async function expireMovedAside(
   return removed;
 }
 
-const ledgerSchema = z.object({ seenAtMs: z.number(), agesMs: z.record(z.string(), z.number()) });
-type Ledger = z.infer<typeof ledgerSchema>;
+const agesSchema = z.object({ seenAtMs: z.number(), agesMs: z.record(z.string(), z.number()) });
+type Ages = z.infer<typeof agesSchema>;
 
 /** Ledgers that a full disk could not store, by path. The data must keep aging in that case too. */
-const unsavedLedgers = new Map<string, Ledger>();
+const unsavedAges = new Map<string, Ages>();
 
-/** Returns the ages of the directories by name. Without a ledger, all ages start at zero. */
+/** Returns the ages of the directories by name. Without a file of ages, all ages start at zero. */
 async function agesOf(
   moved: readonly Moved[],
-  { ledger, now, policy }: ExpiryOptions,
+  { agesFile, now, policy }: ExpiryOptions,
 ): Promise<Readonly<Record<string, number>>> {
-  const before = unsavedLedgers.get(ledger) ?? (await readLedger(ledger));
+  const before = unsavedAges.get(agesFile) ?? (await readAges(agesFile));
   const nowMs = now.getTime();
   const sinceMs = (thenMs: number) => Math.min(Math.max(0, nowMs - thenMs), policy.minAgeMs / 2);
   const stepMs = before === null ? 0 : sinceMs(before.seenAtMs);
@@ -95,20 +95,20 @@ async function agesOf(
       return [name, ageMs];
     }),
   );
-  const updated: Ledger = { seenAtMs: nowMs, agesMs };
+  const updated: Ages = { seenAtMs: nowMs, agesMs };
   // A failed write must not stop the expiry, which matters most on a full disk.
-  await writeFileAtomically(ledger, `${JSON.stringify(updated)}\n`).then(
-    () => unsavedLedgers.delete(ledger),
-    () => unsavedLedgers.set(ledger, updated),
+  await writeFileAtomically(agesFile, `${JSON.stringify(updated)}\n`).then(
+    () => unsavedAges.delete(agesFile),
+    () => unsavedAges.set(agesFile, updated),
   );
   return agesMs;
 }
 
-async function readLedger(path: string): Promise<Ledger | null> {
+async function readAges(path: string): Promise<Ages | null> {
   try {
-    return ledgerSchema.parse(JSON.parse(await readFile(path, 'utf8')));
+    return agesSchema.parse(JSON.parse(await readFile(path, 'utf8')));
   } catch {
-    // The ledger is missing before the first check. A damaged one only delays the expiry.
+    // The file of ages is missing before the first check. A damaged one only delays the expiry.
     return null;
   }
 }

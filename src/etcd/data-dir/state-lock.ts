@@ -43,8 +43,8 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
   const self = await identifyProcess(process.pid);
   if (self === null) throw new Error('cannot find this process in /proc');
   const nonce = randomBytes(8).toString('hex');
-  const folder = { path: resolve(stateDir), id: await idOf(stateDir) };
-  const text = `${JSON.stringify({ ...self, nonce, folder } satisfies Holder)}\n`;
+  const directory = { path: resolve(stateDir), id: await idOf(stateDir) };
+  const text = `${JSON.stringify({ ...self, nonce, folder: directory } satisfies Holder)}\n`;
   const tempPath = `${path}.${nonce}`;
   try {
     await writeTempLock(tempPath, text, releasedLockPath(stateDir)).catch(async (problem) => {
@@ -120,8 +120,8 @@ async function renameIfExists(from: string, to: string): Promise<boolean> {
   return (await rename(from, to).catch(nullIfMissing)) !== null;
 }
 
-async function idOf(folder: string): Promise<string> {
-  const { dev, ino } = await stat(folder, { bigint: true });
+async function idOf(directory: string): Promise<string> {
+  const { dev, ino } = await stat(directory, { bigint: true });
   return `${dev}:${ino}`;
 }
 

@@ -14,7 +14,7 @@ import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
 import type { EtcdEndpoint, LeaseId, Operation } from '../client/endpoint.ts';
-import { EtcdFault, isRefusal } from '../client/etcd-error.ts';
+import { EtcdError, isRefusal } from '../client/etcd-error.ts';
 import { additionsPrefixOf, changeKey, clusterRecordKey, removalKey } from './keys.ts';
 import {
   type ClusterDeps,
@@ -100,10 +100,10 @@ function withKnownCause(
   change: MembershipChange,
   evidence: ClusterEvidence,
 ): unknown {
-  const isUnhealthy = error instanceof EtcdFault && error.code === 'unhealthy-cluster';
+  const isUnhealthy = error instanceof EtcdError && error.code === 'unhealthy-cluster';
   const why = isUnhealthy && change.kind === 'addLearner' ? whyNoAddition(evidence) : null;
   if (!isUnhealthy || why === null) return error;
-  return new EtcdFault(error.code, `${error.message}: ${why}`, error);
+  return new EtcdError(error.code, `${error.message}: ${why}`, error);
 }
 
 /**
@@ -205,7 +205,7 @@ async function appendNoOpEntry(
   bounds: LockedWork['bounds'],
 ): Promise<void> {
   await endpoint.revokeLease('1', bounds).catch((error) => {
-    if (!(error instanceof EtcdFault) || error.code !== 'not-found') throw error;
+    if (!(error instanceof EtcdError) || error.code !== 'not-found') throw error;
   });
 }
 
@@ -308,7 +308,7 @@ function respelled(
     }));
 }
 
-/** @throws EtcdFault if the list does not show the change, or belongs to another cluster. */
+/** @throws EtcdError if the list does not show the change, or belongs to another cluster. */
 function verify(
   change: MembershipChange,
   memberId: MemberId,
@@ -316,7 +316,7 @@ function verify(
 ): void {
   if (after.clusterId !== before.clusterId) {
     const ids = `${before.clusterId} before and ${after.clusterId} after`;
-    throw new EtcdFault('wrong-cluster', `The cluster ID was ${ids} the change.`);
+    throw new EtcdError('wrong-cluster', `The cluster ID was ${ids} the change.`);
   }
   const member = after.members.find(({ id }) => id === memberId);
   const visible = {
@@ -328,7 +328,7 @@ function verify(
   }[change.kind];
   if (visible) return;
   const message = `etcd accepted "${describe(change)}", but its member list does not show it.`;
-  throw new EtcdFault('unexpected-answer', message);
+  throw new EtcdError('unexpected-answer', message);
 }
 
 function describe(change: MembershipChange): string {

@@ -1,5 +1,5 @@
 import type { Alarm, CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { isEtcdAuthError, toEtcdFault } from '../client/etcd-error.ts';
+import { isEtcdAuthError, toEtcdError } from '../client/etcd-error.ts';
 
 /**
  * While the `corrupt` alarm is raised, all members reject writes from the same log entry onward.
@@ -30,7 +30,7 @@ export async function blockerToCopy(
   options?: CallOptions,
 ): Promise<string | null> {
   const fingerprint = await endpoint.usersMark(options).catch((error: unknown) => {
-    if (isEtcdAuthError(toEtcdFault(error))) return authEnabledSuffix;
+    if (isEtcdAuthError(toEtcdError(error))) return authEnabledSuffix;
     throw error;
   });
   if (fingerprint?.endsWith(authEnabledSuffix)) {

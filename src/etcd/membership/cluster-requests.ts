@@ -7,7 +7,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import { namePattern } from '../../errors/sanitize.ts';
 import type { CallOptions, EtcdEndpoint, KeyValue, Revision } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-error.ts';
+import { EtcdError } from '../client/etcd-error.ts';
 import { parseClusterRecord, serializeRecord, withFormerSizes } from './cluster-record.ts';
 import { clusterRecordKey, requestsKey } from './keys.ts';
 
@@ -36,6 +36,7 @@ const maxLeaving = 16;
 /** The cluster record and the latest requests, oldest first. */
 export interface RecordWithRequests {
   readonly record: ClusterRecord;
+  /** The pending requests of operators. */
   readonly orders: readonly ClusterRequest[];
 }
 
@@ -48,7 +49,7 @@ const keys = [clusterRecordKey, requestsKey] as const;
 
 /**
  * Reads the cluster's current state, desired state and latest requests through the quorum.
- * @throws EtcdFault `not-found` if the cluster has no record yet.
+ * @throws EtcdError `not-found` if the cluster has no record yet.
  */
 export async function readClusterRequests(
   endpoint: EtcdEndpoint,
@@ -197,7 +198,7 @@ export function writeSettingsReached(
 /**
  * Requests that a member leaves and that its node does not rejoin. `isOff` withdraws the request.
  */
-export async function orderDeparture(
+export async function storeDepartureRequest(
   endpoint: EtcdEndpoint,
   { by, member, at, seen, isOff = false }: DepartureRequest,
   callOptions: CallOptions,
@@ -278,7 +279,7 @@ async function updateRecord(
     );
     if (succeeded) return desired;
   }
-  throw new EtcdFault(
+  throw new EtcdError(
     'unavailable',
     'Another request is changing the cluster spec at the same time.',
   );
@@ -301,7 +302,7 @@ async function readRecordAndRequests(
   const pairs = found.map(([pair]) => pair);
   const record = pairs[0] === undefined ? null : parseClusterRecord(pairs[0]);
   if (record === null)
-    throw new EtcdFault('not-found', 'The cluster has no e2d cluster record yet.');
+    throw new EtcdError('not-found', 'The cluster has no e2d cluster record yet.');
   return { record, orders: parseRequests(pairs[1]?.value), pairs, revision };
 }
 

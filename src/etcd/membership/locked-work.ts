@@ -9,7 +9,7 @@ import { anySignal } from '../../clock/deadline.ts';
 import { startPolling } from '../../clock/polling.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
+import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
 import { findAbandonedLock, type NodeProcesses } from './abandoned-lock.ts';
 import {
   acquireLock,
@@ -79,7 +79,7 @@ const maxWorkMs = 60_000;
 
 type Failed = ChangeOutcome & { readonly kind: 'failed' };
 
-const lockTimeoutError = new EtcdFault(
+const lockTimeoutError = new EtcdError(
   'deadline',
   'The change did not finish within the time limit of the membership lock.',
 );
@@ -97,7 +97,7 @@ export async function underLock(
   const bounds = { signal, timeoutMs: stepTimeoutMs };
   const failed = (error: unknown): Failed => ({
     kind: 'failed',
-    fault: limit.signal.aborted ? lockTimeoutError.fault() : plainErrorOf(error),
+    fault: limit.signal.aborted ? lockTimeoutError.toInfo() : plainErrorOf(error),
   });
   const acquired = await attemptRecoverableLock(purpose, deps, bounds).catch(failed);
   if (acquired.kind === 'busy') return { kind: 'busy', holder: acquired.holder.node };

@@ -8,11 +8,12 @@ import type {
 } from '../../../machines/facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
-import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
+import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
 
 /** Each member's status from its own endpoint, or the error if it did not answer. */
 export interface MemberStatusResults {
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
+  /** The error of each member that did not answer. */
   readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
   /** The endpoint at which each member answered. */
   readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
@@ -47,7 +48,7 @@ async function queryMember(
   { endpoints, ...options }: CallOptions & { readonly endpoints: EndpointPool },
 ): Promise<{ readonly status: MemberStatus; readonly endpoint: EtcdEndpoint }> {
   if (member.clientUrls.length === 0) {
-    throw new EtcdFault(
+    throw new EtcdError(
       'unavailable',
       `Member ${member.id} has not started: it has no client URL.`,
     );
@@ -58,7 +59,7 @@ async function queryMember(
     const answer = { status, endpoint };
     // A URL such as localhost reaches the local etcd, which may be a different member.
     if (status.memberId === member.id && status.clusterId === clusterId) return answer;
-    throw new EtcdFault('wrong-member', `${url} is served by member ${status.memberId}.`);
+    throw new EtcdError('wrong-member', `${url} is served by member ${status.memberId}.`);
   };
   try {
     return await Promise.any(member.clientUrls.map(query));

@@ -13,7 +13,7 @@ import type {
   Operation,
   Revision,
 } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-error.ts';
+import { EtcdError } from '../client/etcd-error.ts';
 import { parseClusterRecord } from './cluster-record.ts';
 import {
   addedUrlOf,
@@ -126,7 +126,7 @@ export async function acquireLock(
     await endpoint.revokeLease(leaseId, options);
     return busyAttempt(response.found);
   } catch (error) {
-    if (!(error instanceof EtcdFault) || error.code !== 'no-space') throw error;
+    if (!(error instanceof EtcdError) || error.code !== 'no-space') throw error;
     const response = await endpoint.transact({ ...unlessHeld, success: readOperations }, options);
     return response.succeeded ? heldAttempt(response.found, null) : busyAttempt(response.found);
   }
@@ -190,7 +190,7 @@ export interface UnderLock {
 /**
  * Writes only if this node still holds the lock. This is the last check before a membership change.
  * Without a lease, it writes nothing and only checks that no other node holds the lock.
- * @throws EtcdFault `lock-lost` if the lease has expired.
+ * @throws EtcdError `lock-lost` if the lease has expired.
  */
 export async function writeUnderLock(
   endpoint: EtcdEndpoint,
@@ -205,7 +205,7 @@ export async function writeUnderLock(
     bounds,
   );
   if (!succeeded) {
-    throw new EtcdFault(
+    throw new EtcdError(
       'lock-lost',
       'The membership lock was lost, or the request changed, before the change was made.',
     );

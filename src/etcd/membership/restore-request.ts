@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { EtcdFault, plainErrorOf } from '../client/etcd-error.ts';
+import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
 import { readClusterRecord } from './cluster-record.ts';
 import { restoreRequestKey } from './keys.ts';
 
@@ -21,7 +21,7 @@ export async function writeRestoreRequest(
   const record = await readClusterRecord(endpoint, options);
   if (record?.lineage !== lineage) {
     const message = `The cluster has lineage ${record?.lineage ?? 'unknown'}, not ${lineage}.`;
-    throw new EtcdFault('unexpected-answer', message);
+    throw new EtcdError('unexpected-answer', message);
   }
   const request = { planId: plan.id, lineage, snapshotId };
   try {
@@ -61,7 +61,7 @@ function requestRoleOf({ id }: BootstrapPlan): string {
 }
 
 /**
- * Rejects with an `EtcdFault` unless the cluster holds the restore request for exactly this plan.
+ * Rejects with an `EtcdError` unless the cluster holds the restore request for exactly this plan.
  */
 export async function checkRestoreRequest(
   endpoint: EtcdEndpoint,
@@ -74,7 +74,7 @@ export async function checkRestoreRequest(
   const matches =
     request?.planId === plan.id && request.lineage === lineage && request.snapshotId === snapshotId;
   if (matches || (await endpoint.roles(options)).includes(requestRoleOf(plan))) return;
-  throw new EtcdFault(
+  throw new EtcdError(
     'unexpected-answer',
     `Gossip announces the rollback plan ${plan.id}, but the cluster has no matching restore ` +
       'request.',

@@ -2,7 +2,7 @@ import type { ClusterRecord, PinnedSnapshot } from '../../../machines/facts.ts';
 import { ancestorsBefore } from '../../../machines/lifecycle/ancestry.ts';
 import { settingsAfterRestore } from '../../../machines/rolling-restart/next-settings.ts';
 import type { CallOptions, Condition, EtcdEndpoint, Operation } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-error.ts';
+import { EtcdError } from '../client/etcd-error.ts';
 import { parseClusterRecord, withFormerSizes } from './cluster-record.ts';
 import { requestsAfterRestore } from './cluster-requests.ts';
 import { clusterRecordKey, requestsKey, snapshotMarkerKey, volatilePrefix } from './keys.ts';
@@ -74,7 +74,7 @@ export async function writeRestoredRecord(
   const present = found[0]?.[0];
   const written = present && parseClusterRecord(present);
   if (written?.lineage === record.lineage) return written;
-  throw new EtcdFault(
+  throw new EtcdError(
     'unavailable',
     'Another member is writing the record of the restored cluster.',
   );

@@ -8,7 +8,7 @@ import type {
   Operation,
   Revision,
 } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-error.ts';
+import { EtcdError } from '../client/etcd-error.ts';
 import { pkiNodesPrefix, reissuedPrefix, rotationKey } from '../membership/keys.ts';
 import {
   type Rotation,
@@ -41,7 +41,7 @@ const readReports = { kind: 'get', key: pkiNodesPrefix, prefix: true } as const;
 
 /**
  * Reads the part of the register that a node needs for its own work.
- * @throws EtcdFault `unexpected-answer` if the stored value is not a rotation.
+ * @throws EtcdError `unexpected-answer` if the stored value is not a rotation.
  */
 export async function readRotationRequest(
   endpoint: EtcdEndpoint,
@@ -131,7 +131,7 @@ function storedRotationIn(found: readonly KeyValue[] | undefined): StoredRotatio
   if (pair === undefined) return { rotation: null, revision: '0' };
   const rotation = parseOrNull(rotationSchema, pair.value);
   if (rotation !== null) return { rotation, revision: pair.modRevision };
-  throw new EtcdFault(
+  throw new EtcdError(
     'unexpected-answer',
     `The value of ${rotationKey} is not a valid CA rotation record.`,
   );

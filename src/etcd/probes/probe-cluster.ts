@@ -25,10 +25,10 @@ import { memberName } from '../../../machines/quorum.ts';
 import type { CallOptions } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import {
-  EtcdFault,
+  EtcdError,
   isCertificateError,
   isEtcdAuthError,
-  toEtcdFault,
+  toEtcdError,
 } from '../client/etcd-error.ts';
 import { readClusterRecord } from '../membership/cluster-record.ts';
 import { queryMembers } from '../membership/member-statuses.ts';
@@ -45,13 +45,14 @@ export interface ClusterProbeTarget {
 
 export interface ClusterProbeParts {
   readonly endpoints: EndpointPool;
+  /** Identifies the cluster to look for. */
   readonly seeker: ClusterQuery;
 }
 
 /**
  * Queries all client endpoints in parallel, and takes the first answer with quorum from each
- * cluster. If there are several clusters, it picks out the seeker's own. If none has quorum, it may
- * still find the cluster that replaced the seeker's. Never rejects.
+ * cluster. If there are several clusters, it picks out the requester's own. If none has quorum, it
+ * may still find the cluster that replaced the requester's. Never rejects.
  */
 export async function surveyCluster(
   targets: readonly ClusterProbeTarget[],
@@ -65,9 +66,9 @@ export async function surveyCluster(
       const cluster = await queryCluster(clientUrl, endpoints, callOptions);
       if (clusterId === null || clusterId === cluster.clusterId) return cluster;
       const message = `${clientUrl} is served by cluster ${cluster.clusterId}, not ${clusterId}.`;
-      throw new EtcdFault('wrong-cluster', message);
+      throw new EtcdError('wrong-cluster', message);
     } catch (error) {
-      const etcdError = toEtcdFault(error);
+      const etcdError = toEtcdError(error);
       if (isCertificateError(etcdError)) distrusted.push(clientUrl);
       if (isEtcdAuthError(etcdError)) refused.push(clientUrl);
       throw etcdError;
@@ -121,7 +122,7 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
 
 /**
  * S15: reads the local records of other clusters' members, even without quorum. An operator may
- * have replaced the seeker's cluster with theirs.
+ * have replaced the requester's cluster with theirs.
  */
 async function findSuccessorCluster(
   targets: readonly ClusterProbeTarget[],
@@ -164,16 +165,16 @@ async function queryCluster(
 
 export interface ClusterProbeOptions {
   readonly targets$: Observable<readonly ClusterProbeTarget[]>;
-  /** The time from the end of a survey to the start of the next. */
+  /** The time from the end of a probe to the start of the next. */
   readonly pauseMs: number;
   readonly scheduler: SchedulerLike;
   /**
-   * Runs one survey, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce$`.
+   * Runs one probe, which unsubscribing cancels. Outside of tests, this is `probeClustersOnce$`.
    */
   readonly survey$: (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer>;
 }
 
-/** Surveys repeatedly, and restarts immediately when the targets change. */
+/** Probes repeatedly, and restarts immediately when the targets change. */
 export function probeClusters$(options: ClusterProbeOptions): Observable<ClusterAnswer> {
   const { targets$, pauseMs, scheduler, survey$ } = options;
   return targets$.pipe(
@@ -184,8 +185,8 @@ export function probeClusters$(options: ClusterProbeOptions): Observable<Cluster
   );
 }
 
-/** One survey over a pool of endpoints, for `probeClusters
-/** One survey over a pool of endpoints, for . */
+/** One probe over a pool of endpoints, for `probeClusters
+/** One probe over a pool of endpoints, for . */
 export function probeClustersOnce$(
   parts: ClusterProbeParts,
   timeoutMs: number,

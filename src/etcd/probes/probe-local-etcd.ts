@@ -1,7 +1,7 @@
 import { NEVER, type Observable, of, type SchedulerLike } from 'rxjs';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
-import { isEtcdAuthError, plainErrorOf, toEtcdFault } from '../client/etcd-error.ts';
+import { isEtcdAuthError, plainErrorOf, toEtcdError } from '../client/etcd-error.ts';
 import { alarmKindOf } from '../membership/client-lockout.ts';
 import { desiredStateReader } from '../membership/pause.ts';
 import { abortable$, type ProbeSchedule, repeatProbe$ } from './repeat-probe.ts';
@@ -64,8 +64,8 @@ async function probeOwn(
  * is paused.
  */
 function resultOfFailedRead(error: unknown): Pick<OwnProbe, 'linearizable' | 'pauseIsHidden'> {
-  const etcdError = toEtcdFault(error);
+  const etcdError = toEtcdError(error);
   return isEtcdAuthError(etcdError)
     ? { linearizable: 'ok', pauseIsHidden: true }
-    : { linearizable: etcdError.fault() };
+    : { linearizable: etcdError.toInfo() };
 }

@@ -25,6 +25,7 @@ export interface MembersProbe {
    * The statuses of members that answered with the right id. `faults` has the errors of the others.
    */
   readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
+  /** The error of each member that did not answer. */
   readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
   /**
    * The leader's raft progress. It is read only while there is a learner or an unreachable member.

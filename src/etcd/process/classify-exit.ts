@@ -189,8 +189,8 @@ export function classifyExit(
   const reason = reasonOfExit(exit, logTail);
   const wasStopped = reason.kind === 'killed' || reason.kind === 'stopped';
   if (!exit.hang || !wasStopped) return reason;
-  const sentence = `e2d killed etcd because it was unresponsive: ${exit.hang}.`;
-  return { kind: 'killed', sentence, evidence: null };
+  const message = `e2d killed etcd because it was unresponsive: ${exit.hang}.`;
+  return { kind: 'killed', sentence: message, evidence: null };
 }
 
 function reasonOfExit(
@@ -239,8 +239,8 @@ function matchExitRules(lines: readonly ExitLogLine[], logTail: string): LoggedE
 }
 
 function reasonOf(rule: Rule, match: RegExpExecArray): EtcdExitReason {
-  const sentence = rule.sentence.replace(/\$(\d)/g, (_, group) => match[Number(group)] ?? '?');
-  return { kind: rule.kind, sentence };
+  const message = rule.sentence.replace(/\$(\d)/g, (_, group) => match[Number(group)] ?? '?');
+  return { kind: rule.kind, sentence: message };
 }
 
 /** Cuts between words, because half of a secret flag value would escape its redaction (S20). */
@@ -249,8 +249,8 @@ function shortened(text: string): string {
 }
 
 function killed(signal: string): LoggedExitReason {
-  const sentence = `etcd was killed by ${signal}, probably by an operator or the OOM killer.`;
-  return { kind: 'killed', sentence, evidence: null };
+  const message = `etcd was killed by ${signal}, probably by an operator or the OOM killer.`;
+  return { kind: 'killed', sentence: message, evidence: null };
 }
 
 function stopped(): LoggedExitReason {

@@ -26,7 +26,7 @@ export interface StopOptions {
    */
   readonly hang?: string;
   /** Aborting this signal sends SIGKILL immediately, for an operator who cannot wait. */
-  readonly hurry?: AbortSignal;
+  readonly force?: AbortSignal;
 }
 
 export interface RunningEtcdOptions {
@@ -92,7 +92,7 @@ export class RunningEtcd {
     this.#stopRequested ||= options.hang === undefined;
     this.#hang ??= options.hang ?? null;
     await this.#signal(options.signal ?? 'SIGTERM');
-    const graceful = await this.#exitWithin(options.graceMs, options.hurry);
+    const graceful = await this.#exitWithin(options.graceMs, options.force);
     if (graceful !== null) return graceful;
     await this.#signal('SIGKILL');
     const killed = await this.#exitWithin(killTimeoutMs);
@@ -125,9 +125,9 @@ export class RunningEtcd {
     }
   }
 
-  async #exitWithin(timeoutMs: number, hurry?: AbortSignal): Promise<EtcdExit | null> {
+  async #exitWithin(timeoutMs: number, force?: AbortSignal): Promise<EtcdExit | null> {
     const timer = new AbortController();
-    const signal = anySignal([timer.signal, hurry]);
+    const signal = anySignal([timer.signal, force]);
     const waited = pause(timeoutMs, null, { signal }).catch(() => null);
     try {
       return await Promise.race([this.exited, waited]);

@@ -34,7 +34,7 @@ export interface EnabledAuth {
 /**
  * Enables auth in etcd, after ensuring that the e2d on every node has a user. It is safe to call
  * again after any failure. Rejects with `E2D_AUTH_UNSAFE`, before any change, if auth would lock
- * out e2d, everyone, or no one. Rejects with an `EtcdFault` if a call to etcd fails.
+ * out e2d, everyone, or no one. Rejects with an `EtcdError` if a call to etcd fails.
  */
 export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   const { endpoint, admin, ownUser, moreUsers, bounds, onStep } = request;

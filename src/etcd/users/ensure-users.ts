@@ -1,5 +1,5 @@
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault, toEtcdFault } from '../client/etcd-error.ts';
+import { EtcdError, toEtcdError } from '../client/etcd-error.ts';
 import { volatilePrefix } from '../membership/keys.ts';
 import { type KeyRange, prefixRange } from './key-range.ts';
 import type { Permission, UserAdmin } from './user-admin.ts';
@@ -36,7 +36,7 @@ export async function ensureUsers(request: EnsureUsersRequest): Promise<void> {
   );
   const complete = [root, ...others].every((roles) => roles?.includes(rootRole) === true);
   if (complete && others.every((roles) => roles?.includes(e2dRole) === true)) return;
-  throw new EtcdFault(
+  throw new EtcdError(
     'unexpected-answer',
     'etcd accepted the users, but does not list their roles.',
   );
@@ -76,7 +76,7 @@ async function ensureUser(
 
 /** Ignores an `already-exists` error, which means that a concurrent run was faster. */
 function ignoreAlreadyExists(error: unknown): void {
-  if (toEtcdFault(error).code !== 'already-exists') throw error;
+  if (toEtcdError(error).code !== 'already-exists') throw error;
 }
 
 export function isReadWrite({ kind, key, end }: Permission, range: KeyRange): boolean {

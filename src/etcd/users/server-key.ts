@@ -4,13 +4,13 @@ import { connect } from 'node:tls';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import type { EndpointTls } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault } from '../client/etcd-error.ts';
+import { EtcdError } from '../client/etcd-error.ts';
 
 const defaultTimeoutMs = 5_000;
 
 /**
  * Returns the public key of the server at an `https:` client URL. The CA confirms the server's
- * identity, and the handshake proves that it has the private key. Rejects with an `EtcdFault`.
+ * identity, and the handshake proves that it has the private key. Rejects with an `EtcdError`.
  */
 export async function serverKeyOf(
   url: string,
@@ -42,7 +42,7 @@ export async function serverKeyOf(
     });
   } catch (error) {
     const code = hasExpired(timeoutSignal) ? 'deadline' : 'unavailable';
-    throw new EtcdFault(code, `${url}: cannot get the server certificate.`, error);
+    throw new EtcdError(code, `${url}: cannot get the server certificate.`, error);
   } finally {
     timeoutSignal.removeEventListener('abort', stop);
     socket.destroy();

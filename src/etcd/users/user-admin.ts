@@ -1,7 +1,7 @@
 import { textOf } from '../../errors/e2d-error.ts';
 import { Connection, type ConnectionOptions, type Rpc } from '../client/connection.ts';
 import type { CallOptions } from '../client/endpoint.ts';
-import { EtcdFault, isEtcdAuthError, toEtcdFault } from '../client/etcd-error.ts';
+import { EtcdError, isEtcdAuthError, toEtcdError } from '../client/etcd-error.ts';
 import type { KeyRange } from './key-range.ts';
 
 export interface Permission extends KeyRange {
@@ -9,7 +9,7 @@ export interface Permission extends KeyRange {
 }
 
 /**
- * Manages etcd's users and roles through one member. Every method rejects with an `EtcdFault`. Once
+ * Manages etcd's users and roles through one member. Every method rejects with an `EtcdError`. Once
  * auth is enabled, the calls need the `root` role.
  */
 export interface UserAdmin {
@@ -95,7 +95,7 @@ async function isEnabled(connection: Connection, callOptions?: CallOptions): Pro
     return (await connection.quorum(({ auth }, call) => auth.authStatus(call), callOptions))
       .enabled;
   } catch (error) {
-    if (isEtcdAuthError(toEtcdFault(error))) return true;
+    if (isEtcdAuthError(toEtcdError(error))) return true;
     if (!textOf(error).includes('unknown method')) throw error;
   }
   const unknownUser = { name: 'e2d asks whether users are demanded', password: '-' };
@@ -114,7 +114,7 @@ async function nullIfNotFound<T>(pending: Promise<T>, missing: string): Promise<
   try {
     return await pending;
   } catch (error) {
-    if (error instanceof EtcdFault && error.message.includes(missing)) return null;
+    if (error instanceof EtcdError && error.message.includes(missing)) return null;
     throw error;
   }
 }

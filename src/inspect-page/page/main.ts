@@ -12,7 +12,7 @@ import { BadLog, readLog, readText } from './read-log.ts';
 import { leavesOf, type StatesIn, shortId, statesInCharts } from './state-path.ts';
 import type { Step } from './step.ts';
 import { StepsList } from './steps-list.ts';
-import { isEventful, Timeline } from './timeline.ts';
+import { isSignificant, Timeline } from './timeline.ts';
 import { type View, viewOfReport, viewOfStep, viewOfUnreachable } from './view.ts';
 
 const allNodes = '';
@@ -123,7 +123,7 @@ class Page {
     const chosen = this.#chosenNode;
     const position = this.#index === null ? null : (this.#visible[this.#index] ?? -1);
     const isVisible = (step: Step) =>
-      (showAll || isEventful(step)) && (chosen === allNodes || step.node === chosen);
+      (showAll || isSignificant(step)) && (chosen === allNodes || step.node === chosen);
     this.#visible = steps.flatMap((step, at) => (isVisible(step) ? [at] : []));
     if (position !== null) this.#index = this.#nearest(position);
     this.#renderSlider();

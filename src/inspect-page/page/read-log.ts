@@ -20,7 +20,9 @@ export interface Log {
 interface LogHeader {
   readonly run: string;
   readonly node: string | null;
+  /** When the log was started. */
   readonly begunAt: string;
+  /** When the log was started. */
   readonly begunAtMs: number;
   readonly e2d: string;
   readonly charts?: { readonly node?: string };

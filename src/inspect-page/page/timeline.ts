@@ -86,6 +86,6 @@ function keyOf({ node, run, seq }: Step): string {
 }
 
 /** Tells whether a step changed the state, started an effect, decided, or preceded a kill. */
-export function isEventful({ from, to, effects, decision, isKilledAfter }: Step): boolean {
+export function isSignificant({ from, to, effects, decision, isKilledAfter }: Step): boolean {
   return from !== to || effects.length > 0 || decision !== null || isKilledAfter === true;
 }

@@ -28,7 +28,7 @@ export type IntendedActionEnd =
 /** A difference between e2d and the manager that it observed. Times are wall time. */
 export type Disagreement =
   | {
-      readonly kind: 'wish';
+      readonly kind: 'ownAction';
       readonly atMs: number;
       /** The end of a sentence that begins with "e2d would have". */
       readonly words: string;
@@ -37,7 +37,7 @@ export type Disagreement =
     }
   | {
       /** An action of the other manager that e2d would not have taken. */
-      readonly kind: 'deed';
+      readonly kind: 'otherAction';
       readonly atMs: number;
       /** The end of a sentence that begins with "the other manager". */
       readonly words: string;
@@ -153,7 +153,7 @@ export class Disagreements {
     const { atMs, because, removes } = action;
     if (end.kind === 'late' && removes !== null) this.#removedAsIntended.add(removes);
     if (end.atMs - atMs > sameWithinMs) {
-      this.#found.push({ kind: 'wish', atMs, words, because, end });
+      this.#found.push({ kind: 'ownAction', atMs, words, because, end });
     } else if (end.kind === 'late') {
       this.alike += 1;
     }
@@ -178,7 +178,7 @@ export class Disagreements {
       const how = hadAnswered ? 'which was reachable' : 'which was unreachable';
       const words = `removed member ${name}, ${how}`;
       this.#found.push({
-        kind: 'deed',
+        kind: 'otherAction',
         atMs,
         words,
         instead: 'e2d had no reason to remove it yet',
@@ -188,7 +188,7 @@ export class Disagreements {
       const words = `added member ${name} directly as a voter`;
       const instead =
         'e2d would have added it as a learner and promoted it once it had caught up (S13)';
-      this.#found.push({ kind: 'deed', atMs, words, instead });
+      this.#found.push({ kind: 'otherAction', atMs, words, instead });
     }
   }
 
@@ -220,7 +220,12 @@ export class Disagreements {
     const { sinceMs, reason, seenMs = atMs } = wait;
     if (seenMs - sinceMs <= sameWithinMs) return;
     const instead = `e2d would have kept waiting: ${reason}`;
-    this.#found.push({ kind: 'deed', atMs: seenMs, words: `started etcd on ${node}`, instead });
+    this.#found.push({
+      kind: 'otherAction',
+      atMs: seenMs,
+      words: `started etcd on ${node}`,
+      instead,
+    });
   }
 }
 

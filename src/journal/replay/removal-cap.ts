@@ -29,7 +29,7 @@ export class RemovalCap {
     if (!isReplacement && event.type !== 'xstate.done.actor.remove') return null;
     const cap = context.settings.policy.maxRemovalsPerHour;
     const { kind, memberId, refusal } = Object(event['output']);
-    const members = isReplacement ? surveyedMembers(context) : (context.observation?.members ?? []);
+    const members = isReplacement ? probedMembers(context) : (context.observation?.members ?? []);
     // A replacement removes the member at our own address, and reports the one that it added.
     const removed = isReplacement
       ? memberAt(members, context.settings.peerUrl)
@@ -39,11 +39,11 @@ export class RemovalCap {
       const recent = this.#doneAtMs.filter((doneAtMs) => atMs - doneAtMs < hourMs);
       this.#doneAtMs = [...recent, atMs];
       if (recent.length < cap) return null;
-      const sentence =
+      const message =
         `${recent.length} members were removed in the last hour, and the limit ` + `is ${cap}`;
       return {
-        outcome: { kind: 'refused', refusal: { rule: 'S14', sentence } },
-        because: `the removal of ${removed.id} would have been refused (S14): ${sentence}`,
+        outcome: { kind: 'refused', refusal: { rule: 'S14', sentence: message } },
+        because: `the removal of ${removed.id} would have been refused (S14): ${message}`,
       };
     }
     if (kind !== 'refused' || refusal?.rule !== 'S14' || cap <= recordedCap) return null;
@@ -55,6 +55,6 @@ export class RemovalCap {
   }
 }
 
-function surveyedMembers({ answer }: NodeContext): readonly Member[] {
+function probedMembers({ answer }: NodeContext): readonly Member[] {
   return answer.kind === 'answers' ? answer.members : [];
 }

@@ -46,11 +46,11 @@ function load(directory: string, root: protobuf.Root): [string, GoPackage][] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('generated.proto') && !path.includes('testapigroup'))
     .map((path) => {
-      const folder = dirname(join(directory, path));
+      const packageDir = dirname(join(directory, path));
       const parsed = protobuf.parse(readFileSync(join(directory, path), 'utf8'), root);
-      const source = readdirSync(folder)
+      const source = readdirSync(packageDir)
         .filter((name) => name.endsWith('.go') && !/generated|_test/.test(name))
-        .map((name) => readFileSync(join(folder, name), 'utf8'))
+        .map((name) => readFileSync(join(packageDir, name), 'utf8'))
         .join('\n');
       const group = /GroupName = "(.*)"/.exec(source)?.[1];
       const version = parsed.package?.split('.').at(-1) ?? '';

@@ -118,9 +118,9 @@ export function waitWithCause(
     memberId === context.identity.memberId || memberId === leaderId;
   const slow = metrics.filter(({ slowDisk }) => slowDisk);
   const fast = reachable.filter(({ id }) => !slow.some(({ memberId }) => memberId === id));
-  const blamed = fast.length < quorumOf(voters.length) ? slow : slow.filter(isOnReadPath);
-  if (blamed.length === 0) return wait;
-  const names = joinWithAnd(blamed.map(({ name }) => name));
-  const sentence = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;
-  return { rule: wait.rule, sentence, command: null };
+  const causing = fast.length < quorumOf(voters.length) ? slow : slow.filter(isOnReadPath);
+  if (causing.length === 0) return wait;
+  const names = joinWithAnd(causing.map(({ name }) => name));
+  const message = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;
+  return { rule: wait.rule, sentence: message, command: null };
 }

@@ -38,7 +38,7 @@ import { pauseEvents } from './pause.ts';
 import { recoveryEvents } from './recovery-events.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { unremovedMemberWarning } from './unremoved-member-warning.ts';
-import { plausibleWitnesses } from './witnesses.ts';
+import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot' | 'effects'>;
 
@@ -93,7 +93,7 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (isDefragmenting && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
       if (reported === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
-      const witnesses = plausibleWitnesses(context).map(({ name }) => name);
+      const witnesses = plausiblePeersWithQuorum(context).map(({ name }) => name);
       if (witnesses.length === 0) {
         reported = 'quorum.lost';
         return [
@@ -115,15 +115,15 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
     if (was === null) return [];
     const { name } = context.identity;
     if (was === 'quorum.lost') {
-      const sentence = isBack
+      const message = isBack
         ? `${name} regained quorum after ${lasted}`
         : `${name} has quorum. e2d waited ${lasted} for it after starting`;
-      return [{ level: 'warn', news: 'quorum.back', sentence }];
+      return [{ level: 'warn', news: 'quorum.back', sentence: message }];
     }
-    const sentence = isBack
+    const message = isBack
       ? `etcd on ${name} is serving again after ${lasted}`
       : `etcd on ${name} is serving. e2d waited ${lasted} for it after starting`;
-    return [{ level: 'warn', news: 'etcd.back', sentence }];
+    return [{ level: 'warn', news: 'etcd.back', sentence: message }];
   };
 }
 
@@ -177,20 +177,20 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
         const members = context.observation?.members ?? [];
         const isMember = members.some((one) => isListedAt(one, peerUrl));
         const timeout = formatDuration(settings.policy.healthCheckTimeoutMs);
-        const outlook =
+        const nextStep =
           isMember && mayReplace(members, peers)
             ? `. A new node can replace it once it has been down for ${timeout} ` +
               '(--health-check-timeout)'
             : '';
-        const sentence =
+        const message =
           `${name} at ${peerUrl} is unreachable: its machine, its e2d or the network is ` +
-          `down${outlook}`;
-        return [{ level: 'warn', news: 'node.dead', sentence }];
+          `down${nextStep}`;
+        return [{ level: 'warn', news: 'node.dead', sentence: message }];
       }
       if (liveness === 'left' && was.has(name) && was.get(name) !== 'left') {
         unreachablePeers.delete(name);
-        const sentence = `${name} at ${peerUrl} shut down cleanly`;
-        return [{ level: 'info', news: 'node.stopped', sentence }];
+        const message = `${name} at ${peerUrl} shut down cleanly`;
+        return [{ level: 'info', news: 'node.stopped', sentence: message }];
       }
       if (liveness !== 'alive' || !unreachablePeers.delete(name)) return [];
       return [{ level: 'warn', news: 'node.back', sentence: `${name} at ${peerUrl} is back` }];
@@ -229,8 +229,8 @@ function removalEvents(): (step: Step) => readonly LogEvent[] {
           why === '' && leftOnRequest(member, identity, previousMembers.length)
             ? "left the cluster at an operator's request"
             : 'was removed from the cluster';
-        const sentence = `${nameOf(member)} (member ${member.id}) ${how}${why}`;
-        return { level: 'warn', news: 'member.removed', sentence };
+        const message = `${nameOf(member)} (member ${member.id}) ${how}${why}`;
+        return { level: 'warn', news: 'member.removed', sentence: message };
       });
   };
 }
@@ -256,24 +256,24 @@ function restoreEvents(): (step: Step) => readonly LogEvent[] {
   let isReported = false;
   return ({ event, snapshot: { context } }) => {
     const { identity, data } = context;
-    const outlook = data.kind === 'readable' ? null : dataLossOutlook(context);
+    const nextStep = data.kind === 'readable' ? null : dataLossStep(context);
     // Nodes may come and go until they agree. It counts as one loss until there is data again.
-    const isNew = outlook !== null && !isReported;
-    isReported = outlook !== null || (isReported && data.kind !== 'readable');
+    const isNew = nextStep !== null && !isReported;
+    isReported = nextStep !== null || (isReported && data.kind !== 'readable');
     const snapshot = identity.plan?.plan.snapshot;
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
       const takenAtMs = timeOfName(snapshot.id);
       const taken = takenAtMs === null ? '' : `, taken at ${utcSeconds(takenAtMs)}`;
-      const sentence = isOwnData(snapshot.id)
+      const message = isOwnData(snapshot.id)
         ? `rebuilding the cluster from this node's data (revision ${snapshot.revision})`
         : `restoring the cluster from snapshot ${snapshot.id} (revision ` +
           `${revisionOf(snapshot)}${taken})${describeReplayedChanges(snapshot)}. Later writes are not ` +
           'restored';
-      return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence }];
+      return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence: message }];
     }
     if (!isNew) return [];
-    const sentence = `no node has the cluster's data any more. ${outlook}`;
-    return [{ level: 'error', news: 'cluster.lost', rule: 'S4', sentence }];
+    const message = `no node has the cluster's data any more. ${nextStep}`;
+    return [{ level: 'error', news: 'cluster.lost', rule: 'S4', sentence: message }];
   };
 }
 
@@ -293,7 +293,7 @@ function describeReplayedChanges({ id, revision }: PinnedSnapshot): string {
  * Returns what will happen to a cluster that lost all its data, or null if it did not. Unreachable
  * members may still have the data (S2).
  */
-function dataLossOutlook({ decision, data, order }: NodeContext): string | null {
+function dataLossStep({ decision, data, order }: NodeContext): string | null {
   if (decision?.kind === 'act' && decision.path === 'restore-from-snapshot') {
     return discardsLiveData(order) ? null : 'It will be restored from the backup store';
   }
@@ -323,8 +323,8 @@ function backupStoreEvents(): (step: Step) => readonly LogEvent[] {
     if (event.type === 'store.read' && store === 'unreadable' && !isOutageReported) {
       isOutageReported = true;
       wasUnreadable = true;
-      const sentence = `cannot read the backup store, so this node waits: ${storeSentence}`;
-      return [{ level: 'warn', news: 'store.away', rule: 'S1', sentence }];
+      const message = `cannot read the backup store, so this node waits: ${storeSentence}`;
+      return [{ level: 'warn', news: 'store.away', rule: 'S1', sentence: message }];
     }
     const isTaken = failures > 0 && event.type === 'xstate.done.actor.takeSnapshot';
     const isRead = wasUnreadable && !['unreadable', 'unread', 'none'].includes(store);
@@ -332,8 +332,8 @@ function backupStoreEvents(): (step: Step) => readonly LogEvent[] {
     isOutageReported &&= !isRead;
     wasUnreadable = store === 'unreadable' || (wasUnreadable && !isRead);
     if (!isTaken && !isRead) return [];
-    const sentence = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
-    return [{ level: 'warn', news: 'store.back', sentence }];
+    const message = isTaken ? 'snapshots are working again' : 'the backup store is readable again';
+    return [{ level: 'warn', news: 'store.back', sentence: message }];
   };
 }
 
@@ -345,11 +345,11 @@ function warningEvents(
 ): (step: Step) => readonly LogEvent[] {
   let wasActive = false;
   return ({ snapshot: { context } }) => {
-    const sentence = warningOf(context);
-    const isNew = sentence !== null && !wasActive;
-    wasActive = sentence !== null;
+    const message = warningOf(context);
+    const isNew = message !== null && !wasActive;
+    wasActive = message !== null;
     const cited = rule === null ? {} : { rule };
-    return isNew ? [{ level: 'warn', news, ...cited, sentence }] : [];
+    return isNew ? [{ level: 'warn', news, ...cited, sentence: message }] : [];
   };
 }
 
@@ -357,10 +357,10 @@ function warningEvents(
 function corruptionEvents(): (step: Step) => readonly LogEvent[] {
   let before: string | null = null;
   return ({ snapshot: { context } }) => {
-    const sentence = corruptWarning(context);
-    const isNew = sentence !== null && sentence !== before;
-    before = sentence;
-    return isNew ? [{ level: 'warn', news: 'database.corrupt', sentence }] : [];
+    const message = corruptWarning(context);
+    const isNew = message !== null && message !== before;
+    before = message;
+    return isNew ? [{ level: 'warn', news: 'database.corrupt', sentence: message }] : [];
   };
 }
 
@@ -372,8 +372,8 @@ function tlsMigrationEvents(): (step: Step) => readonly LogEvent[] {
     const isNew = progress !== before;
     before = progress;
     if (!isNew) return [];
-    const sentence = progress ?? 'TLS migration: complete on all members';
-    return [{ level: 'info', news: 'tls.progress', sentence }];
+    const message = progress ?? 'TLS migration: complete on all members';
+    return [{ level: 'info', news: 'tls.progress', sentence: message }];
   };
 }
 

@@ -129,8 +129,8 @@ function outcomeOf(output: unknown): string {
   if (output.kind !== 'refused' || !('refusal' in output)) return '';
   const { refusal } = output;
   if (typeof refusal !== 'object' || refusal === null) return ': refused';
-  const sentence = 'sentence' in refusal ? ` (${String(refusal.sentence)})` : '';
-  return `: refused by ${'rule' in refusal ? String(refusal.rule) : 'a rule'}${sentence}`;
+  const message = 'sentence' in refusal ? ` (${String(refusal.sentence)})` : '';
+  return `: refused by ${'rule' in refusal ? String(refusal.rule) : 'a rule'}${message}`;
 }
 
 function errorMessageOf(error: unknown): string {

@@ -34,41 +34,41 @@ export function logSteps(
     const { event, snapshot, effects } = entry;
     const { context, value } = snapshot;
     for (const { name } of context.observation?.members ?? []) members.add(name);
-    const sentence = (text: string) => asSentence(text, [...namesIn(context), ...members]);
+    const format = (text: string) => asSentence(text, [...namesIn(context), ...members]);
     const decided = context.decision;
-    const said = decided === null ? '' : `${decided.kind} ${decided.rule} ${decided.reason}`;
+    const description = decided === null ? '' : `${decided.kind} ${decided.rule} ${decided.reason}`;
     // A refusal is logged only once, as the error that the node exits with.
-    if (decided !== null && decided.kind !== 'refuse' && said !== decision) {
+    if (decided !== null && decided.kind !== 'refuse' && description !== decision) {
       const { kind, rule, reason, facts } = decided;
       const path = kind === 'act' ? { path: decided.path } : {};
       const whatHelps = kind === 'act' ? null : adviceText(decided);
       const help = whatHelps === null ? {} : { whatHelps };
       const hasLostDisk = facts['ownData'] === 'none' && facts['memberId'] !== null;
       const level = kind === 'ask' || hasLostDisk ? 'warn' : 'info';
-      log[level]({ rule, decision: kind, ...path, ...help, facts }, sentence(reason));
+      log[level]({ rule, decision: kind, ...path, ...help, facts }, format(reason));
     }
-    decision = said;
+    decision = description;
     const events = [...clusterEventsOf(entry), ...serviceEventsOf(entry), ...backupEventsOf(entry)];
-    for (const { level, sentence: said, ...fields } of events) log[level](fields, sentence(said));
+    for (const { level, sentence: text, ...fields } of events) log[level](fields, format(text));
     const flag = event.type === 'xstate.done.actor.prepare' ? ignoredSizeMessage(context) : null;
     if (flag !== null) log.info({ rule: 'S25' }, flag);
     const next = statePath(value);
     if (next !== state) log.debug({ from: state, to: next, event: event.type }, 'State changed.');
     state = next;
-    logEffects(log, effects, sentence);
-    if (event.type === 'etcd.exited') logExit(log, snapshot, sentence);
+    logEffects(log, effects, format);
+    if (event.type === 'etcd.exited') logExit(log, snapshot, format);
     // A fatal failure is logged only once, as the error that the node exits with.
     const isNew = isNewFailure(entry);
     if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
       const fault = event['error'];
       const isDiskError = snapshot.matches('awaitingDisk') && context.fault !== null;
       const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(fault);
-      const message = `Operation ${event.type.split('.').at(-1)} failed. ${sentence(what)}`;
+      const message = `Operation ${event.type.split('.').at(-1)} failed. ${format(what)}`;
       log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, message);
     }
     if (event.type === 'xstate.done.actor.keepRecord') {
-      const said = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
-      log.warn({ rule: 'S22', record: event['output'] }, said);
+      const text = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
+      log.warn({ rule: 'S22', record: event['output'] }, text);
     }
     const outcome = changeIn(event['output']);
     const effect = event['actorId'];
@@ -90,13 +90,13 @@ export function logSteps(
 function logEffects(
   log: Log,
   effects: DriverEntry['effects'],
-  sentence: (text: string) => string,
+  format: (text: string) => string,
 ): void {
   for (const effect of effects) {
     const why = reasonOf(effect);
     if (why === null) continue;
     if (effect.id === 'endBeforeRestart') {
-      log.info({ rule: why.rule }, sentence(`restarting etcd: ${why.sentence}`));
+      log.info({ rule: why.rule }, format(`restarting etcd: ${why.sentence}`));
     }
     log.debug({ effect: effect.id, rule: why.rule, reason: why.sentence }, 'Effect started.');
   }
@@ -106,23 +106,23 @@ function logEffects(
  * Logs why etcd exited, with a remedy if it stays down until an operator acts. An exit after a
  * requested removal is not a failure.
  */
-function logExit(log: Log, snapshot: NodeSnapshot, sentence: (text: string) => string): void {
+function logExit(log: Log, snapshot: NodeSnapshot, format: (text: string) => string): void {
   const { lastExit, identity } = snapshot.context;
   if (lastExit === null) return;
   const { kind } = lastExit;
   if (kind === 'removed-from-cluster' && leftOnRequest({ id: identity.memberId }, identity)) {
     log.info({ kind }, 'This member left the cluster as requested.');
   } else if (snapshot.matches({ active: { running: { etcd: 'obstructed' } } })) {
-    const text = `${sentence(lastExit.sentence)} etcd stays down until this is fixed.`;
+    const text = `${format(lastExit.sentence)} etcd stays down until this is fixed.`;
     log.warn({ kind, whatHelps: stuck(snapshot)?.command }, text);
   } else if (refusesSettings(snapshot.context) && !snapshot.context.fallback?.hasServed) {
     const { version } = lastRequestedSettings(identity);
     const requested =
       version === undefined ? 'the requested settings' : `the request for ${version}`;
-    const text = `${sentence(lastExit.sentence)} etcd on ${identity.name} failed with ${requested}, and falls back to the previous binary and settings. No other member restarts.`;
+    const text = `${format(lastExit.sentence)} etcd on ${identity.name} failed with ${requested}, and falls back to the previous binary and settings. No other member restarts.`;
     log.warn({ kind, rule: 'S27' }, text);
   } else {
-    log.warn({ kind }, sentence(lastExit.sentence));
+    log.warn({ kind }, format(lastExit.sentence));
   }
 }
 

@@ -12,7 +12,7 @@ import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import { plausibleWitnesses } from './witnesses.ts';
+import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /**
  * Explains why this node has no quorum: because of its own etcd or of the whole cluster. Null
@@ -63,12 +63,12 @@ function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): Wait
 
 /** Explains a problem of the local etcd while the cluster has quorum and needs no recovery. */
 function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
-  const witnesses = plausibleWitnesses(context);
+  const witnesses = plausiblePeersWithQuorum(context);
   if (witnesses.length === 0) return null;
-  const sentence =
+  const message =
     `${localEtcdProblem(context)}. ` +
     `The cluster still has quorum, according to ${namesOf(witnesses)}`;
-  return { rule: null, sentence, command: null };
+  return { rule: null, sentence: message, command: null };
 }
 
 function localEtcdProblem(context: NodeContext): string {
@@ -124,10 +124,10 @@ function noMajorityWait(context: NodeContext): WaitReport {
   const reachable = voters.filter((voter) => !unreachable.includes(voter));
   const needed = quorumOf(voters.length);
   if (reachable.length >= needed) {
-    const sentence =
+    const message =
       `quorum is lost, although enough voters respond (${namesOf(reachable)}). Quorum returns ` +
       'when they can reach each other and elect a leader';
-    return { rule: 'S10', sentence, command: null };
+    return { rule: 'S10', sentence: message, command: null };
   }
   const wiped = wipedVoters(voters, context);
   const present = describeReachable(reachable);

@@ -8,7 +8,7 @@ import type { MemberReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
-import { isStuck } from './outlook.ts';
+import { isStuck } from './next-step.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 
@@ -39,7 +39,7 @@ const problemMessages = {
 interface MemberProblem {
   readonly kind: keyof typeof problemMessages;
   readonly sinceMs: number;
-  readonly isTold: boolean;
+  readonly isReported: boolean;
 }
 
 /**
@@ -59,7 +59,7 @@ export function memberEvents(): (step: Step) => readonly LogEvent[] {
         const name = namesOf([member]);
         if (kind === 'none' || kind === 'gone') {
           known.delete(member.id);
-          if (!before?.isTold || kind === 'gone') return [];
+          if (!before?.isReported || kind === 'gone') return [];
           return [
             {
               level: 'warn',
@@ -68,9 +68,9 @@ export function memberEvents(): (step: Step) => readonly LogEvent[] {
             },
           ];
         }
-        const problem = before?.kind === kind ? before : { kind, sinceMs: atMs, isTold: false };
-        const isDue = !problem.isTold && atMs - problem.sinceMs >= reportAfterMs;
-        known.set(member.id, { ...problem, isTold: problem.isTold || isDue });
+        const problem = before?.kind === kind ? before : { kind, sinceMs: atMs, isReported: false };
+        const isDue = !problem.isReported && atMs - problem.sinceMs >= reportAfterMs;
+        known.set(member.id, { ...problem, isReported: problem.isReported || isDue });
         if (!isDue) return [];
         return [
           { level: 'warn', news: 'member.half', sentence: problemMessages[kind].begins(name) },

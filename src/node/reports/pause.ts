@@ -32,17 +32,17 @@ export function pauseEvents(): (
     if (pause === undefined || (pause === null && lastLogged === null)) return [];
     if (pause === null) {
       lastLogged = null;
-      const sentence = 'the maintenance pause has ended, and e2d manages the cluster again';
-      return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence }];
+      const message = 'the maintenance pause has ended, and e2d manages the cluster again';
+      return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence: message }];
     }
     const words = describePauseAuthor(pause);
     if (lastLogged?.words === words && atMs - lastLogged.atMs < remindEveryMs) return [];
     lastLogged = { words, atMs };
     const paused = `the cluster is paused${describePauseDuration(pause, formatWholeSeconds)} ${words}`;
     const until = pause.isEndless ? 'until' : 'until the pause expires or';
-    const sentence =
+    const message =
       `${paused}. e2d makes no changes and replaces no members ${until} you run ` +
       '"e2d cluster resume"';
-    return [{ level: 'warn', news: 'cluster.paused', rule: 'S14', sentence }];
+    return [{ level: 'warn', news: 'cluster.paused', rule: 'S14', sentence: message }];
   };
 }

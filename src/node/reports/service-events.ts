@@ -26,8 +26,8 @@ function servingEvents(): Reporter {
     reportedPid = pid;
     const version = ownStatus({ probe })?.version;
     const etcd = version === undefined ? 'etcd' : `etcd ${version}`;
-    const sentence = `${etcd} is serving clients at ${settings.clientUrl}`;
-    return { level: 'info', news: 'etcd.serves', sentence };
+    const message = `${etcd} is serving clients at ${settings.clientUrl}`;
+    return { level: 'info', news: 'etcd.serves', sentence: message };
   };
 }
 

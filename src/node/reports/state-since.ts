@@ -29,11 +29,11 @@ export class StateSince {
   }
 
   /** Returns the ages for a status report. The failure is the last one that the chart remembers. */
-  ages(): Pick<StatusInputs, 'stateSinceMs' | 'quorumSinceMs' | 'faultAgeMs'> {
+  ages(): Pick<StatusInputs, 'stateSinceMs' | 'quorumSinceMs' | 'lastErrorAgeMs'> {
     return {
       stateSinceMs: this.#since(this.#stage.atMs),
       quorumSinceMs: this.#since(this.#quorum.atMs),
-      faultAgeMs: this.#since(this.#lastError.atMs),
+      lastErrorAgeMs: this.#since(this.#lastError.atMs),
     };
   }
 

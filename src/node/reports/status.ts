@@ -58,10 +58,10 @@ import {
   waitWithCause,
 } from './causes.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
-import { isStuck, type OutlookInputs, outlookOf } from './outlook.ts';
+import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
-import { plausibleWitnesses } from './witnesses.ts';
+import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
 export interface StatusInputs extends BackupInputs {
@@ -70,7 +70,7 @@ export interface StatusInputs extends BackupInputs {
   readonly stateSinceMs: number;
   readonly quorumSinceMs: number;
   /** The time since the last failure that the chart remembers. */
-  readonly faultAgeMs: number;
+  readonly lastErrorAgeMs: number;
   readonly warnings: readonly string[];
   readonly certificates: readonly CertificateReport[];
   /** The peers with quorum whose TLS handshake with this node fails. */
@@ -118,9 +118,9 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const members = isStatusDenied(context)
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
     : withOwnHealth(reports, { ...etcd, quorum });
-  const untended = membersWithoutE2d({ members, peers, etcd });
+  const withoutE2d = membersWithoutE2d({ members, peers, etcd });
   const waiting = waitReport(snapshot, inputs);
-  const warnings = allWarnings(snapshot, inputs, { snapshots, untended });
+  const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d });
   const report = {
     node: {
       name: identity.name,
@@ -142,7 +142,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     quorum: {
       state: quorum,
       sinceMs: inputs.quorumSinceMs,
-      witnesses: plausibleWitnesses(context).map(({ name }) => name),
+      witnesses: plausiblePeersWithQuorum(context).map(({ name }) => name),
     },
     cluster: {
       id: status?.clusterId ?? known.clusterId,
@@ -164,7 +164,10 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     warnings,
   };
   const { installing = null, timers = [] } = inputs;
-  return { ...report, next: outlookOf(snapshot, { ...report, untended, installing, timers }) };
+  return {
+    ...report,
+    next: describeNextStep(snapshot, { ...report, withoutE2d, installing, timers }),
+  };
 }
 
 /**
@@ -175,14 +178,14 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
 function allWarnings(
   snapshot: NodeSnapshot,
   inputs: StatusInputs,
-  { snapshots, untended }: Pick<OutlookInputs, 'snapshots' | 'untended'>,
+  { snapshots, withoutE2d }: Pick<NextStepInputs, 'snapshots' | 'withoutE2d'>,
 ): readonly string[] {
   const all = [
     ...fallbackWarnings(snapshot.context),
     ...ownWarnings(snapshot, inputs),
     ...causeWarnings(snapshot.context, inputs.memberMetrics ?? [], inputs.clock.nowMs()),
     ...searchWarnings(snapshot, inputs),
-    ...untended.map(
+    ...withoutE2d.map(
       (member) =>
         `etcd on ${namesOf([member])} is serving, but its e2d is down or has another gossip ` +
         'key, so nothing would restart it after a crash',
@@ -222,13 +225,14 @@ function searchWarnings(
   { context, hasTag }: NodeSnapshot,
   { search }: StatusInputs,
 ): readonly string[] {
-  const hasPeerContact = context.answer.kind !== 'silent' || plausibleWitnesses(context).length > 0;
+  const hasPeerContact =
+    context.answer.kind !== 'silent' || plausiblePeersWithQuorum(context).length > 0;
   if (search === null || hasTag('serving') || hasPeerContact) return [];
-  const { own, silent, seeksNobody } = search;
+  const { own, silent, hasNoOtherSeeds } = search;
   if (silent.length > 0) {
     return [`no peer responds at ${joinWithAnd(silent)}. This node's gossip address is ${own}`];
   }
-  return seeksNobody && context.peers.length === 0
+  return hasNoOtherSeeds && context.peers.length === 0
     ? [`no peers are configured or discovered, only this node (${own})`]
     : [];
 }
@@ -264,7 +268,7 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const refused =
     etcdHasOutdatedCas(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
   return [
-    ...refused.map((sentence) => `etcd needs a restart to load the changed CAs, but ${sentence}`),
+    ...refused.map((message) => `etcd needs a restart to load the changed CAs, but ${message}`),
     ...(fault === null || (fault.work === 'order' && !isRequested)
       ? []
       : fault.work === 'order'
@@ -381,7 +385,7 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     return { safe: false, reason: 'e2d cannot check the members without credentials' };
   }
   if (observation === null || !quorumIsHeld(context)) {
-    const witness = plausibleWitnesses(context)[0];
+    const witness = plausiblePeersWithQuorum(context)[0];
     const reason =
       witness === undefined
         ? 'quorum is lost or unknown'
@@ -410,18 +414,18 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
 const failureShownForMs = 600_000;
 
 /** Returns warnings that need no immediate action. */
-function minorWarnings(context: NodeContext, { faultAgeMs }: StatusInputs): readonly string[] {
+function minorWarnings(context: NodeContext, { lastErrorAgeMs }: StatusInputs): readonly string[] {
   const progress = tlsProgress(context);
   const fault =
-    context.fault === null || faultAgeMs > failureShownForMs
+    context.fault === null || lastErrorAgeMs > failureShownForMs
       ? []
-      : [`last failure, ${formatWholeSeconds(faultAgeMs)} ago: ${context.fault.message}`];
+      : [`last failure, ${formatWholeSeconds(lastErrorAgeMs)} ago: ${context.fault.message}`];
   const transient = [progress, olderPeersWarning(context)].filter((one) => one !== null);
   return [...transient, ...foreignNodesWarning(context), ...fault];
 }
 
 function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {
-  const room = databaseSizeWarnings(context, currentDatabaseSize(context, inputs));
+  const usage = databaseSizeWarnings(context, currentDatabaseSize(context, inputs));
   const hang =
     context.hangExcuse === null
       ? []
@@ -441,7 +445,7 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
     ...skippedDefragmentations(context),
     ...lowDiskWarnings(context, inputs.diskFreeBytes ?? null),
   ];
-  return [...persistent, ...room, ...disk, ...duplicateNodeWarnings(context), ...hang, ...claims];
+  return [...persistent, ...usage, ...disk, ...duplicateNodeWarnings(context), ...hang, ...claims];
 }
 
 /**
@@ -460,13 +464,13 @@ function currentDatabaseSize(
 
 function databaseSizeWarnings(
   context: NodeContext,
-  room: QuotaUsageReport | null,
+  usage: QuotaUsageReport | null,
 ): readonly string[] {
   if (writesAreRefused(context)) {
     return ['the database is full, so etcd rejects all writes (etcd alarm: nospace)'];
   }
   const warnings = [
-    almostFullWarning(room, context) ?? highUsageWarning(room),
+    almostFullWarning(usage, context) ?? highUsageWarning(usage),
     fragmentedWarning(context),
   ];
   return warnings.filter((one) => one !== null);

@@ -38,10 +38,10 @@ export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
 
 function decisionWait({ context: { decision }, hasTag }: NodeSnapshot): WaitReport | null {
   if (!hasTag('deciding') || decision === null || decision.kind === 'act') return null;
-  const { rule, reason: sentence } = decision;
-  if (decision.kind === 'refuse') return { rule, sentence, command: null };
+  const { rule, reason: message } = decision;
+  if (decision.kind === 'refuse') return { rule, sentence: message, command: null };
   const { command = null, remedies } = decision;
-  return { rule, sentence, command, ...(remedies && { remedies }) };
+  return { rule, sentence: message, command, ...(remedies && { remedies }) };
 }
 
 function bootstrapPlanWait({ context }: NodeSnapshot): WaitReport | null {
@@ -56,13 +56,13 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   if (snapshot.matches({ active: { restoringFromSnapshot: 'faltering' } })) {
     const isDropped = order?.kind === 'goBack' && identity.plan === null;
     const next = isDropped ? 'the request is cancelled' : 'will be retried';
-    const sentence = `a step of the restore failed, and ${next}: ${fault?.message ?? 'unknown cause'}`;
+    const message = `a step of the restore failed, and ${next}: ${fault?.message ?? 'unknown cause'}`;
     // Other requests are dropped after a failure, so their cause does not keep the node waiting.
     const isRetried = order === null || order.kind === 'approve';
     const free = takeAction('repair-disk', 'Free disk space. The restore continues automatically.');
     const isFull = isRetried && fault?.code === 'E2D_DISK_FULL';
     const advice = isFull ? advise(free) : backupRemedies(snapshot.context);
-    return { rule: 'S4', sentence, command: null, ...advice };
+    return { rule: 'S4', sentence: message, command: null, ...advice };
   }
   const isFetching = (['choosing', 'fetchingAhead'] as const).some((step) =>
     snapshot.matches({ active: { restoringFromSnapshot: step } }),
@@ -136,8 +136,8 @@ function failedChangeWait({
 }: NodeSnapshot): WaitReport | null {
   if (lastChange?.kind !== 'failed' || decision === null) return null;
   if (!hasTag('seeksAdmission')) return null;
-  const sentence = `${decision.reason}; the last attempt failed: ${lastChange.fault.message}`;
-  return { rule: decision.rule, sentence, command: null };
+  const message = `${decision.reason}; the last attempt failed: ${lastChange.fault.message}`;
+  return { rule: decision.rule, sentence: message, command: null };
 }
 
 function foreignEtcdWait({ context }: NodeSnapshot): WaitReport | null {
@@ -154,8 +154,8 @@ function fullDatabaseWait(snapshot: NodeSnapshot): WaitReport | null {
   const { space } = snapshot.context;
   const lowDisk = space?.kind === 'refused' && space.refusal.rule === 'S27' ? space.refusal : null;
   if (lowDisk !== null && writesAreRefused(snapshot.context)) {
-    const sentence = `etcd refuses writes until its full database is defragmented, but there is ${lowDisk.sentence}`;
-    return { command: null, ...lowDisk, sentence };
+    const message = `etcd refuses writes until its full database is defragmented, but there is ${lowDisk.sentence}`;
+    return { command: null, ...lowDisk, sentence: message };
   }
   return space?.kind === 'full' && liveDataFillsQuota(snapshot)
     ? { rule: 'S14', ...liveDataFullReport(space) }
@@ -166,10 +166,10 @@ function etcdBackoffWait(snapshot: NodeSnapshot): WaitReport | null {
   const { lastExit, failedStarts } = snapshot.context;
   const isDown = snapshot.matches({ active: { running: { etcd: 'backingOff' } } });
   if (!isDown || lastExit === null) return null;
-  const sentence =
+  const message =
     `etcd is down, and will be restarted after a delay (failed starts: ${failedStarts}; last ` +
     `exit: ${lastExit.sentence})`;
-  return { rule: 'S9', sentence, command: null };
+  return { rule: 'S9', sentence: message, command: null };
 }
 
 function learnerWait(snapshot: NodeSnapshot): WaitReport | null {
@@ -178,10 +178,10 @@ function learnerWait(snapshot: NodeSnapshot): WaitReport | null {
   );
   if (!isLearner) return null;
   const { learnerLagMaxEntries } = snapshot.context.settings.policy;
-  const sentence =
+  const message =
     `this learner is promoted to a voter once it stays within ${learnerLagMaxEntries} entries ` +
     'of the leader';
-  const wait = { rule: 'S13', sentence, command: null } as const;
+  const wait = { rule: 'S13', sentence: message, command: null } as const;
   // A learner cannot list the members itself, and finds a voter to ask only through gossip.
   if (snapshot.context.peers.some(runsWithQuorum)) return wait;
   const start = takeAction(
@@ -223,12 +223,12 @@ function rollbackFailureWait(snapshot: NodeSnapshot): WaitReport | null {
  */
 function rivalClusterWait(snapshot: NodeSnapshot): WaitReport | null {
   const isContested = snapshot.matches({ active: { running: { succession: 'contested' } } });
-  const sentence = isContested ? rivalWarning(snapshot.context) : null;
+  const message = isContested ? rivalWarning(snapshot.context) : null;
   const choose = takeAction(
     'choose-cluster',
     'Choose the cluster to keep. On every node of the other one, stop e2d and etcd, and move the directory "member" out of the data directory. Then start e2d again.',
   );
-  return sentence === null ? null : { rule: 'S15', sentence, ...advise(choose) };
+  return message === null ? null : { rule: 'S15', sentence: message, ...advise(choose) };
 }
 
 /** Explains what an operator must fix before this node or its etcd can continue. */

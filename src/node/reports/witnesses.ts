@@ -8,7 +8,7 @@ import { isNodeOfMember, quorumOf, votersOf } from '../../../machines/quorum.ts'
  * node's last announcement for seconds after its death, so the reports are ignored if too few
  * voters are reachable to form a quorum.
  */
-export function plausibleWitnesses(context: NodeContext): readonly Peer[] {
+export function plausiblePeersWithQuorum(context: NodeContext): readonly Peer[] {
   const { observation, peers, identity } = context;
   const voters = votersOf(observation?.members ?? []);
   const reachable = voters.filter(

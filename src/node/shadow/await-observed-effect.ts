@@ -27,18 +27,18 @@ export async function awaitObservedEffect<Output>(
   }
 }
 
-/** Returns `done` if the member list shows the change, and `moot` if it is no longer needed. */
+/** Returns `done` if the member list shows the change, and `obsolete` if it is no longer needed. */
 export function changeStatusIn(
   change: MembershipChange,
   { members }: Pick<MemberList, 'members'>,
-): 'done' | 'moot' | null {
+): 'done' | 'obsolete' | null {
   if (change.kind === 'addLearner') {
     return members.some((one) => isListedAt(one, change.peerUrl)) ? 'done' : null;
   }
   const member = members.find(({ id }) => id === change.memberId);
   if (change.kind === 'remove')
     return member === undefined ? 'done' : removalIsObsolete(change, member);
-  if (member === undefined) return 'moot';
+  if (member === undefined) return 'obsolete';
   const isDone = {
     promote: !member.learner,
     move: change.kind === 'move' && isListedAt(member, change.peerUrl),
@@ -50,8 +50,8 @@ export function changeStatusIn(
 function removalIsObsolete(
   { ground }: Extract<MembershipChange, { kind: 'remove' }>,
   { learner }: Member,
-): 'moot' | null {
-  return ground.kind === 'staleLearner' && !learner ? 'moot' : null;
+): 'obsolete' | null {
+  return ground.kind === 'staleLearner' && !learner ? 'obsolete' : null;
 }
 
 /** Returns the member that the change removes for being unreachable, or null. */

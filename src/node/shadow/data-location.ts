@@ -46,7 +46,7 @@ export class DataLocation {
   }
 
   /** Returns why an empty data dir does not prove that the data is lost, or null. */
-  async findDoubt(): Promise<MissingDisk | null> {
+  async findMissingDisk(): Promise<MissingDisk | null> {
     const text = await readSmallFile(this.#path).catch(() => '');
     const note = locationSchema.safeParse(jsonOrNull(text)).data;
     if (note === undefined || note.dataDir !== this.#dataDir) return null;

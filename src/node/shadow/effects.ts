@@ -90,7 +90,7 @@ function observedEtcdEffects(
             resources.etcd = await host.observedProcess();
             return { pid: resources.etcd.pid };
           }
-          refuseOtherData(await host.surveyData(), request.premise);
+          refuseOtherData(await host.inspectData(), request.premise);
           onProposed('launchEtcd', request);
           return undefined;
         },
@@ -99,23 +99,26 @@ function observedEtcdEffects(
     stopEtcd: async (request, signal) => {
       const hasServed = (await host.neighbour()).kind === 'answers';
       onProposed('stopEtcd', request);
-      const look = async () => {
+      const probe = async () => {
         const { kind } = await host.neighbour();
         if (kind === 'answers' && !hasServed) throw new Error('etcd started responding');
         return kind === 'gone' ? null : undefined;
       };
-      return awaitObservedEffect(look, { clock, signal });
+      return awaitObservedEffect(probe, { clock, signal });
     },
     endHungEtcd: async (request, signal) => {
       if ((await host.neighbour()).kind === 'gone') return { spared: 'etcd is not running' };
-      const spareReason = reasonNotToKill(await host.vitalSigns(resources.etcd), request.hasServed);
+      const spareReason = reasonNotToKill(
+        await host.processActivity(resources.etcd),
+        request.hasServed,
+      );
       if (spareReason !== null) return { spared: spareReason };
       onProposed('endHungEtcd', request);
-      const look = async () =>
+      const probe = async () =>
         (await host.neighbour()).kind === 'answers'
           ? { spared: 'it is responding again' }
           : undefined;
-      return awaitObservedEffect(look, { clock, signal });
+      return awaitObservedEffect(probe, { clock, signal });
     },
   };
 }
@@ -133,18 +136,18 @@ function observedMemberEffects(
     change: Change,
     request: Request,
     {
-      look,
+      probe,
       reportProposal,
       signal,
     }: {
-      readonly look: () => Promise<ChangeOutcome | undefined>;
+      readonly probe: () => Promise<ChangeOutcome | undefined>;
       readonly reportProposal: () => void;
       readonly signal: AbortSignal;
     },
   ): Promise<ChangeOutcome> => {
     let isAllowed = false;
     const evaluate = async () => {
-      const outcome = await look();
+      const outcome = await probe();
       if (outcome !== undefined || isAllowed) return outcome;
       const verdict = await evaluateChange(change, request, { resources, signal });
       if (verdict.kind === 'refused' || verdict.kind === 'failed') return verdict;
@@ -157,7 +160,7 @@ function observedMemberEffects(
   return {
     addLearner: (request, signal) =>
       proposeChange({ kind: 'addLearner', peerUrl: request.peerUrl }, request, {
-        look: () => localMembership(resources, signal),
+        probe: () => localMembership(resources, signal),
         reportProposal: () => onProposed('addLearner', request),
         signal,
       }),
@@ -165,14 +168,14 @@ function observedMemberEffects(
       const { memberId, peerUrl } = request;
       const ground = { kind: 'sameAddress', peerUrl } as const;
       return proposeChange({ kind: 'remove', memberId, ground }, request, {
-        look: () => localMembership(resources, signal),
+        probe: () => localMembership(resources, signal),
         reportProposal: () => onProposed('replaceMember', request),
         signal,
       });
     },
     changeMembership: (request, signal) =>
       proposeChange(request.change, request, {
-        look: () => observedChangeOutcome(resources, request, signal),
+        probe: () => observedChangeOutcome(resources, request, signal),
         reportProposal: () => onProposed('changeMembership', request),
         signal,
       }),
@@ -210,7 +213,7 @@ async function observedChangeOutcome(
     if (changeStatus === 'done') return { kind: 'done', ...list, memberId };
     const unreachable = list.members.filter(({ id }) => id === unreachableMemberIn(change));
     const { statuses } = await queryMembers({ ...list, members: unreachable }, endpoints, bounds);
-    const isObsolete = changeStatus === 'moot' || Object.keys(statuses).length > 0;
+    const isObsolete = changeStatus === 'obsolete' || Object.keys(statuses).length > 0;
     return isObsolete ? { kind: 'failed', memberId, fault: memberReturnedError } : undefined;
   }
   return undefined;
@@ -232,19 +235,19 @@ function observedSpaceEffects(
   return {
     freeSpace: (request, signal) => {
       onProposed('freeSpace', request);
-      const look = async () =>
+      const probe = async () =>
         (await isFull()) ? undefined : ({ kind: 'made', keptRevisions: null } as const);
-      return awaitObservedEffect(look, { clock, signal });
+      return awaitObservedEffect(probe, { clock, signal });
     },
     weighDefragmentation: (_, signal) => findFragmented(signal),
     defragment: (request, signal) => {
       onProposed('defragment', request);
-      const look = async () => {
+      const probe = async () => {
         const remaining = await findFragmented(signal);
         const isDone = !remaining.some(({ memberId }) => request.memberIds.includes(memberId));
         return isDone || (await isFull()) ? { members: [] } : undefined;
       };
-      return awaitObservedEffect(look, { clock, signal, everyMs: 60_000 });
+      return awaitObservedEffect(probe, { clock, signal, everyMs: 60_000 });
     },
   };
 }

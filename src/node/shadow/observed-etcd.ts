@@ -8,7 +8,7 @@ import {
 } from 'rxjs';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { toEtcdFault } from '../../etcd/client/etcd-error.ts';
+import { toEtcdError } from '../../etcd/client/etcd-error.ts';
 import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
 
 /** The state of the etcd that another manager runs on this machine, from a probe of its address. */
@@ -31,7 +31,7 @@ export type ObservedEtcd =
 const probeIntervalMs = 1_000;
 const statusTimeoutMs = 1_000;
 /** Probes slow down after repeated rejections, because etcd logs each failed connection. */
-const persistentRejection = { afterLooks: 3, lookEveryMs: 30_000 };
+const persistentRejection = { afterProbes: 3, checkEveryMs: 30_000 };
 
 /** Probes repeatedly while there are subscribers. A late subscriber gets the latest result. */
 export function observedEtcd$(
@@ -44,8 +44,8 @@ export function observedEtcd$(
   /** An etcd that exits also closes the connection, but only once. */
   const debounceRejections = (seen: ObservedEtcd): ObservedEtcd => {
     rejections = 'hangsUp' in seen ? rejections + 1 : 0;
-    const isPersistent = rejections >= persistentRejection.afterLooks;
-    everyMs$.next(isPersistent ? persistentRejection.lookEveryMs : probeIntervalMs);
+    const isPersistent = rejections >= persistentRejection.afterProbes;
+    everyMs$.next(isPersistent ? persistentRejection.checkEveryMs : probeIntervalMs);
     return rejections === 0 || isPersistent ? seen : { kind: 'silent' };
   };
   return repeatProbe$({ everyMs$, scheduler }, () => abortable$(probe)).pipe(
@@ -65,7 +65,7 @@ async function probeEtcd(
     const isFull = alarms.some(({ kind }) => kind === 'nospace');
     return { kind: 'answers', owner: { memberId, clusterId }, version, isFull };
   } catch (problem) {
-    const { code, message } = toEtcdFault(problem);
+    const { code, message } = toEtcdError(problem);
     // Only a refused connection proves that nothing listens. Other errors say nothing of etcd (S1).
     if (message.includes('ECONNREFUSED')) return { kind: 'gone' };
     return code === 'unavailable'

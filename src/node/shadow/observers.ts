@@ -41,7 +41,7 @@ async function inferExitReason(
   { endpoints, voters, own }: ShadowResources,
   owner: DataOwner | null,
 ): Promise<EtcdExitReason> {
-  const sentence = `nothing is listening at ${own.url} any more`;
+  const message = `nothing is listening at ${own.url} any more`;
   const urls = voters.filter(({ id }) => id !== owner?.memberId).flatMap((one) => one.clientUrls);
   for (const url of urls) {
     const list = await endpoints
@@ -52,5 +52,5 @@ async function inferExitReason(
     if (list.members.some(({ id }) => id === owner.memberId)) break;
     return { kind: 'removed-from-cluster', sentence: 'its member was removed from the cluster' };
   }
-  return { kind: 'crashed', sentence };
+  return { kind: 'crashed', sentence: message };
 }

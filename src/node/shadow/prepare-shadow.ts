@@ -23,7 +23,7 @@ export async function prepareShadow(
   const identity = shadowIdentity(started, { remembered, seen }, newNodeId);
   await host.writeIdentity(identity);
   if (identity.requiredSize > 1) resources.gossip ??= await resources.meetPeers(identity);
-  const { data } = await host.surveyData();
+  const { data } = await host.inspectData();
   return {
     identity,
     data,

@@ -12,14 +12,14 @@ import { pathExists } from '../../files/is-file.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/local-dial-overrides.ts';
-import { meetRealPeers } from '../../peers/real-peers.ts';
+import { joinRealGossip } from '../../peers/real-peers.ts';
 import type { DriverEntry } from '../../runtime/driver.ts';
 import { knownClientUrls } from '../../runtime/probe-intervals.ts';
 import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { throttledLogger } from '../../runtime/throttled-logger.ts';
 import { toErrorInfo } from '../../runtime/to-error-data.ts';
 import { type ComposedNode, composeNode } from '../compose.ts';
-import { standsNow } from '../etcd-condition.ts';
+import { checkCondition } from '../etcd-condition.ts';
 import { failureOf } from '../failure.ts';
 import { settingsOf } from '../node-settings.ts';
 import { Inspection } from '../reports/inspect.ts';
@@ -59,7 +59,7 @@ export async function runShadow(
       `${observeModeMessage}. The actions that it would take are recorded in ${config.stateDir}.`,
     );
     const syncState: SyncState = { failedSyncs: 0 };
-    while (!stop.orderly.aborted) {
+    while (!stop.graceful.aborted) {
       const owned = new ResourceStack();
       await runChart(config, { log, stop, control, owned, syncState }).finally(() =>
         owned.release(),
@@ -117,7 +117,8 @@ async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
       effects: createShadowEffects(resources, onProposed),
       observers: createShadowObservers(resources),
     }),
-    meetPeers: (identity) => meetRealPeers(config, identity, { keyring: gossipKeys?.keyring, log }),
+    meetPeers: (identity) =>
+      joinRealGossip(config, identity, { keyring: gossipKeys?.keyring, log }),
     // Only effects that an observing e2d never runs use these.
     publishEndpoints: () => new Promise(() => undefined),
     awaitMachinesGone: () => new Promise(() => undefined),
@@ -138,13 +139,13 @@ async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
   owned.add(control, (one) => one.hangUp());
   const methods = methodsOf(node, { inspection, warnings, recording: () => journal.report() });
   await control.serve(config, methods, {
-    standsNow: (standing) => standsNow(resources.own, standing),
+    checkCondition: (standing) => checkCondition(resources.own, standing),
     backups: () => null,
   });
   const requestStop = () => driver.send({ type: 'operator.stop.requested' });
   const { signal: released } = owned.add(new AbortController(), (one) => one.abort());
-  whenAborted(stop.orderly, requestStop, released);
-  whenAborted(stop.hurry, () => driver.send({ type: 'operator.hurry.requested' }), released);
+  whenAborted(stop.graceful, requestStop, released);
+  whenAborted(stop.force, () => driver.send({ type: 'operator.hurry.requested' }), released);
   const onLost = () => {
     log.info(
       'The other manager did something that e2d would not have done. Restarting the observation.',
@@ -167,9 +168,9 @@ async function openReadOnlyConnections(
   const { tls, urls } = config;
   const parts = { caKeyFile: null, urls, clock: systemClock, log };
   const watch = tls && owned.add(await CertificateWatch.start(tls, parts), (one) => one.stop());
-  const onFault = logAuthRejections({ clock: systemClock, log });
+  const onError = logAuthRejections({ clock: systemClock, log });
   const tlsOptions = watch === null ? {} : { tls: watch.shown };
-  return createReadOnlyPool({ dialled: localDialOverrides(urls), onFault, ...tlsOptions });
+  return createReadOnlyPool({ dialled: localDialOverrides(urls), onError, ...tlsOptions });
 }
 
 /**
@@ -179,9 +180,9 @@ function proposedEffectLogger(log: Log, node: () => ComposedNode<ShadowHost>): O
   const logThrottled = throttledLogger((message) => log.info(message), systemClock);
   return (effect, input) => {
     const { identity, observation, answer } = node().driver.snapshot.context;
-    const surveyedMembers = answer.kind === 'answers' ? answer.members : [];
+    const probedMembers = answer.kind === 'answers' ? answer.members : [];
     const nameOf = (id: string) => {
-      const member = (observation?.members ?? surveyedMembers).find((one) => one.id === id);
+      const member = (observation?.members ?? probedMembers).find((one) => one.id === id);
       return member === undefined ? id : memberName(member);
     };
     const action = shadowChangeOf(effect, input, { node: identity.name, nameOf });

@@ -12,12 +12,12 @@ import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { findEtcd } from '../../etcd/process/adopt.ts';
 import { conditionOf, respondsAt } from '../../etcd/process/process-condition.ts';
 import type { Log } from '../../log/create-log.ts';
-import { unheardFile } from '../../peers/peerless-etcds-file.ts';
+import { ungossipedEtcdFile } from '../../peers/peerless-etcds-file.ts';
 import type {
   EtcdProcess,
+  ProcessActivity,
   ReadOnlyHost,
   UngossipedEtcdStore,
-  VitalSigns,
 } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
 import { DataLocation, dataDirRemedy } from './data-location.ts';
@@ -32,7 +32,7 @@ const probeTimeoutMs = 3_000;
 export class ShadowHost implements ReadOnlyHost {
   readonly snapshots = null;
   readonly certificates = null;
-  readonly unheard: UngossipedEtcdStore;
+  readonly ungossipedEtcds: UngossipedEtcdStore;
   readonly neighbour$: Observable<ObservedEtcd>;
   readonly #config: NodeConfig;
   readonly #dataLocation: DataLocation;
@@ -42,7 +42,7 @@ export class ShadowHost implements ReadOnlyHost {
   constructor(config: NodeConfig, neighbour$: Observable<ObservedEtcd>) {
     this.#config = config;
     this.neighbour$ = neighbour$;
-    this.unheard = unheardFile(config.stateDir);
+    this.ungossipedEtcds = ungossipedEtcdFile(config.stateDir);
     this.#dataLocation = new DataLocation(config);
   }
 
@@ -78,7 +78,7 @@ export class ShadowHost implements ReadOnlyHost {
   }
 
   /** If etcd runs, its data exists, even if this user cannot read it. */
-  readonly surveyData = async (): Promise<HostCheck> => {
+  readonly inspectData = async (): Promise<HostCheck> => {
     const neighbour = await this.neighbour();
     if (neighbour.kind !== 'gone') {
       const member = neighbour.kind === 'answers' ? neighbour.owner : null;
@@ -88,9 +88,12 @@ export class ShadowHost implements ReadOnlyHost {
     try {
       const missing = await findMissingDisk(dataDir, markerLocationOf(this.#config));
       if (missing !== null) return unknownDataResult({ kind: 'unknown', ...missing });
-      const survey = await inspectDataDir(dataDir, 'for-reading');
-      const doubt = survey.data.kind === 'none' ? await this.#dataLocation.findDoubt() : null;
-      return doubt === null ? survey : unknownDataResult({ kind: 'unknown', ...doubt });
+      const hostCheck = await inspectDataDir(dataDir, 'for-reading');
+      const missingDisk =
+        hostCheck.data.kind === 'none' ? await this.#dataLocation.findMissingDisk() : null;
+      return missingDisk === null
+        ? hostCheck
+        : unknownDataResult({ kind: 'unknown', ...missingDisk });
     } catch (error) {
       return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
     }
@@ -116,9 +119,9 @@ export class ShadowHost implements ReadOnlyHost {
   /**
    * Like the method of `Host`. The peer port is enough, because a hanging etcd answers on no port.
    */
-  async vitalSigns(
+  async processActivity(
     etcd: Pick<EtcdProcess, 'pid'> | null,
-  ): Promise<Pick<VitalSigns, 'condition' | 'responds'>> {
+  ): Promise<Pick<ProcessActivity, 'condition' | 'responds'>> {
     const [condition, responds] = await Promise.all([
       conditionOf(etcd?.pid ?? 0),
       respondsAt(this.#config.urls.peerAdvertise, probeTimeoutMs),

@@ -43,7 +43,7 @@ export async function startWithFlags(
   { workDir, signal }: { readonly workDir: string; readonly signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   await removeStaleScratch(workDir);
-  const folder = await makeScratchDirectory(workDir);
+  const directory = await makeScratchDirectory(workDir);
   try {
     // The running etcd holds the extra ports, and the scratch etcd must not be reachable.
     const args = [...scratchArguments(trial), ...fastElectionFlags(trial)]
@@ -52,15 +52,15 @@ export async function startWithFlags(
     const passEnv = trial.passEnv.filter((name) => !name.startsWith('ETCD_LISTEN_'));
     const command = { args, environment: etcdEnvironment(process.env, passEnv) };
     const { binaries } = trial;
-    const etcd = new ScratchProcess({ binaries, folder, dataDir, name, signal, command });
+    const etcd = new ScratchProcess({ binaries, directory, dataDir, name, signal, command });
     try {
       await etcd.started();
-      return await outcomeOf(etcd, { trial, folder, signal });
+      return await outcomeOf(etcd, { trial, directory, signal });
     } finally {
       await etcd.kill();
     }
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -105,11 +105,11 @@ function withAbsolutePaths(arg: string): string {
 
 async function outcomeOf(
   etcd: ScratchProcess,
-  { trial, folder, signal }: { trial: TestLaunch; folder: string; signal: AbortSignal },
+  { trial, directory, signal }: { trial: TestLaunch; directory: string; signal: AbortSignal },
 ): Promise<readonly Finding[]> {
   // The path through the descriptor stays within the length limit of a socket address.
-  const directory = await open(folder, 'r');
-  const connection = new Connection(`unix:/proc/self/fd/${directory.fd}/${sockets.client}`, {});
+  const handle = await open(directory, 'r');
+  const connection = new Connection(`unix:/proc/self/fd/${handle.fd}/${sockets.client}`, {});
   const bounds = { signal, timeoutMs: 1_000 };
   try {
     for (const limit = deadline(timeoutMs); !limit.aborted; ) {
@@ -121,7 +121,7 @@ async function outcomeOf(
     }
   } finally {
     connection.close();
-    await directory.close();
+    await handle.close();
   }
   // S1: a timeout proves nothing. The machine may be busy, or the election timeout long.
   return [

@@ -19,8 +19,8 @@ const callOptions = { timeoutMs: 2_000 };
  * have finished the previous one, and the rotation continues through any faults.
  */
 export const caRotationFault: Inject = (world, { strength }) => {
-  if (world.authorityPhase !== null) return null;
-  world.authorityPhase = 'trust-both';
+  if (world.rotationPhase !== null) return null;
+  world.rotationPhase = 'trust-both';
   const mayAbort = strength < 0.2;
   const poll = async () => {
     const { clientAdvertise } = world.random.pick(world.machines).config.urls;
@@ -54,13 +54,13 @@ async function advancePhase(
   const next = mayAbort && phase === 'trust-both' ? 'abort' : phaseAfter(phase);
   if (next === null) return;
   await endpoint.put(rotationKey, next, callOptions);
-  world.authorityPhase = next;
+  world.rotationPhase = next;
   for (const machine of world.machines) {
     const isMember = members.some(({ id }) => id === machine.disk.everything[0]?.memberId);
     if (!isMember) world.absentFromRotation.add(machine);
   }
 }
 
-function phaseOf({ authorityPhase }: World): RotationPhase {
-  return authorityPhase ?? 'trust-both';
+function phaseOf({ rotationPhase }: World): RotationPhase {
+  return rotationPhase ?? 'trust-both';
 }

@@ -27,7 +27,7 @@ const timeoutMs = 2_000;
 const republishAfterChecks = 20;
 
 export interface SimulatedCertificatesParts {
-  readonly life: E2dProcess;
+  readonly e2dProcess: E2dProcess;
   /** Changes the machine's files. Rejects if the disk write fails. */
   readonly write: <T>(act: (machine: Machine) => T) => Promise<T>;
 }
@@ -53,7 +53,7 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   readings$(): Observable<CertificateReading> {
-    return interval(readingIntervalMs, schedulerOn(this.#parts.life.time)).pipe(
+    return interval(readingIntervalMs, schedulerOn(this.#parts.e2dProcess.time)).pipe(
       startWith(0),
       map(() => this.#reading()),
       distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
@@ -71,7 +71,7 @@ export class SimulatedCertificates implements CertificateManager {
         const isDue = this.#isRotating && pollsSincePublish >= republishAfterChecks;
         if (JSON.stringify(report) === lastPublished && !isDue) return;
         const bounds = { signal, timeoutMs };
-        await this.#parts.life.reach(
+        await this.#parts.e2dProcess.reach(
           () => writeReport(localEndpoint, id, { report, bounds }),
           true,
         );
@@ -80,7 +80,7 @@ export class SimulatedCertificates implements CertificateManager {
       }).catch(() => undefined);
       return this.#isRotating ? pollIntervalMs.busy : pollIntervalMs.idle;
     };
-    return pollUntilAborted(poll, this.#parts.life.time, signal);
+    return pollUntilAborted(poll, this.#parts.e2dProcess.time, signal);
   }
 
   /** Does nothing, because certificates outlast any simulation run. */
@@ -98,7 +98,7 @@ export class SimulatedCertificates implements CertificateManager {
 
   /** Like the real manager, refuses unless the current files trust every member's certificate. */
   async examineTrust(members: readonly Member[]): Promise<TrustReport> {
-    const { machine } = this.#parts.life;
+    const { machine } = this.#parts.e2dProcess;
     const { trusted } = machine.certificates;
     const untrustedMember = members.find(({ peerUrls }) =>
       peerUrls.some((url) => {
@@ -106,12 +106,15 @@ export class SimulatedCertificates implements CertificateManager {
         return issuer === null || !accepts(trusted, issuer);
       }),
     );
-    const sentence = `the certificate of member ${untrustedMember?.id} would be rejected`;
-    return { refusal: untrustedMember ? { rule: 'S14', sentence } : null, newlyTrusted: [] };
+    const message = `the certificate of member ${untrustedMember?.id} would be rejected`;
+    return {
+      refusal: untrustedMember ? { rule: 'S14', sentence: message } : null,
+      newlyTrusted: [],
+    };
   }
 
   #reading(): CertificateReading {
-    const { trusted, inEtcd } = this.#parts.life.machine.certificates;
+    const { trusted, inEtcd } = this.#parts.e2dProcess.machine.certificates;
     const rotation =
       this.#phase !== null && this.#isRotating
         ? { work: rotationWork(this.#phase, this.#progress()) }
@@ -124,16 +127,16 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   #progress(): RotationProgress {
-    const { certificates, etcd } = this.#parts.life.machine;
+    const { certificates, etcd } = this.#parts.e2dProcess.machine;
     const { trusted, issuer, inEtcd } = certificates;
     const isRunning = etcd?.isRunning === true;
     return { files: [trusted], etcd: isRunning ? [inEtcd] : null, certificates: [issuer] };
   }
 
   async #withLocalEndpoint<T>(call: (localEndpoint: EtcdEndpoint) => Promise<T>): Promise<T> {
-    const { life } = this.#parts;
-    const { world, address, config } = life.machine;
+    const { e2dProcess } = this.#parts;
+    const { world, address, config } = e2dProcess.machine;
     const localEndpoint = world.etcd.endpoint(address, config.urls.clientAdvertise);
-    return life.reach(() => call(localEndpoint), false).finally(() => localEndpoint.close());
+    return e2dProcess.reach(() => call(localEndpoint), false).finally(() => localEndpoint.close());
   }
 }

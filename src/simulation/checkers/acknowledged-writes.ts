@@ -39,7 +39,7 @@ export class AcknowledgedWrites implements Checker {
   }
 
   /** Must be called frequently, because a restored cluster may lose its disks again. */
-  look({ machines, time, store }: World): void {
+  check({ machines, time, store }: World): void {
     this.#store = store;
     for (const { disk } of machines) {
       const { data } = disk;
@@ -51,7 +51,7 @@ export class AcknowledgedWrites implements Checker {
   }
 
   finish(world: World): void {
-    this.look(world);
+    this.check(world);
     for (const clusterId of world.clusterIds) this.#check(world, clusterId);
   }
 
@@ -100,10 +100,10 @@ export class AcknowledgedWrites implements Checker {
   #reportViolation({ time }: World, lost: readonly AcknowledgedWrite[]): void {
     const [first] = lost;
     if (first === undefined) return;
-    const sentence =
+    const message =
       `${lost.length} acknowledged writes are lost, starting with ${first.key} at revision ` +
       `${first.revision}`;
-    this.violations.push({ rule: 'S1', sentence, atMs: time.nowMs() });
+    this.violations.push({ rule: 'S1', sentence: message, atMs: time.nowMs() });
   }
 }
 

@@ -57,7 +57,7 @@ export class BackgroundTasksChecker implements Checker {
         `the cluster is healthy, but Kubernetes clients are sent to ${published}`,
       );
     }
-    const phase = world.authorityPhase;
+    const phase = world.rotationPhase;
     if (phase !== null && isUnderWay(phase) && !world.machines.some(hasLostE2d)) {
       this.#reportViolation(
         world,
@@ -77,8 +77,8 @@ export class BackgroundTasksChecker implements Checker {
     );
   }
 
-  #reportViolation({ time }: World, sentence: string): void {
-    this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
+  #reportViolation({ time }: World, message: string): void {
+    this.violations.push({ rule: 'liveness', sentence: message, atMs: time.nowMs() });
   }
 }
 

@@ -110,12 +110,12 @@ export class BackupRetentionChecker implements Checker {
     const ageMs = time.nowMs() - (this.#finishedMs.get(id) ?? 0);
     const toleranceMs = this.#skewsMs.size > 1 ? dayMs : uploadMs;
     if (ageMs + toleranceMs >= retention.allMs) return;
-    const sentence = `${id} was pruned ${Math.round(ageMs / 1_000)} s after it was taken`;
-    this.violations.push({ rule: 'S21', sentence, atMs: time.nowMs() });
+    const message = `${id} was pruned ${Math.round(ageMs / 1_000)} s after it was taken`;
+    this.violations.push({ rule: 'S21', sentence: message, atMs: time.nowMs() });
   }
 
-  #reportViolation(sentence: string): void {
-    this.violations.push({ rule: 'S6', sentence, atMs: this.#world().time.nowMs() });
+  #reportViolation(message: string): void {
+    this.violations.push({ rule: 'S6', sentence: message, atMs: this.#world().time.nowMs() });
   }
 }
 

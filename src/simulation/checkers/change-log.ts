@@ -77,8 +77,8 @@ export class ChangeLogChecker implements Checker {
     );
   }
 
-  #reportViolation(rule: Violation['rule'], sentence: string): void {
-    this.violations.push({ rule, sentence, atMs: this.#world().time.nowMs() });
+  #reportViolation(rule: Violation['rule'], message: string): void {
+    this.violations.push({ rule, sentence: message, atMs: this.#world().time.nowMs() });
   }
 }
 

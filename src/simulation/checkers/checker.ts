@@ -4,6 +4,7 @@ import type { World, WorldWatcher } from '../world.ts';
 /** A rule violation that a checker found. */
 export interface Violation {
   readonly rule: RuleId | 'liveness' | 'replay' | 'reason';
+  /** Describes the violation. */
   readonly sentence: string;
   readonly atMs: number;
 }
@@ -12,7 +13,7 @@ export interface Violation {
 export interface Checker extends Partial<WorldWatcher> {
   readonly violations: readonly Violation[];
   /** Called at short intervals. */
-  look?(world: World): void;
+  check?(world: World): void;
   /** Called once at the end of the run. */
   finish?(world: World): void;
 }

@@ -18,7 +18,7 @@ export class DataKeptChecker implements Checker {
     if (world.replaced.has(clusterId) && world.hasSuccessor(clusterId)) return;
     const members = world.etcd.clusters().get(clusterId)?.members ?? [];
     if (!members.some(({ id }) => id === memberId)) return;
-    const sentence = `${name} moved its data aside while it was still member ${memberId}`;
-    this.violations.push({ rule: 'S2', sentence, atMs: world.time.nowMs() });
+    const message = `${name} moved its data aside while it was still member ${memberId}`;
+    this.violations.push({ rule: 'S2', sentence: message, atMs: world.time.nowMs() });
   }
 }

@@ -20,7 +20,7 @@ export class IsolationTracker {
   readonly #isolated = new Set<ClusterId>();
 
   /** Must be called frequently. */
-  look(world: World): void {
+  check(world: World): void {
     const nowMs = world.time.nowMs();
     for (const clusterId of world.replaced) {
       if (this.#isolated.has(clusterId)) continue;
@@ -58,7 +58,7 @@ function hasQuorum(world: World, clusterId: ClusterId): boolean {
 /** Tells whether a running e2d of this cluster is connected to a running node of a later one. */
 function canReachSuccessor(world: World, clusterId: ClusterId): boolean {
   const isUp = (machine: SimulatedMachine) =>
-    isEtcdRunning(machine) && machine.life?.time.isRunning === true;
+    isEtcdRunning(machine) && machine.e2dProcess?.time.isRunning === true;
   const successors = world.successorsOf(clusterId).flatMap((id) => machinesOf(world, id));
   return machinesOf(world, clusterId)
     .filter(isUp)

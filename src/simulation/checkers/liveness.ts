@@ -33,8 +33,8 @@ export class LivenessChecker implements Checker {
   readonly #removed = new Map<ClusterId, Set<MemberId>>();
 
   /** Must be called frequently. */
-  look(world: World): void {
-    this.#isolation.look(world);
+  check(world: World): void {
+    this.#isolation.check(world);
   }
 
   configChanged(event: ConfigChangeEvent): void {
@@ -119,8 +119,8 @@ export class LivenessChecker implements Checker {
     );
   }
 
-  #reportViolation({ time }: World, sentence: string): void {
-    this.violations.push({ rule: 'liveness', sentence, atMs: time.nowMs() });
+  #reportViolation({ time }: World, message: string): void {
+    this.violations.push({ rule: 'liveness', sentence: message, atMs: time.nowMs() });
   }
 }
 
@@ -186,9 +186,9 @@ function blockerOf(machine: SimulatedMachine): StatusReport['waitingFor'] {
 }
 
 export function describeNode(machine: SimulatedMachine): string {
-  const { life, name } = machine;
-  if (life === null) return `${name} is not running`;
-  const state = statePath(life.node.driver.snapshot.value);
+  const { e2dProcess, name } = machine;
+  if (e2dProcess === null) return `${name} is not running`;
+  const state = statePath(e2dProcess.node.driver.snapshot.value);
   if (isUnresponsive(machine)) return `${name} is stuck in ${state}`;
   const blocker = blockerOf(machine);
   const reason = blocker

@@ -235,8 +235,8 @@ export class MembershipChecker implements Checker {
   }
 
   /** Must be called frequently. */
-  look(world: World): void {
-    this.#presence.look(world);
+  check(world: World): void {
+    this.#presence.check(world);
   }
 
   #reportViolation(

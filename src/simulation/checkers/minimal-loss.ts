@@ -37,7 +37,7 @@ export class MinimalLossChecker implements Checker {
     return this.#onArrival?.sources.length === 0;
   }
 
-  look({ machines }: World): void {
+  check({ machines }: World): void {
     for (const { disk } of machines) {
       if (disk.data === null || this.#inherited.has(disk.data.clusterId)) continue;
       const origin = restoredFrom(disk.data);
@@ -55,15 +55,15 @@ export class MinimalLossChecker implements Checker {
     const [clusterId, other] = servingClusters(world);
     if (clusterId === undefined || other !== undefined) return;
     const served = world.etcd.durableWrites(clusterId);
-    for (const sentence of [this.#avoidableLoss(served), this.#unstatedLoss(served)]) {
-      if (sentence === null) continue;
-      this.violations.push({ rule: 'S15', sentence, atMs: world.time.nowMs() });
+    for (const message of [this.#avoidableLoss(served), this.#unstatedLoss(served)]) {
+      if (message === null) continue;
+      this.violations.push({ rule: 'S15', sentence: message, atMs: world.time.nowMs() });
     }
   }
 
   #takeInventory(): Inventory {
     const world = this.#world();
-    this.look(world);
+    this.check(world);
     const writes = world.acknowledged.filter(isClientWrite);
     const histories = currentClusters(world).map((id) =>
       writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),

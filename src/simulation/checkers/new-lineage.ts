@@ -25,8 +25,8 @@ export class NewLineageChecker implements Checker {
       const origin = log === null ? null : restoredFrom(log);
       if (log === null || origin === null) continue;
       const { keys } = replayLog(log, 'committed');
-      const report = (sentence: string) =>
-        this.#reportViolation(world, 'S5', `${clusterId}: ${sentence}`);
+      const report = (message: string) =>
+        this.#reportViolation(world, 'S5', `${clusterId}: ${message}`);
       this.#checkRevision(world, clusterId, origin);
       const record = keys.get(clusterRecordKey);
       const lineage = record === undefined ? null : jsonField(record.value, 'lineage');
@@ -61,8 +61,8 @@ export class NewLineageChecker implements Checker {
     );
   }
 
-  #reportViolation({ time }: World, rule: RuleId, sentence: string): void {
-    this.violations.push({ rule, sentence, atMs: time.nowMs() });
+  #reportViolation({ time }: World, rule: RuleId, message: string): void {
+    this.violations.push({ rule, sentence: message, atMs: time.nowMs() });
   }
 }
 

@@ -26,8 +26,8 @@ export class SingleLineageChecker implements Checker {
   readonly #isolation = new IsolationTracker();
 
   /** Must be called frequently, because a cluster's first data shows its origin. */
-  look(world: World): void {
-    this.#isolation.look(world);
+  check(world: World): void {
+    this.#isolation.check(world);
     for (const { disk } of world.machines) {
       const { data } = disk;
       if (data === null || data.log.length === 0 || this.#origins.has(data.clusterId)) continue;
@@ -41,14 +41,14 @@ export class SingleLineageChecker implements Checker {
 
   finish(world: World): void {
     const { time } = world;
-    this.look(world);
+    this.check(world);
     const ids = world.clusterIds;
     const roots = ids.filter(
       (id) => (this.#origins.get(id)?.parent ?? null) === null && !this.#freshStarts.has(id),
     );
     if (roots.length > 1) {
-      const sentence = `etcd ran in ${roots.length} clusters: ${roots.join(', ')}`;
-      this.violations.push({ rule: 'S7', sentence, atMs: time.nowMs() });
+      const message = `etcd ran in ${roots.length} clusters: ${roots.join(', ')}`;
+      this.violations.push({ rule: 'S7', sentence: message, atMs: time.nowMs() });
     }
     this.#checkNoOverlap(world);
   }
@@ -57,8 +57,8 @@ export class SingleLineageChecker implements Checker {
   #checkEmpty({ store, time }: World, clusterId: ClusterId): void {
     const [existingSnapshot] = store?.snapshots ?? [];
     if (existingSnapshot === undefined) return;
-    const sentence = `cluster ${clusterId} started empty, but the backup store contains ${existingSnapshot.id}`;
-    this.violations.push({ rule: 'S4', sentence, atMs: time.nowMs() });
+    const message = `cluster ${clusterId} started empty, but the backup store contains ${existingSnapshot.id}`;
+    this.violations.push({ rule: 'S4', sentence: message, atMs: time.nowMs() });
   }
 
   /**
@@ -82,8 +82,8 @@ export class SingleLineageChecker implements Checker {
         if (mayContinue.has(clusterId)) continue;
         if (replaced.has(clusterId) && atMs - sinceMs <= stepDownMs) continue;
         const successor = `its successor ${current}`;
-        const sentence = `cluster ${clusterId} acknowledges writes alongside ${successor}`;
-        this.violations.push({ rule: 'S7', sentence, atMs });
+        const message = `cluster ${clusterId} acknowledges writes alongside ${successor}`;
+        this.violations.push({ rule: 'S7', sentence: message, atMs });
         return;
       }
       if (current !== null) superseded.add(current);

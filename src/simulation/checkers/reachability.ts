@@ -20,7 +20,7 @@ export class ReachabilityTracker {
   readonly #outages = new Map<string, Outage>();
 
   /** Must be called frequently. */
-  look(world: World): void {
+  check(world: World): void {
     const { machines, time } = world;
     for (const observer of machines) {
       for (const observed of machines) {

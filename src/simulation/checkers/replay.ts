@@ -24,10 +24,10 @@ export class ReplayChecker implements Checker {
   }
 
   finish(world: World): void {
-    for (const life of world.machines.flatMap(({ lives }) => lives)) {
-      const sentence = this.#divergence(life);
-      if (sentence !== null) {
-        this.violations.push({ rule: 'replay', sentence, atMs: world.time.nowMs() });
+    for (const e2dProcess of world.machines.flatMap(({ processes }) => processes)) {
+      const message = this.#divergence(e2dProcess);
+      if (message !== null) {
+        this.violations.push({ rule: 'replay', sentence: message, atMs: world.time.nowMs() });
       }
     }
   }

@@ -18,7 +18,7 @@ export class RestoredStateChecker implements Checker {
     this.#world = world;
   }
 
-  look({ machines }: World): void {
+  check({ machines }: World): void {
     for (const { disk } of machines) if (disk.data !== null) this.#seen.add(disk.data);
   }
 
@@ -28,8 +28,8 @@ export class RestoredStateChecker implements Checker {
     const logs = [...this.#seen].filter(({ clusterId }) => clusterId === keyspace.clusterId);
     // There are no logs for foreign clusters whose snapshots were planted in the backup store.
     if (logs.length === 0 || logs.some((data) => logReachesKeyspace(data, keyspace))) return;
-    const sentence = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
-    this.violations.push({ rule: 'S4', sentence, atMs: this.#world().time.nowMs() });
+    const message = `${machine} chose keys that the cluster never had at revision ${keyspace.revision}`;
+    this.violations.push({ rule: 'S4', sentence: message, atMs: this.#world().time.nowMs() });
   }
 }
 

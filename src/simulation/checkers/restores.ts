@@ -122,8 +122,8 @@ export class RestoreChecker implements Checker {
     if (replaces !== undefined && this.#world().givenUp.has(replaces)) return;
     for (const holder of this.#world().machines) {
       if (!this.#holdsOldData(holder, plan)) continue;
-      const sentence = `${name} restores plan ${plan.id}, but ${holder.name} still has its data`;
-      this.#reportViolation('S2', sentence);
+      const message = `${name} restores plan ${plan.id}, but ${holder.name} still has its data`;
+      this.#reportViolation('S2', message);
     }
   }
 
@@ -161,7 +161,7 @@ export class RestoreChecker implements Checker {
   }
 
   /** Must be called frequently. */
-  look({ machines }: World): void {
+  check({ machines }: World): void {
     for (const machine of machines) {
       const { disk, name } = machine;
       if (disk.data !== null && !this.#seen.has(disk.data)) {
@@ -188,8 +188,8 @@ export class RestoreChecker implements Checker {
     return machine;
   }
 
-  #reportViolation(rule: RuleId, sentence: string): void {
-    this.violations.push({ rule, sentence, atMs: this.#world().time.nowMs() });
+  #reportViolation(rule: RuleId, message: string): void {
+    this.violations.push({ rule, sentence: message, atMs: this.#world().time.nowMs() });
   }
 }
 

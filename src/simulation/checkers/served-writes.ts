@@ -23,10 +23,10 @@ export class ServedWritesChecker implements Checker {
     });
     const [first] = missing;
     if (first === undefined) return;
-    const sentence =
+    const message =
       `${missing.length} acknowledged writes are on an available disk but are not served, ` +
       `starting with ${first.key} at revision ${first.revision}`;
-    this.violations.push({ rule: 'S2', sentence, atMs: world.time.nowMs() });
+    this.violations.push({ rule: 'S2', sentence: message, atMs: world.time.nowMs() });
   }
 }
 

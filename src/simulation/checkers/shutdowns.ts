@@ -40,8 +40,8 @@ export class ShutdownChecker implements Checker {
       (write) => write.clusterId === clusterId && Number(write.revision) > revision,
     );
     if (missing === undefined) return;
-    const sentence = `${key} ends at revision ${revision}, but ${missing.revision} was acknowledged`;
-    this.violations.push({ rule: 'S29', sentence, atMs: world.time.nowMs() });
+    const message = `${key} ends at revision ${revision}, but ${missing.revision} was acknowledged`;
+    this.violations.push({ rule: 'S29', sentence: message, atMs: world.time.nowMs() });
   }
 }
 

@@ -28,8 +28,8 @@ export class UnrelatedClusterChecker implements Checker {
     }
   }
 
-  #reportViolation({ time }: World, sentence: string): void {
-    this.violations.push({ rule: 'S22', sentence, atMs: time.nowMs() });
+  #reportViolation({ time }: World, message: string): void {
+    this.violations.push({ rule: 'S22', sentence: message, atMs: time.nowMs() });
   }
 }
 

@@ -1,5 +1,5 @@
 import type { CallOptions, LeaseId } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Calls } from './endpoint.ts';
 import type { AcknowledgedWrite } from './events.ts';
 import type { RaftGroup } from './group.ts';
@@ -49,7 +49,7 @@ export class Caller implements Calls {
       this.#inFlight.add(untypedCall);
       call.settle = (outcome) => {
         this.#inFlight.delete(untypedCall);
-        if (outcome instanceof EtcdFault) reject(outcome);
+        if (outcome instanceof EtcdError) reject(outcome);
         else resolve(outcome.value);
       };
       if (this.#closed || options.signal?.aborted) call.abort();
@@ -71,7 +71,7 @@ type CallInput<T> = CallerOptions & {
 
 /** One call in flight: to the member, through its service, and back. */
 class Call<T> {
-  settle: (outcome: Answer<T> | EtcdFault) => void = () => undefined;
+  settle: (outcome: Answer<T> | EtcdError) => void = () => undefined;
   readonly #input: CallInput<T>;
   readonly #deadlineMs: number;
   #timer: unknown;
@@ -89,14 +89,14 @@ class Call<T> {
     const { world, fromHost, host, options } = this.#input;
     options.signal?.addEventListener('abort', this.#onAbort);
     if (world.distrusts?.(fromHost, host)) {
-      const error = new EtcdFault('unavailable', 'unable to verify the first certificate');
+      const error = new EtcdError('unavailable', 'unable to verify the first certificate');
       this.#scheduleStep(2 * world.latencyMs(fromHost, host), () => this.#finish(error));
     } else if (!world.reaches(fromHost, host)) this.#armDeadline();
     else this.#scheduleStep(world.latencyMs(fromHost, host), () => this.#arrive());
   }
 
   abort(): void {
-    this.#finish(new EtcdFault('aborted', 'The request was cancelled.'));
+    this.#finish(new EtcdError('aborted', 'The request was cancelled.'));
   }
 
   /** Runs the next step of the call after a delay, unless the deadline comes first. */
@@ -113,7 +113,7 @@ class Call<T> {
   #armDeadline(): void {
     const { clock } = this.#input.world;
     clock.clearTimeout(this.#timer);
-    const fail = () => this.#finish(new EtcdFault('deadline', 'The request timed out.'));
+    const fail = () => this.#finish(new EtcdError('deadline', 'The request timed out.'));
     this.#timer = clock.setTimeout(fail, Math.max(0, this.#deadlineMs - clock.nowMs()));
   }
 
@@ -134,15 +134,15 @@ class Call<T> {
 
   /** The connection is refused or closed. */
   #replyRefused(): void {
-    this.#sendReply(0, new EtcdFault('unavailable', 'The connection was refused.'));
+    this.#sendReply(0, new EtcdError('unavailable', 'The connection was refused.'));
   }
 
-  #onAnswer({ clusterId }: RaftMember, answer: Answer<T> | EtcdFault): void {
+  #onAnswer({ clusterId }: RaftMember, answer: Answer<T> | EtcdError): void {
     this.#removeExitListener();
-    this.#sendReply(answer instanceof EtcdFault ? 0 : (answer.laterMs ?? 0), answer, clusterId);
+    this.#sendReply(answer instanceof EtcdError ? 0 : (answer.laterMs ?? 0), answer, clusterId);
   }
 
-  #sendReply(afterMs: number, answer: Answer<T> | EtcdFault, clusterId = ''): void {
+  #sendReply(afterMs: number, answer: Answer<T> | EtcdError, clusterId = ''): void {
     if (this.#isFinished) return;
     const { world, fromHost, host } = this.#input;
     this.#scheduleStep(afterMs + world.latencyMs(host, fromHost), () => {
@@ -152,25 +152,25 @@ class Call<T> {
     });
   }
 
-  #acknowledge(answer: Answer<T> | EtcdFault, clusterId: string): void {
-    if (answer instanceof EtcdFault || !answer.written?.length) return;
+  #acknowledge(answer: Answer<T> | EtcdError, clusterId: string): void {
+    if (answer instanceof EtcdError || !answer.written?.length) return;
     const { world, onAcknowledged } = this.#input;
     const revision = String(answer.revision ?? 0);
     const atMs = world.clock.nowMs();
     onAcknowledged(answer.written.map((write) => ({ clusterId, revision, ...write, atMs })));
   }
 
-  #finish(outcome: Answer<T> | EtcdFault): void {
+  #finish(outcome: Answer<T> | EtcdError): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
     const { world, options, url } = this.#input;
     world.clock.clearTimeout(this.#timer);
     options.signal?.removeEventListener('abort', this.#onAbort);
     this.#removeExitListener();
-    this.settle(outcome instanceof EtcdFault ? withUrl(outcome, url) : outcome);
+    this.settle(outcome instanceof EtcdError ? withUrl(outcome, url) : outcome);
   }
 }
 
-function withUrl({ code, message }: EtcdFault, url: string): EtcdFault {
-  return new EtcdFault(code, `${url}: ${message}`);
+function withUrl({ code, message }: EtcdError, url: string): EtcdError {
+  return new EtcdError(code, `${url}: ${message}`);
 }

@@ -1,5 +1,5 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { type ConfigChange, changedMemberId } from './commands.ts';
 import { compareIds } from './identifiers.ts';
 
@@ -32,7 +32,7 @@ export class ClusterConfig {
   }
 
   /** Returns the error with which etcd rejects a change, or null if it accepts the change. */
-  refusalOf(change: ConfigChange): EtcdFault | null {
+  refusalOf(change: ConfigChange): EtcdError | null {
     const id = changedMemberId(change);
     const existing = this.#members.get(id);
     if (this.removed.has(id)) return notFound();
@@ -68,7 +68,7 @@ export class ClusterConfig {
   }
 
   /** Rejects peer URLs that another member already has. */
-  #checkPeerUrls(peerUrls: readonly string[], id: MemberId): EtcdFault | null {
+  #checkPeerUrls(peerUrls: readonly string[], id: MemberId): EtcdError | null {
     const others = this.#list.filter((member) => member.id !== id);
     const isTaken = others.some((member) => member.peerUrls.some((url) => peerUrls.includes(url)));
     return isTaken ? serverError('already-exists', 'Peer URLs already exists') : null;
@@ -85,14 +85,14 @@ export class ClusterConfig {
   }
 }
 
-export function notFound(): EtcdFault {
+export function notFound(): EtcdError {
   return serverError('not-found', 'member not found');
 }
 
-function notALearner(): EtcdFault {
+function notALearner(): EtcdError {
   return serverError('not-learner', 'can only promote a learner member');
 }
 
-function serverError(code: EtcdFault['code'], message: string): EtcdFault {
-  return new EtcdFault(code, `etcdserver: ${message}`);
+function serverError(code: EtcdError['code'], message: string): EtcdError {
+  return new EtcdError(code, `etcdserver: ${message}`);
 }

@@ -1,6 +1,6 @@
 import type { QuotaUsageReport } from '../../../machines/status-report.ts';
 import type {} from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 
 /** etcd's default database quota. */
@@ -21,7 +21,7 @@ export class DatabaseSize {
     return emptyBytes + this.#entries * entryBytes + this.#historyBytes + this.#freeBytes;
   }
 
-  get room(): QuotaUsageReport {
+  get quotaUsage(): QuotaUsageReport {
     const sizeBytes = this.bytes;
     return { sizeBytes, inUseBytes: sizeBytes - this.#freeBytes, quotaBytes };
   }
@@ -55,6 +55,6 @@ export function growsDatabase(command: Command): boolean {
   return [...success, ...failure].some(({ kind }) => kind === 'put');
 }
 
-export function noSpace(): EtcdFault {
-  return new EtcdFault('no-space', 'etcdserver: mvcc: database space exceeded');
+export function noSpace(): EtcdError {
+  return new EtcdError('no-space', 'etcdserver: mvcc: database space exceeded');
 }

@@ -58,7 +58,7 @@ export interface DiskCopy extends Pick<Volume, 'data' | 'isCorrupt' | 'hasLeftov
 export class EtcdDisk {
   /** Writes fail while this is set. */
   full = false;
-  trouble: DiskErrorCode | null = null;
+  ioError: DiskErrorCode | null = null;
   /** How long each write takes to become durable. */
   fsyncDelayMs = 0;
   /** How often the whole disk was lost or rolled back. */

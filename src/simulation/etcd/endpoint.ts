@@ -5,7 +5,7 @@ import type {
   Operation,
   Transaction,
 } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { streamOf } from './keyspace-stream.ts';
 import {
   addMember,
@@ -91,9 +91,9 @@ function healthMethods({ call }: Calls) {
 function maintenanceMethods({ call }: Calls) {
   const done = () => undefined;
   return {
-    room: (options) =>
+    quotaUsage: (options) =>
       call(
-        local(({ machine }) => machine.size.room),
+        local(({ machine }) => machine.size.quotaUsage),
         options,
       ),
     compact: (_revision, options) => call(write({ kind: 'compact' }, done), options),
@@ -117,8 +117,8 @@ function roles() {
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function unsupported(call: string): EtcdFault {
-  return new EtcdFault('unknown', `The simulated etcd does not support ${call}.`);
+function unsupported(call: string): EtcdError {
+  return new EtcdError('unknown', `The simulated etcd does not support ${call}.`);
 }
 
 function keyMethods({ call, nextLeaseId }: Calls) {

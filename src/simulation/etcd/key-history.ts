@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
-import { CompactedFault, type EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { CompactedError, type EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { WatchedEvent } from '../../etcd/client/watch-messages.ts';
 import type { StoredValue } from './keyspace.ts';
 
@@ -24,9 +24,9 @@ export class KeyHistory {
     this.#changes = this.#changes.filter((change) => change.revision >= revision);
   }
 
-  since(from: number, prefix = ''): readonly WatchedEvent[] | EtcdFault {
+  since(from: number, prefix = ''): readonly WatchedEvent[] | EtcdError {
     if (from < this.#compactedAt) {
-      return new CompactedFault(this.#compactedAt);
+      return new CompactedError(this.#compactedAt);
     }
     return this.#changes
       .slice(this.#changes.findLastIndex(({ revision }) => revision < from) + 1)

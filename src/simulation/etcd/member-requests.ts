@@ -1,6 +1,6 @@
 import type { MemberId, MemberList, RaftProgress } from '../../../machines/facts.ts';
 import type { AddedMember, LeaseId, StatusResponse } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { ConfigChange } from './commands.ts';
 import { lastIndex } from './disk.ts';
 import { transferTo } from './election.ts';
@@ -38,14 +38,14 @@ export function statusOf(member: RaftMember): StatusResponse {
     raftAppliedIndex: applied,
     revision: machine.revision,
     dbSizeBytes: machine.size.bytes,
-    dbSizeInUseBytes: machine.size.room.inUseBytes,
+    dbSizeInUseBytes: machine.size.quotaUsage.inUseBytes,
     version,
     learner: machine.config.member(id)?.learner ?? false,
     alarms: [...machine.alarms].map((memberId) => ({ memberId, kind: 'nospace' })),
   };
 }
 
-export function progressOfAll({ id, data, leading }: RaftMember): RaftProgress | EtcdFault {
+export function progressOfAll({ id, data, leading }: RaftMember): RaftProgress | EtcdError {
   if (leading === null) return notLeader();
   const match: Record<MemberId, number> = { [id]: lastIndex(data) };
   for (const [member, progress] of leading.progress) match[member] = progress.match;
@@ -103,7 +103,7 @@ export function promoteMember(memberId: MemberId): RequestHandler<MemberList> {
     const change = { kind: 'promote', memberId } as const;
     write({ kind: 'config', change }, toMemberList)(net, leader, (answer) => {
       if (leader !== member && !net.linked(leader, member)) return;
-      reply(answer instanceof EtcdFault ? answer : { ...answer, laterMs });
+      reply(answer instanceof EtcdError ? answer : { ...answer, laterMs });
     });
   };
 }
@@ -152,7 +152,7 @@ export function moveLeader(toId: MemberId): RequestHandler<void> {
     if (leading === null) return void reply(notLeader());
     if (toId === member.id) return void reply({ value: undefined });
     if (!config.isVoter(toId)) {
-      return void reply(new EtcdFault('unknown', 'etcdserver: bad leader transferee'));
+      return void reply(new EtcdError('unknown', 'etcdserver: bad leader transferee'));
     }
     const deadlineMs = net.world.clock.nowMs() + electionTimeoutMs;
     leading.transferTo = toId;
@@ -162,7 +162,7 @@ export function moveLeader(toId: MemberId): RequestHandler<void> {
       if (net.world.clock.nowMs() < deadlineMs) return member.process.later(heartbeatMs, attempt);
       leading.transferTo = null;
       reply(
-        new EtcdFault('deadline', 'etcdserver: request timed out, leader transfer took too long'),
+        new EtcdError('deadline', 'etcdserver: request timed out, leader transfer took too long'),
       );
     };
     attempt();
@@ -182,6 +182,6 @@ export function defragment(_: RaftNetwork, member: RaftMember, reply: Reply<void
   });
 }
 
-function notLeader(): EtcdFault {
-  return new EtcdFault('not-leader', 'etcdserver: not leader');
+function notLeader(): EtcdError {
+  return new EtcdError('not-leader', 'etcdserver: not leader');
 }

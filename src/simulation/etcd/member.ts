@@ -1,6 +1,6 @@
 import type { ClusterId, MemberId } from '../../../machines/facts.ts';
 import type { LeaseId } from '../../etcd/client/endpoint.ts';
-import type { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import type { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { ClusterConfig } from './cluster-config.ts';
 import type { LogEntry } from './commands.ts';
 import { type DataDir, type EtcdDisk, lastIndex } from './disk.ts';
@@ -33,7 +33,7 @@ export interface Leadership {
   transferTo: MemberId | null;
 }
 
-export type Outcome = ApplyResult | EtcdFault;
+export type Outcome = ApplyResult | EtcdError;
 
 interface MemberOptions {
   readonly process: SimulatedProcess;
@@ -114,9 +114,9 @@ export class RaftMember {
       this.process.end('crashed', 'The data directory disappeared while etcd was running.');
     } else if (this.disk.full) {
       this.process.end('disk-full', 'The disk of the data directory is full.');
-    } else if (this.disk.trouble === 'EIO' || this.disk.trouble === 'EROFS') {
+    } else if (this.disk.ioError === 'EIO' || this.disk.ioError === 'EROFS') {
       // EACCES has no effect here, because permissions are not checked on open files.
-      this.process.end('crashed', `The disk rejects writes (${this.disk.trouble}).`);
+      this.process.end('crashed', `The disk rejects writes (${this.disk.ioError}).`);
     }
     return this.process.isRunning;
   }

@@ -95,7 +95,7 @@ export class SimulatedProcess implements EtcdProcess {
     this.onChange();
   }
 
-  end(kind: EtcdExitKind, sentence: string): void {
+  end(kind: EtcdExitKind, message: string): void {
     if (!this.#running) return;
     this.#running = false;
     this.#deferred = [];
@@ -103,7 +103,7 @@ export class SimulatedProcess implements EtcdProcess {
     for (const ended of [...this.#exitListeners]) ended();
     this.#exitListeners.clear();
     this.onChange();
-    this.#resolveExit({ requested: this.#requested, reason: { kind, sentence } });
+    this.#resolveExit({ requested: this.#requested, reason: { kind, sentence: message } });
   }
 
   /** Calls `run` now, or when the process resumes. Never calls it after the process has exited. */

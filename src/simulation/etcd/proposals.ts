@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 import type { Outcome, RaftMember } from './member.ts';
 import type { RaftNetwork } from './network.ts';
@@ -60,6 +60,6 @@ function handleProposal(
 }
 
 /** Returns the error of a member without a leader, which rejects anything that needs quorum. */
-export function noLeader(): EtcdFault {
-  return new EtcdFault('no-leader', 'etcdserver: no leader');
+export function noLeader(): EtcdError {
+  return new EtcdError('no-leader', 'etcdserver: no leader');
 }

@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { confirmLeadership } from './leadership.ts';
 import type { RaftMember } from './member.ts';
 import { linkedBothWays, type RaftNetwork, roundTripMs } from './network.ts';
@@ -12,18 +12,18 @@ import { readRetryMs, requestTimeoutMs } from './timing.ts';
 export function linearizableRead(
   net: RaftNetwork,
   member: RaftMember,
-  done: (answer: number | EtcdFault) => void,
+  done: (answer: number | EtcdError) => void,
 ): void {
   const deadlineMs = net.world.clock.nowMs() + requestTimeoutMs;
   let isFinished = false;
-  const finish = (answer: number | EtcdFault) => {
+  const finish = (answer: number | EtcdError) => {
     if (isFinished) return;
     isFinished = true;
     removeLossListener();
     done(answer);
   };
   const removeLossListener = member.onLeaderLost(() =>
-    finish(new EtcdFault('no-leader', 'etcdserver: leader changed')),
+    finish(new EtcdError('no-leader', 'etcdserver: leader changed')),
   );
   const attempt = () => {
     if (isFinished) return;
@@ -31,7 +31,7 @@ export function linearizableRead(
     if (confirmed !== null) {
       member.whenApplied(confirmed.index, () => finish(confirmed.tookMs));
     } else if (net.world.clock.nowMs() >= deadlineMs) {
-      finish(new EtcdFault('deadline', 'etcdserver: request timed out'));
+      finish(new EtcdError('deadline', 'etcdserver: request timed out'));
     } else member.process.later(readRetryMs, attempt);
   };
   attempt();

@@ -1,5 +1,5 @@
 import type { MemberId } from '../../../machines/facts.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { notFound } from './cluster-config.ts';
 import { lastIndex } from './disk.ts';
 import type { RaftMember } from './member.ts';
@@ -17,7 +17,7 @@ export function checkAddition(
   net: RaftNetwork,
   member: RaftMember,
   kind: 'add' | 'addLearner',
-): EtcdFault | null {
+): EtcdError | null {
   const { voters } = member.config;
   if (kind === 'add' && !isStartedQuorum(startedVoterCount(member), voters.length + 1, true)) {
     return notEnoughStarted();
@@ -26,7 +26,7 @@ export function checkAddition(
   return connected < voters.length ? unhealthy() : null;
 }
 
-export function checkRemoval(net: RaftNetwork, member: RaftMember, id: MemberId): EtcdFault | null {
+export function checkRemoval(net: RaftNetwork, member: RaftMember, id: MemberId): EtcdError | null {
   const { config } = member;
   if (config.member(id)?.learner) return null;
   const remaining = config.voters.filter((voter) => voter.id !== id);
@@ -43,13 +43,13 @@ export function checkRemoval(net: RaftNetwork, member: RaftMember, id: MemberId)
  * Returns the error with which the leader rejects a promotion, or null. Only the leader knows the
  * learner's progress.
  */
-export function checkPromotion(leader: RaftMember, id: MemberId): EtcdFault | null {
+export function checkPromotion(leader: RaftMember, id: MemberId): EtcdError | null {
   const { config, leading, data } = leader;
   const progress = id === leader.id ? lastIndex(data) : leading?.progress.get(id)?.match;
   if (config.member(id) === undefined || progress === undefined) return notFound();
   if (progress < lastIndex(data) * promotionThreshold) {
     const message = 'can only promote a learner member which is in sync with leader';
-    return new EtcdFault('learner-not-ready', `etcdserver: ${message}`);
+    return new EtcdError('learner-not-ready', `etcdserver: ${message}`);
   }
   const isReady = isStartedQuorum(startedVoterCount(leader) + 1, config.voters.length + 1, false);
   return isReady ? null : notEnoughStarted();
@@ -74,11 +74,11 @@ function connectedVoters(net: RaftNetwork, member: RaftMember): number {
   return member.config.voters.filter(({ id }) => connected(id)).length;
 }
 
-function notEnoughStarted(): EtcdFault {
+function notEnoughStarted(): EtcdError {
   const message = 're-configuration failed due to not enough started members';
-  return new EtcdFault('unhealthy-cluster', `etcdserver: ${message}`);
+  return new EtcdError('unhealthy-cluster', `etcdserver: ${message}`);
 }
 
-function unhealthy(): EtcdFault {
-  return new EtcdFault('unhealthy-cluster', 'etcdserver: unhealthy cluster');
+function unhealthy(): EtcdError {
+  return new EtcdError('unhealthy-cluster', 'etcdserver: unhealthy cluster');
 }

@@ -1,4 +1,4 @@
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Command } from './commands.ts';
 import { growsDatabase, noSpace } from './database-size.ts';
 import type { Outcome, RaftMember } from './member.ts';
@@ -15,16 +15,16 @@ export interface Answer<T> {
   readonly revision?: number;
 }
 
-export type Reply<T> = (answer: Answer<T> | EtcdFault) => void;
+export type Reply<T> = (answer: Answer<T> | EtcdError) => void;
 
 /** A member's handler for a call. It may never reply. */
 export type RequestHandler<T> = (net: RaftNetwork, member: RaftMember, reply: Reply<T>) => void;
 
 /** Answers from the member's own state. */
-export function local<T>(answer: (member: RaftMember) => T | EtcdFault): RequestHandler<T> {
+export function local<T>(answer: (member: RaftMember) => T | EtcdError): RequestHandler<T> {
   return (_net, member, reply) => {
     const value = answer(member);
-    reply(value instanceof EtcdFault ? value : { value });
+    reply(value instanceof EtcdError ? value : { value });
   };
 }
 
@@ -40,7 +40,7 @@ export function linearizable<T>(answer: (member: RaftMember) => T): RequestHandl
     if (refusal !== null) return void reply(refusal);
     linearizableRead(net, member, (latencyOrError) =>
       reply(
-        latencyOrError instanceof EtcdFault
+        latencyOrError instanceof EtcdError
           ? latencyOrError
           : { value: answer(member), laterMs: latencyOrError },
       ),
@@ -51,7 +51,7 @@ export function linearizable<T>(answer: (member: RaftMember) => T): RequestHandl
 /** Answers once the command is applied. */
 export function write<T>(
   command: Command,
-  answer: (member: RaftMember, applied: Exclude<Outcome, EtcdFault>) => T,
+  answer: (member: RaftMember, applied: Exclude<Outcome, EtcdError>) => T,
 ): RequestHandler<T> {
   return (net, member, reply) => {
     const refusal = checkQuorumCall(member);
@@ -63,7 +63,7 @@ export function write<T>(
     propose(net, member, {
       command,
       done: (outcome) => {
-        if (outcome instanceof EtcdFault) return void reply(outcome);
+        if (outcome instanceof EtcdError) return void reply(outcome);
         const { written, revision } = outcome;
         reply({ value: answer(member, outcome), written, revision });
       },
@@ -81,7 +81,7 @@ function raiseAlarm(net: RaftNetwork, member: RaftMember): void {
  * Returns the error with which a member immediately rejects a call that needs quorum, or null if it
  * attempts the call.
  */
-export function checkQuorumCall(member: RaftMember): EtcdFault | null {
+export function checkQuorumCall(member: RaftMember): EtcdError | null {
   if (isLearner(member)) return learnerError();
   return member.leaderId === null ? noLeader() : null;
 }
@@ -91,6 +91,6 @@ function isLearner({ config, id }: RaftMember): boolean {
   return config.member(id)?.learner ?? !config.removed.has(id);
 }
 
-function learnerError(): EtcdFault {
-  return new EtcdFault('learner-refuses', 'etcdserver: rpc not supported for learner');
+function learnerError(): EtcdError {
+  return new EtcdError('learner-refuses', 'etcdserver: rpc not supported for learner');
 }

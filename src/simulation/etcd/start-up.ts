@@ -46,12 +46,12 @@ export function startUp(start: StartUp): void {
   const { process, options, run } = start;
   const { disk, launch, name, peerUrl } = options;
   const end = (kind: EtcdExitKind, message: string) => process.end(kind, message);
-  if (disk.trouble === 'EIO')
+  if (disk.ioError === 'EIO')
     return void end('crashed', 'Reading the data directory failed with an I/O error.');
-  if (disk.trouble !== null) {
+  if (disk.ioError !== null) {
     return void end(
       'data-dir-permissions',
-      `etcd cannot access its data directory (${disk.trouble}).`,
+      `etcd cannot access its data directory (${disk.ioError}).`,
     );
   }
   if (disk.state === 'unreadable') {

@@ -7,7 +7,7 @@ import type {
   Operation,
   Transaction,
 } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import { ClusterConfig } from './cluster-config.ts';
 import type { Command } from './commands.ts';
 import { DatabaseSize, growsDatabase, noSpace } from './database-size.ts';
@@ -62,8 +62,8 @@ export class StateMachine {
       .map(([key, { value }]) => ({ key: Buffer.from(key), bytes: key.length + value.length }));
   }
 
-  /** Applies a command. Returns an `EtcdFault` when the entry had no effect. */
-  apply(command: Command): ApplyResult | EtcdFault {
+  /** Applies a command. Returns an `EtcdError` when the entry had no effect. */
+  apply(command: Command): ApplyResult | EtcdError {
     if (this.alarms.size > 0 && growsDatabase(command)) return noSpace();
     this.size.apply(command);
     switch (command.kind) {
@@ -122,7 +122,7 @@ export class StateMachine {
     this.history.compact(revision);
   }
 
-  #revoke(leaseId: LeaseId): ApplyResult | EtcdFault {
+  #revoke(leaseId: LeaseId): ApplyResult | EtcdError {
     const lease = this.leases.get(leaseId);
     if (lease === undefined) return leaseNotFound();
     const written = [...lease.keys].map((key) => ({ key, value: null }));
@@ -132,7 +132,7 @@ export class StateMachine {
     return this.#result(written);
   }
 
-  #transact({ conditions, success, failure }: Transaction): ApplyResult | EtcdFault {
+  #transact({ conditions, success, failure }: Transaction): ApplyResult | EtcdError {
     const succeeded = conditions.every((condition) => this.#conditionPasses(condition));
     const operations = succeeded ? success : (failure ?? []);
     if (operations.some((operation) => this.#leaseIsMissing(operation))) return leaseNotFound();
@@ -221,6 +221,6 @@ function pairOf(key: string, stored: StoredValue): KeyValue {
   };
 }
 
-export function leaseNotFound(): EtcdFault {
-  return new EtcdFault('not-found', 'etcdserver: requested lease not found');
+export function leaseNotFound(): EtcdError {
+  return new EtcdError('not-found', 'etcdserver: requested lease not found');
 }

@@ -1,5 +1,5 @@
 import type { WatchOptions } from '../../etcd/client/endpoint.ts';
-import { EtcdFault } from '../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { WatchResponse } from '../../etcd/client/watch-messages.ts';
 import type { RaftMember } from './member.ts';
 import { local, type RequestHandler } from './requests.ts';
@@ -35,18 +35,18 @@ function eventsFrom(
 ): RequestHandler<WatchResponse> {
   return (_net, member, reply) => {
     if (member !== watched)
-      return reply(new EtcdFault('unavailable', 'The connection was closed.'));
+      return reply(new EtcdError('unavailable', 'The connection was closed.'));
     let from = first;
     const replyWhenReady = () => {
       const { revision, history } = member.machine;
       if (revision < from) return member.whenApplied(member.applied + 1, replyWhenReady);
       const events = history.since(from, prefix);
-      if (prefix !== undefined && !(events instanceof EtcdFault) && events.length === 0) {
+      if (prefix !== undefined && !(events instanceof EtcdError) && events.length === 0) {
         from = revision + 1;
         return member.whenApplied(member.applied + 1, replyWhenReady);
       }
       reply(
-        events instanceof EtcdFault ? events : { value: { revision, events, isPartial: false } },
+        events instanceof EtcdError ? events : { value: { revision, events, isPartial: false } },
       );
     };
     replyWhenReady();

@@ -31,7 +31,10 @@ export async function whileStopped(
   const machines = nodes.map(({ machine }) => machine);
   const starts = machines.map((machine) => machine.stopService(false));
   const deadlineMs = world.time.nowMs() + stopTimeoutMs;
-  while (machines.some(({ life }) => life !== null) && world.time.nowMs() < deadlineMs) {
+  while (
+    machines.some(({ e2dProcess }) => e2dProcess !== null) &&
+    world.time.nowMs() < deadlineMs
+  ) {
     await world.passed(500);
   }
   starts.push(...machines.map((machine) => machine.powerOff()));
@@ -61,7 +64,7 @@ export function clearClusterState(machine: SimulatedMachine): void {
   machine.reach = null;
   machine.lastSeen = undefined;
   machine.tlsListing = null;
-  machine.unheard = new Map();
+  machine.ungossipedEtcds = new Map();
   machine.etcdSettings = undefined;
 }
 

@@ -22,6 +22,7 @@ import type { Node } from './step.ts';
 
 /** A command's request to its node, and what the command printed before it asked to confirm. */
 interface Request {
+  /** The operator's request. */
   readonly order: OperatorRestoreRequest;
   readonly loss: StatedLoss;
   /** The other sources in the table of `e2d recover`, the most complete first. */
@@ -85,7 +86,7 @@ async function recover({ machine, report }: Node, invocation: Invocation): Promi
   const view = recoveryViewOf(report, { survivors, stored, parentLineage, movedAside: [] });
   const { order, chosen } = planRecovery({ daemonReport: report, view, stored }, invocation);
   const otherSources = view.ranked.sources
-    .filter(({ unfit }) => unfit === null)
+    .filter(({ excludedBecause }) => excludedBecause === null)
     .flatMap(sourceArgument)
     .filter((name) => name !== (order.snapshotId ?? 'this-node'));
   return { order, loss: statedLoss(chosen, view), otherSources };
@@ -114,10 +115,10 @@ function sourceArgument({ source }: RankedSource): readonly string[] {
 }
 
 function statedLoss(chosen: RankedSource, { latest, ranked }: RecoveryView): StatedLoss {
-  const { source, unfit, lost } = chosen;
+  const { source, excludedBecause, lost } = chosen;
   const isForeign = source.kind === 'snapshot' && source.snapshot.lineage !== latest.lineage;
-  if (unfit !== null || isForeign) return allRevisions;
-  const isOpenEnded = ranked.unfathomed.some(
+  if (excludedBecause !== null || isForeign) return allRevisions;
+  const isOpenEnded = ranked.withUnknownRevision.some(
     ({ name }) => source.kind === 'snapshot' || source.survivor.name !== name,
   );
   return isOpenEnded ? { ...allRevisions, from: (chosen.revision ?? 0) + 1 } : lost;
@@ -140,9 +141,13 @@ async function restore({ machine, report }: Node, invocation: Invocation): Promi
   return { order, loss: leftBehind };
 }
 
-function submit(world: World, { life, name }: SimulatedMachine, { order, loss }: Request): void {
-  if (life === null) throw refused('e2d is not running on this machine.', 'Start it.');
-  const { driver } = life.node;
+function submit(
+  world: World,
+  { e2dProcess, name }: SimulatedMachine,
+  { order, loss }: Request,
+): void {
+  if (e2dProcess === null) throw refused('e2d is not running on this machine.', 'Start it.');
+  const { driver } = e2dProcess.node;
   const blocker = refuseRestoreRequest(driver.snapshot.context, order);
   if (blocker !== null) throw refused(`${blocker}.`, 'Nothing was changed.');
   if (order.kind !== 'callOff') world.happened({ kind: 'confirmed', loss });
@@ -152,18 +157,20 @@ function submit(world: World, { life, name }: SimulatedMachine, { order, loss }:
 
 /** Follows the node's steps as the command does, until the restore has succeeded or failed. */
 async function watch(world: World, machine: SimulatedMachine, request: Request): Promise<void> {
-  const { life } = machine;
-  if (life === null || request.order.kind === 'callOff') return;
+  const { e2dProcess } = machine;
+  if (e2dProcess === null || request.order.kind === 'callOff') return;
   const deadlineMs = world.time.nowMs() + watchMs;
-  const first = life.entries.length;
+  const first = e2dProcess.entries.length;
   const failureState = { active: { restoringFromSnapshot: 'faltering' } } as const;
   while (world.time.nowMs() < deadlineMs && statusOf(machine)?.quorum.state !== 'held') {
     await world.passed(500);
-    const failed = life.entries.slice(first).find(({ snapshot }) => snapshot.matches(failureState));
+    const failed = e2dProcess.entries
+      .slice(first)
+      .find(({ snapshot }) => snapshot.matches(failureState));
     const report = failed && statusOf(machine, failed.snapshot);
     // Only an approval can be replaced during the pause that follows a failure.
     const isBusy =
-      request.order.kind !== 'approve' && life.node.driver.snapshot.matches(failureState);
+      request.order.kind !== 'approve' && e2dProcess.node.driver.snapshot.matches(failureState);
     if (!report || isBusy) continue;
     throw new RestoreFailed(report, request.otherSources ?? []);
   }

@@ -8,12 +8,12 @@ import { openBackup } from '../store/simulated-restore.ts';
 export function commandEnvironmentOn(machine: SimulatedMachine) {
   const { store, time } = machine.world;
   const { signal } = new AbortController();
-  const life: E2dProcess = { machine, time: new ProcessTime(time, 1), reach: (act) => act() };
+  const e2dProcess: E2dProcess = { machine, time: new ProcessTime(time, 1), reach: (act) => act() };
   return {
     signal,
-    nowMs: life.time.wallTime().getTime(),
+    nowMs: e2dProcess.time.wallTime().getTime(),
     /** Resolves to null if no backup store is configured. */
     openBackup: async (): Promise<BackupReader | null> =>
-      store && openBackup({ life, store, signal }),
+      store && openBackup({ e2dProcess: e2dProcess, store, signal }),
   };
 }

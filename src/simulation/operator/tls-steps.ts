@@ -31,7 +31,7 @@ export function enableTlsStep(world: World, node: Node): Step {
 /** Follows the remedy `replace-certificates`. `e2d pki status` shows which CA a node has. */
 export function certificateSteps(world: World, nodes: readonly Node[]): readonly Step[] {
   // The new CA is the only current one once the old one is being dropped.
-  if (world.authorityPhase !== 'drop-old' && world.authorityPhase !== 'done') return [];
+  if (world.rotationPhase !== 'drop-old' && world.rotationPhase !== 'done') return [];
   return nodes
     .filter(({ machine }) => machine.certificates.issuer === 'old')
     .map((node) => ({

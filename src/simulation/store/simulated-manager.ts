@@ -54,14 +54,14 @@ import { StoreAccess } from './store-access.ts';
 import { directoryOf, type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
 
 interface ManagerOptions {
-  readonly life: E2dProcess;
+  readonly e2dProcess: E2dProcess;
   readonly store: SimulatedStore;
   readonly config: SnapshotConfig;
 }
 
 interface TakeOptions {
   readonly signal: AbortSignal;
-  readonly onBegun?: (snapshot: StartedSnapshot) => void;
+  readonly onStarted?: (snapshot: StartedSnapshot) => void;
 }
 
 /** The simulated backup store as one e2d process uses it. */
@@ -72,17 +72,17 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   readonly #access: StoreAccess;
   readonly #changes: ContinuousBackup;
 
-  constructor({ life, store, config }: ManagerOptions) {
-    this.#process = life;
+  constructor({ e2dProcess, store, config }: ManagerOptions) {
+    this.#process = e2dProcess;
     this.#store = store;
     this.#config = config;
-    this.#access = new StoreAccess(life, store);
-    const parts = { clock: life.time, config, onProblem: () => undefined };
-    const open = () => life.reach(async () => this.#access.view, false);
-    const files = new SimulatedSegments(life, this.#access);
+    this.#access = new StoreAccess(e2dProcess, store);
+    const parts = { clock: e2dProcess.time, config, onProblem: () => undefined };
+    const open = () => e2dProcess.reach(async () => this.#access.view, false);
+    const files = new SimulatedSegments(e2dProcess, this.#access);
     this.#changes = new ContinuousBackup({ ...parts, files, open });
     if (!this.#access.hasChanges) return;
-    const lineage = async () => life.machine.identity?.lineage ?? null;
+    const lineage = async () => e2dProcess.machine.identity?.lineage ?? null;
     const remember = async (record: SnapshotRecord) => this.#recordLastSeen(record);
     // The watch stops with the process, like all its timers.
     new StoreWatch({ ...parts, lineage, revision: async () => null }, { open, remember }).begin();
@@ -101,20 +101,23 @@ export class SimulatedSnapshotManager implements SnapshotManager {
   }
 
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
-    const listing = await this.#access.list({ signal, withHeirs: true });
-    const seeker = this.#access.seeker(lineages);
-    return toStoreReading(listing, candidatesIn(listing, { keys: [] }, seeker));
+    const listing = await this.#access.list({ signal, withSuccessors: true });
+    const requester = this.#access.seeker(lineages);
+    return toStoreReading(listing, candidatesIn(listing, { keys: [] }, requester));
   }
 
   take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
     return request.startsLog
-      ? this.#changes.followDuring(request.endpoint, (onBegun) =>
-          this.#take(request, { signal, onBegun }),
+      ? this.#changes.followDuring(request.endpoint, (onStarted) =>
+          this.#take(request, { signal, onStarted }),
         )
       : this.#take(request, { signal });
   }
 
-  async #take(request: SnapshotRequest, { signal, onBegun }: TakeOptions): Promise<TakenSnapshot> {
+  async #take(
+    request: SnapshotRequest,
+    { signal, onStarted }: TakeOptions,
+  ): Promise<TakenSnapshot> {
     const { endpoint, lineage } = request;
     const seen = await this.#access.list({ signal });
     const listed = storedLineageState(seen, lineage);
@@ -174,7 +177,7 @@ export class SimulatedSnapshotManager implements SnapshotManager {
       trigger: request.trigger,
     };
     const start = { lineage, snapshotId: record.id, revision: record.revision };
-    onBegun?.({ start, key: null, usersMark: undefined, takenAtMs });
+    onStarted?.({ start, key: null, usersMark: undefined, takenAtMs });
     await this.#upload(record, keyspace, signal);
     this.#recordLastSeen(record);
     return this.#toTakenSnapshot('taken', record);
@@ -240,19 +243,19 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     }
   }
 
-  async proofs(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
+  async restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
     const ownSnapshots = await this.#ownEntries(lineage, signal);
     return restoreTestStatus(ownSnapshots, this.#process.time.wallTime());
   }
 
-  async prove(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
+  async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
     const { entries } = await this.#access.list({ signal });
     const entry = findEntry(entries, snapshotId);
     const lineage = isE2dEntry(entry) ? entry.record.lineage : '';
     const body = await this.#access.read(dataKey(entry.id), { signal });
     const isIntact = body.kind === 'data' && body.damage === null;
     const nowMs = this.#nowMs();
-    const proof = {
+    const restoreTest = {
       version: 1 as const,
       provenAt: utcSeconds(nowMs),
       outcome: isIntact ? ('proven' as const) : ('failed' as const),
@@ -264,10 +267,10 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     };
     await this.#access.create(
       restoreTestKey(entry.id, nowMs),
-      { kind: 'proof', proof },
+      { kind: 'proof', proof: restoreTest },
       { lineage, signal },
     );
-    const { outcome, sentence, provenAt, rtoMs } = proof;
+    const { outcome, sentence, provenAt, rtoMs } = restoreTest;
     return { snapshotId, outcome, sentence, provenAt, rtoMs };
   }
 

@@ -22,7 +22,7 @@ import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 
 interface RestoreContext {
-  readonly life: E2dProcess;
+  readonly e2dProcess: E2dProcess;
   readonly store: SimulatedStore | null;
   readonly signal: AbortSignal;
 }
@@ -38,7 +38,7 @@ export async function chooseRestoreSource(
   parts: RestoreContext,
 ): Promise<FetchedSnapshot> {
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
-    const { data, state } = parts.life.machine.disk;
+    const { data, state } = parts.e2dProcess.machine.disk;
     if (data === null || state !== 'readable') {
       throw new E2dError("This node's data cannot be read.", { code: 'E2D_RESTORE_FAILED' });
     }
@@ -48,13 +48,13 @@ export async function chooseRestoreSource(
     return { choice: { choice, passedOver: [] }, keyspace };
   }
   const { listing, contents } = await listBackupStore(lineages, parts);
-  const { data: localData, state } = parts.life.machine.disk;
+  const { data: localData, state } = parts.e2dProcess.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
     foundFit,
     ownRevision:
       localData !== null && state === 'readable' ? keyspaceOnDisk(localData).revision : 0,
-    failure: failureOf(parts.life),
+    failure: failureOf(parts.e2dProcess),
     membersIn: async () => [],
     refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
   });
@@ -64,9 +64,9 @@ export async function chooseRestoreSource(
 const failures = new WeakMap<E2dProcess, RepeatedFailure>();
 
 /** Like the real host, each e2d process remembers how its last restore failed. */
-function failureOf(life: E2dProcess): RepeatedFailure {
-  const failure = failures.get(life) ?? new RepeatedFailure();
-  failures.set(life, failure);
+function failureOf(e2dProcess: E2dProcess): RepeatedFailure {
+  const failure = failures.get(e2dProcess) ?? new RepeatedFailure();
+  failures.set(e2dProcess, failure);
   return failure;
 }
 
@@ -150,9 +150,9 @@ async function fetchContent(
 
 async function refuseWhileMembersAnswer(
   members: readonly ClusterPeer[],
-  { life, signal }: RestoreContext,
+  { e2dProcess, signal }: RestoreContext,
 ): Promise<void> {
-  const { address, world } = life.machine;
+  const { address, world } = e2dProcess.machine;
   for (const { id, clientUrls } of members) {
     for (const url of clientUrls) {
       const endpoint = world.etcd.endpoint(address, url);
@@ -164,7 +164,7 @@ async function refuseWhileMembersAnswer(
   }
 }
 
-function accessOf({ life, store }: RestoreContext): StoreAccess {
-  if (store !== null) return new StoreAccess(life, store);
+function accessOf({ e2dProcess, store }: RestoreContext): StoreAccess {
+  if (store !== null) return new StoreAccess(e2dProcess, store);
   throw new E2dError('No backup store is configured on this node.', { code: 'E2D_NO_STORE' });
 }

@@ -17,8 +17,8 @@ export class SimulatedSegments implements SegmentFiles {
   readonly #closed = new Map<string, StoredSegment>();
   #count = 0;
 
-  constructor(life: E2dProcess, access: StoreAccess) {
-    this.#process = life;
+  constructor(e2dProcess: E2dProcess, access: StoreAccess) {
+    this.#process = e2dProcess;
     this.#access = access;
   }
 

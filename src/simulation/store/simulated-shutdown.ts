@@ -14,14 +14,14 @@ import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 
 /** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
-export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): ShutdownHost {
-  const access = new StoreAccess(life, store);
-  const objects = withTextObjects(access, life);
+export function simulatedShutdownHost(e2dProcess: E2dProcess, store: SimulatedStore): ShutdownHost {
+  const access = new StoreAccess(e2dProcess, store);
+  const objects = withTextObjects(access, e2dProcess);
   const view = { ...access.view, catalogue: { ...access.view.catalogue, store: { objects } } };
   const readData = () =>
-    life.reach(async () => {
-      const { data, state, trouble } = life.machine.disk;
-      if (data !== null && state === 'readable' && trouble === null) return data;
+    e2dProcess.reach(async () => {
+      const { data, state, ioError } = e2dProcess.machine.disk;
+      if (data !== null && state === 'readable' && ioError === null) return data;
       throw new Error('EIO: the data directory cannot be read');
     }, false);
   return {
@@ -41,7 +41,7 @@ export function simulatedShutdownHost(life: E2dProcess, store: SimulatedStore): 
       };
     },
     async saveStoppedData({ record: newest }, signal) {
-      const { record, keyspace } = snapshotOf(await readData(), newest, life);
+      const { record, keyspace } = snapshotOf(await readData(), newest, e2dProcess);
       const { id, lineage, stored } = record;
       const body = { kind: 'data', keyspace, sizeBytes: stored.sizeBytes, damage: null } as const;
       await access.create(uploadMarkerKey(id), { kind: 'begun' }, { lineage, signal });

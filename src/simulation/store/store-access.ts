@@ -19,8 +19,8 @@ export class StoreAccess {
   readonly #process: E2dProcess;
   readonly #store: SimulatedStore;
 
-  constructor(life: E2dProcess, store: SimulatedStore) {
-    this.#process = life;
+  constructor(e2dProcess: E2dProcess, store: SimulatedStore) {
+    this.#process = e2dProcess;
     this.#store = store;
     const rejectByteAccess = () => Promise.reject(new Error('The simulated store has no bytes.'));
     const objects: ObjectStore = {
@@ -28,10 +28,10 @@ export class StoreAccess {
       list: (prefix, { after = '', signal }) =>
         this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
       remove: (key, { signal }) =>
-        this.remove(key, { lineage: life.machine.identity?.lineage ?? '', signal }),
+        this.remove(key, { lineage: e2dProcess.machine.identity?.lineage ?? '', signal }),
       // Only coverage records are created this way, and their names hold all their data.
       create: async (key, _, { signal }) => {
-        const lineage = life.machine.identity?.lineage ?? '';
+        const lineage = e2dProcess.machine.identity?.lineage ?? '';
         await this.create(key, { kind: 'coverage' }, { lineage, signal });
         return true;
       },
@@ -55,9 +55,12 @@ export class StoreAccess {
     return { lineages, lastSeen, etcdVersion: simulatedEtcdVersion };
   }
 
-  async list({ signal, withHeirs }: Bounds & { readonly withHeirs?: boolean }): Promise<Listing> {
+  async list({
+    signal,
+    withSuccessors,
+  }: Bounds & { readonly withSuccessors?: boolean }): Promise<Listing> {
     const listing = await this.#call((caller) => this.#store.list(caller), { signal });
-    if (!withHeirs || !this.hasChanges) return listing;
+    if (!withSuccessors || !this.hasChanges) return listing;
     const { objects } = this.view.catalogue.store;
     return { ...listing, entries: await withLaterChanges(objects, listing.entries, { signal }) };
   }

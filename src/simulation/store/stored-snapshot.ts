@@ -51,10 +51,10 @@ export function entriesOf(objects: Objects): readonly E2dEntry[] {
     const record = objects.get(recordKey(id));
     const data = objects.get(dataKey(id));
     if (!objects.has(metaKey(id)) || record?.kind !== 'record' || data?.kind !== 'data') return [];
-    const proof = latestRestoreTest(objects, id);
+    const restoreTest = latestRestoreTest(objects, id);
     const { takenAt } = record.record;
     const stored = { id, takenAt, storedBytes: data.sizeBytes };
-    return [{ kind: 'e2d', ...stored, record: record.record, proof }];
+    return [{ kind: 'e2d', ...stored, record: record.record, proof: restoreTest }];
   });
 }
 

@@ -3,7 +3,7 @@ import { nextRotationAction } from '../../../machines/certificates/next-rotation
 import { bundleAfter } from '../../../src/certificates/rotation/bundle.ts';
 import { readMemberReports } from '../../../src/certificates/rotation/member-reports.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import {
   readClusterRecord,
   writeClusterRecord,
@@ -62,7 +62,7 @@ function target(
     syntax: 'json',
     feed: async (input, random) =>
       assertDisplayable(await read(Buffer.from(input).toString('utf8'), random)),
-    expected: (error) => error instanceof EtcdFault,
+    expected: (error) => error instanceof EtcdError,
   };
 }
 
@@ -151,7 +151,7 @@ const rotations: Target = {
   syntax: 'json',
   // A file can have 64 certificates, and each is compared with all others.
   maxMs: 4000,
-  expected: (error) => error instanceof EtcdFault || isDocumented(error),
+  expected: (error) => error instanceof EtcdError || isDocumented(error),
   async feed(input, random) {
     const value = Buffer.from(input).toString('utf8');
     const [request = '', report = ''] = known();

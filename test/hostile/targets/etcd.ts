@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { memberListFromWire, statusFromWire } from '../../../src/etcd/client/decode.ts';
-import { EtcdFault, toEtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError, toEtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { errorOfGrpcStatus } from '../../../src/etcd/client/grpc-status.ts';
 import { readRaftProgress } from '../../../src/etcd/client/raft-progress.ts';
 import { SnapshotDecoder } from '../../../src/etcd/client/snapshot-decoder.ts';
@@ -11,7 +11,7 @@ import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
 import { stoppedBySignal } from '../../../src/etcd/process/exit-log-lines.ts';
 import type { Target } from '../fuzz.ts';
 
-const isEtcdError = (error: unknown) => error instanceof EtcdFault;
+const isEtcdError = (error: unknown) => error instanceof EtcdError;
 const header = { cluster_id: '16', member_id: '17', revision: '3', raft_term: '2' };
 const wireMembers = {
   header,
@@ -42,14 +42,14 @@ const responses: Target = {
     try {
       answer = JSON.parse(Buffer.from(input).toString('utf8'));
     } catch {
-      throw new EtcdFault('unexpected-answer', 'no JSON');
+      throw new EtcdError('unexpected-answer', 'no JSON');
     }
     for (const read of [memberListFromWire, statusFromWire]) {
       try {
         read(answer as never);
       } catch (error) {
         // Convert the error as the connection does for every call.
-        const converted = toEtcdFault(error);
+        const converted = toEtcdError(error);
         if (converted.message.length > 4_000) throw new Error('a long fault');
       }
     }

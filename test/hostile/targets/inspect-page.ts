@@ -24,7 +24,7 @@ async function openSession(): Promise<Session> {
   const server = await startPageServer({ files, ask, port: 0 });
   const port = Number(new URL(server.url).port);
   const name = `127.0.0.1:${port}`;
-  const path = new URL(server.entrance).pathname;
+  const path = new URL(server.loginUrl).pathname;
   const response = await exchange(
     port,
     Buffer.from(`GET ${path} HTTP/1.1\r\nHost: ${name}\r\n\r\n`),
@@ -51,7 +51,7 @@ function checkResponse(response: string, input: string, { server, cookie }: Sess
     (status) => !/^(100|200|303|40[0-9]|41[347]|431)$/.test(status ?? ''),
   );
   if (unexpectedStatus !== undefined) throw new Error(`it answers ${unexpectedStatus}`);
-  const secrets = [cookie.split('=')[1] ?? '', new URL(server.entrance).pathname];
+  const secrets = [cookie.split('=')[1] ?? '', new URL(server.loginUrl).pathname];
   const sentSecrets = secrets.filter((secret) => input.includes(secret));
   if (sentSecrets.length === 0 && /^HTTP\/1\.1 (200|303) /m.test(response)) {
     throw new Error('somebody was let in');
@@ -92,7 +92,7 @@ function requests(): Target {
         .toString('latin1')
         .replaceAll('NAME', `127.0.0.1:${port}`)
         .replaceAll('COOKIE', useValidCookie ? cookie : `${cookie.slice(0, -1)}_`)
-        .replaceAll('ENTRANCE', new URL(server.entrance).pathname);
+        .replaceAll('ENTRANCE', new URL(server.loginUrl).pathname);
       const response = await exchange(port, Buffer.from(text, 'latin1'));
       checkResponse(response, text, current);
       if (response === '') throw noRequest;

@@ -90,7 +90,7 @@ class TestServer {
         onAsked: (record) => orders.push(record),
       },
       onRejected: (sentence) => loggedMessages.push(sentence),
-      onTrouble: (sentence) => loggedMessages.push(sentence),
+      onProblem: (sentence) => loggedMessages.push(sentence),
     });
     return new TestServer(directory, server, loggedMessages, orders);
   }
@@ -145,8 +145,8 @@ function remoteTarget(
         if (/[\p{Cc}\p{Cf}]/u.test(sentence)) throw new Error('control characters reach the log');
       }
       const forbidden = orders.find(
-        ({ caller, isOrder, refusal }) =>
-          isOrder && refusal === null && (caller.kind === 'local' || caller.role !== 'operator'),
+        ({ caller, isMutation, refusal }) =>
+          isMutation && refusal === null && (caller.kind === 'local' || caller.role !== 'operator'),
       );
       if (forbidden !== undefined) throw new Error('an order of nobody was followed');
       loggedMessages.length = 0;

@@ -17,12 +17,12 @@ async function startBucket() {
 }
 
 test('a directory passes, and is empty afterwards', async () => {
-  const { folder, shelf, remove } = fileTestStore();
+  const { directory, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const { exit, out } = await callE2d('snapshot', 'check-store', ...shelf.access);
   expect(out).toMatch(/^The backup store file:.* passed all checks\.\n[\s\S]*Listing +passed/);
   expect(exit).toBe(0);
-  expect(await readdir(folder)).toEqual([]);
+  expect(await readdir(directory)).toEqual([]);
 });
 
 test('a bucket passes, and no existing object is touched', async () => {

@@ -26,7 +26,7 @@ beforeAll(async () => {
     files: { caCertFile: ca, certFile: server.cert, keyFile: server.key },
     service: { methods: { status: () => degraded } },
     onRejected: () => undefined,
-    onTrouble: () => undefined,
+    onProblem: () => undefined,
   });
 });
 const cleanups: (() => void)[] = [];

@@ -13,7 +13,7 @@ let storeFlags: readonly string[];
 
 async function prepare(size: number): Promise<void> {
   cluster = new TestCluster({ size });
-  const directory = join(cluster.folder, 'store');
+  const directory = join(cluster.directory, 'store');
   await mkdir(directory);
   storeFlags = ['--snapshot-backup-url', `file://${directory}`];
 }
@@ -121,7 +121,7 @@ describe('a manual restore of one node', () => {
   });
 
   test('accepts a snapshot file and a data directory that does not exist', async () => {
-    const file = join(cluster.folder, 'plain.db');
+    const file = join(cluster.directory, 'plain.db');
     const nodeFlags = ['--host', node.host, '--output', file];
     expect((await callE2d('snapshot', 'save', ...nodeFlags)).exit).toBe(0);
     await node.stop();
@@ -215,7 +215,7 @@ describe('a manual restore of three nodes', () => {
     expect(refused).toMatchObject({ exit: 1, out: '' });
     expect(refused.err).toMatch(/n2 and n3 still serve this node's cluster/);
     expect(await first.movedAside()).toEqual([]);
-    const drill = ['--data-dir', join(cluster.folder, 'drill'), ...storeFlags, '--yes'];
+    const drill = ['--data-dir', join(cluster.directory, 'drill'), ...storeFlags, '--yes'];
     expect(await restore(id, ...drill)).toMatchObject({ exit: 0 });
     // S2: stopped members may have newer data. Discarding it requires `--lineage`.
     await Promise.all(others.map((node) => node.killBoth()));
@@ -237,7 +237,7 @@ describe('a manual restore of three nodes', () => {
     await first.hasLogged(/Refusing to start a second cluster/, 30_000);
     expect(first.etcdPids).toEqual([]);
     await first.stop();
-    await rename(join(first.dataDir, 'member'), join(cluster.folder, 'unwanted'));
+    await rename(join(first.dataDir, 'member'), join(cluster.directory, 'unwanted'));
     first.start();
     await cluster.isHealthy();
   });

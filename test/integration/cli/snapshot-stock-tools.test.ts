@@ -12,10 +12,10 @@ import { startEtcdCluster } from '../../support/etcd-launcher.ts';
 /** Operators rely on this page in an emergency, so these tests run its commands as printed. */
 const page = resolve(import.meta.dirname, '../../../docs/restore/without-e2d.md');
 const goE2dSnapshots = resolve(import.meta.dirname, '../../fixtures/e2d-go-snapshots');
-const folder = mkdtempSync(join(tmpdir(), 'e2d-stock-tools-'));
+const directory = mkdtempSync(join(tmpdir(), 'e2d-stock-tools-'));
 const binDir = process.env['E2D_ETCD_BIN_DIR'] ?? '';
-const [caKey, ecdsaKey] = [join(folder, 'ca.key'), join(folder, 'curve.key')];
-const keyFile = join(folder, 'raw.key');
+const [caKey, ecdsaKey] = [join(directory, 'ca.key'), join(directory, 'curve.key')];
+const keyFile = join(directory, 'raw.key');
 const forms = {
   stored: [],
   compressed: ['--snapshot-compression'],
@@ -24,7 +24,7 @@ const forms = {
   'encrypted with a key of its own': ['--snapshot-encryption-key-file', keyFile],
 };
 type Form = keyof typeof forms;
-const saved = new Map<string, { folder: string; contentBytes: number }>();
+const saved = new Map<string, { directory: string; contentBytes: number }>();
 
 beforeAll(async () => {
   await writeFile(caKey, new CertificateAuthority().key);
@@ -40,7 +40,7 @@ beforeAll(async () => {
     put('/app', 'precious');
     const { host, hostname } = new URL(clientUrl);
     for (const [form, flags] of Object.entries(forms)) {
-      const to = join(folder, form.replaceAll(' ', '-'));
+      const to = join(directory, form.replaceAll(' ', '-'));
       const nodeFlags = ['--host', hostname, '--client-addr', host];
       const response = await callE2dJson(
         'snapshot',
@@ -51,13 +51,13 @@ beforeAll(async () => {
         ...flags,
       );
       const { id, content } = response['record'] as { id: string; content: { sizeBytes: number } };
-      saved.set(form, { folder: join(to, id), contentBytes: content.sizeBytes });
+      saved.set(form, { directory: join(to, id), contentBytes: content.sizeBytes });
     }
   } finally {
     await cluster.stop();
   }
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Returns the first fenced code block that contains `begin`. */
 async function findCodeBlock(needle: string): Promise<string> {
@@ -69,8 +69,8 @@ async function findCodeBlock(needle: string): Promise<string> {
 
 /** Creates a directory with only the snapshot data, as if downloaded from a bucket. */
 async function downloadSnapshot(form: Form): Promise<string> {
-  const from = saved.get(form)?.folder ?? '';
-  const workDir = mkdtempSync(join(folder, 'work-'));
+  const from = saved.get(form)?.directory ?? '';
+  const workDir = mkdtempSync(join(directory, 'work-'));
   await copyFile(join(from, 'etcd.backup.gz'), join(workDir, 'etcd.backup.gz'));
   return workDir;
 }
@@ -131,7 +131,7 @@ describe('restoring with only the bucket, the key and standard tools', () => {
   });
 
   test('a snapshot from the first e2d, which has no trailing hash', async () => {
-    const workDir = join(folder, 'first-e2d');
+    const workDir = join(directory, 'first-e2d');
     await mkdir(workDir);
     await copyFile(join(goE2dSnapshots, 'gzip'), join(workDir, 'etcd.backup.gz'));
     const script = await findCodeBlock('# plain or compressed');

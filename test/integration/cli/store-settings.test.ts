@@ -21,8 +21,8 @@ let server: S3Server;
 let storeFlags: readonly string[];
 
 function writeTestFile(name: string, content: string | Buffer): string {
-  writeFileSync(join(cluster.folder, name), content, { mode: 0o600 });
-  return join(cluster.folder, name);
+  writeFileSync(join(cluster.directory, name), content, { mode: 0o600 });
+  return join(cluster.directory, name);
 }
 
 async function records(): Promise<readonly SnapshotRecord[]> {

@@ -84,7 +84,7 @@ test('a running node merges the segments that it uploads', async () => {
       // An overloaded etcd may time out, and the next write is as good.
       const revision = await gateway.put('/busy', 'value', deadlineMs).catch(() => 0);
       firstRevision ||= revision;
-      const names = await readdir(store.folder, { recursive: true });
+      const names = await readdir(store.directory, { recursive: true });
       const last = Number(/-merged-1-(\d+)$/m.exec(names.join('\n'))?.[1]);
       return firstRevision > 0 && last > firstRevision && last;
     },

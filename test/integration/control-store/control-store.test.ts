@@ -18,7 +18,7 @@ describe('a cluster that follows the control files of etcd-manager', () => {
 
   beforeAll(async () => {
     cluster = new TestCluster({ size: 1 });
-    store = join(cluster.folder, 'store');
+    store = join(cluster.directory, 'store');
     node = cluster.node(0);
     put(specFile, '{"member_count":1}');
     put(oldCommandFile, '{"timestamp":"1547480961703914946","restoreBackup":{"backup":"2019"}}');

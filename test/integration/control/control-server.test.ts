@@ -108,10 +108,16 @@ describe('the control socket', () => {
         caller: { kind: 'local' },
         method: 'fail',
         parameters: { order },
-        isOrder: true,
+        isMutation: true,
         refusal: 'the request could not be processed (not today)',
       },
-      { caller: { kind: 'local' }, method: 'greet', parameters: {}, isOrder: true, refusal: null },
+      {
+        caller: { kind: 'local' },
+        method: 'greet',
+        parameters: {},
+        isMutation: true,
+        refusal: null,
+      },
     ]);
   });
 

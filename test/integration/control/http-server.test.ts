@@ -27,7 +27,7 @@ const serving: StatusReport = {
   etcd: { ...degraded.etcd, alarms: [], memberId: degraded.members[0]?.id ?? null },
 };
 
-const nodeOf = (status: () => StatusReport) => ({ status, standsNow: async () => true });
+const nodeOf = (status: () => StatusReport) => ({ status, checkCondition: async () => true });
 
 async function startServer(report: StatusReport) {
   const { address, close } = await serveHttp(
@@ -116,10 +116,10 @@ test('operators list, download and request backups over TLS through the CKE-comp
   const parts = {
     open: async () => ({ catalogue }) as unknown as OpenSnapshots,
     take: async () => taken,
-    onOrder: (by: string) => void requesters.push(by),
+    onRequested: (by: string) => void requesters.push(by),
   };
   const node = { ...nodeOf(() => serving), backups: () => parts };
-  const tls = { files, onTrouble: () => undefined };
+  const tls = { files, onProblem: () => undefined };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node, tls);
   onTestFinished(close);
   const send = (client: { certificate: string; key: string } | null, path = '', method = 'GET') =>
@@ -169,7 +169,7 @@ test('over TLS it requires no client certificate, and serves a renewed certifica
     writeFileSync(files.keyFile, key);
   };
   issue('first');
-  const tls = { files, onTrouble: () => undefined, lookEveryMs: 50 };
+  const tls = { files, onProblem: () => undefined, checkEveryMs: 50 };
   const { address, close } = await serveHttp(
     { host: '127.0.0.1', port: 0 },
     nodeOf(() => serving),
@@ -249,7 +249,7 @@ test('a real node serves its health routes, and recreates a deleted control sock
     withinMs: 20_000,
   });
   // Moved first, because e2d may create a file in the directory while it is being emptied.
-  const removed = join(cluster.folder, 'removed');
+  const removed = join(cluster.directory, 'removed');
   renameSync(join(node.dataDir, 'e2d'), removed);
   rmSync(removed, { recursive: true });
   await waitUntil(async () => (await node.report()).node.pid === node.e2dPid, {

@@ -79,7 +79,7 @@ async function start(more: Partial<RemoteControlOptions> = {}): Promise<number> 
       onAsked: (one) => auditRecords.push(one),
     },
     onRejected: (message) => rejections.push(message),
-    onTrouble: (message) => tlsErrors.push(message),
+    onProblem: (message) => tlsErrors.push(message),
     ...more,
   });
   return server.port;
@@ -125,7 +125,7 @@ describe('the remote admin API', () => {
       expect(error.code).toBe('E2D_CONTROL_DENIED');
     }
     expect(
-      auditRecords.map(({ method, isOrder, refusal }) => [method, isOrder, refusal === null]),
+      auditRecords.map(({ method, isMutation, refusal }) => [method, isMutation, refusal === null]),
     ).toEqual([
       ['status', false, true],
       ['inspect', false, true],
@@ -143,7 +143,7 @@ describe('the remote admin API', () => {
     expect(auditRecords[1]).toMatchObject({
       caller: { kind: 'remote', name: 'olga', role: 'operator', address: host },
       method: 'restore',
-      isOrder: true,
+      isMutation: true,
       refusal: null,
     });
     const both = issueClientCert('otto', ['somebody', 'e2d:viewers', 'e2d:operators']);
@@ -221,7 +221,7 @@ describe('the remote admin API', () => {
   });
 
   test('reloads a renewed certificate, and keeps the old one if the new one is invalid', async () => {
-    const port = await start({ lookEveryMs: 20 });
+    const port = await start({ checkEveryMs: 20 });
     const serialOf = () =>
       new Promise<string>((resolve) => {
         const socket = open(port, clientCert(viewer));
@@ -263,7 +263,7 @@ describe('the remote admin API', () => {
     clearInterval(dripTimer);
     // This limit also applies to the handshakes above, which can take longer on a busy machine.
     await server?.close();
-    const strictPort = await start({ limits: { strangerMs: 200 } });
+    const strictPort = await start({ limits: { unauthenticatedMs: 200 } });
     const idleClient = createConnection({ host, port: strictPort }).on('error', () => undefined);
     await waitForClose(idleClient.resume());
   });
@@ -297,7 +297,7 @@ describe('the remote admin API', () => {
       port,
       service: { methods: {} },
       onRejected: () => undefined,
-      onTrouble: () => undefined,
+      onProblem: () => undefined,
     };
     await expect(serveRemoteControl({ ...more, files })).rejects.toMatchObject({
       code: 'E2D_CONTROL_ADDR',

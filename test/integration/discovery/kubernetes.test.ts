@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { byEndpoints, byPodLabels } from '../../../src/discovery/kubernetes.ts';
-import { byFolder } from '../../../src/discovery/shared-directory.ts';
+import { bySharedDirectory } from '../../../src/discovery/shared-directory.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const timeoutSignal = () => AbortSignal.timeout(10_000);
@@ -147,12 +147,14 @@ users: [{ name: u, user: { token: ${token}, tokenFile: token } }]
 
 test('nodes find each other through a shared directory, and an entry expires after a week', async () => {
   const share = join(directory, 'share');
-  await expect(byFolder(share, '10.0.0.1:7980')(timeoutSignal())).rejects.toThrow(
+  await expect(bySharedDirectory(share, '10.0.0.1:7980')(timeoutSignal())).rejects.toThrow(
     'does not exist: create it, or mount the share',
   );
   mkdirSync(share);
-  expect(await byFolder(share, '10.0.0.1:7980')(timeoutSignal())).toEqual(['10.0.0.1:7980']);
-  const another = byFolder(share, '[fd00::2]:7980');
+  expect(await bySharedDirectory(share, '10.0.0.1:7980')(timeoutSignal())).toEqual([
+    '10.0.0.1:7980',
+  ]);
+  const another = bySharedDirectory(share, '[fd00::2]:7980');
   expect(await another(timeoutSignal())).toHaveLength(2);
   const setEntryAge = (daysAgo: number) => {
     const atSeconds = Date.now() / 1000 - daysAgo * 86_400;

@@ -71,7 +71,7 @@ test('resolves a DNS name to its addresses', async () => {
 test('three nodes without bootstrap addresses find each other once discovery lists them', async () => {
   const cluster = new TestCluster({ size: 3, isDiscovered: true });
   onTestFinished(() => cluster.destroy());
-  const list = join(cluster.folder, 'addresses');
+  const list = join(cluster.directory, 'addresses');
   const flags = ['--peer-discovery', `exec:cat ${list}`];
   for (const node of cluster.nodes) node.start(...flags);
   await cluster.node(0).hasLogged(/--peer-discovery exec failed/, 20_000);

@@ -37,11 +37,11 @@ export async function writeFakeEtcd(dir: string, fake: FakeEtcd): Promise<string
 /** An archive laid out like the official ones, and its SHA-256. */
 export async function packFakeRelease(
   dir: string,
-  fake: FakeEtcd & { readonly folder: string },
+  fake: FakeEtcd & { readonly directory: string },
 ): Promise<{ bytes: Buffer; sha256: string }> {
-  await writeFakeEtcd(join(dir, fake.folder), fake);
-  const file = join(dir, `${fake.folder}.tar.gz`);
-  execFileSync('tar', ['-czf', file, '-C', dir, fake.folder]);
+  await writeFakeEtcd(join(dir, fake.directory), fake);
+  const file = join(dir, `${fake.directory}.tar.gz`);
+  execFileSync('tar', ['-czf', file, '-C', dir, fake.directory]);
   const bytes = await readFile(file);
   return { bytes, sha256: createHash('sha256').update(bytes).digest('hex') };
 }

@@ -10,14 +10,14 @@ import type { EtcdInstallProgress } from '../../../src/etcd/binaries/progress.ts
 import { type FakeEtcd, packFakeRelease, pathWith, temporaryDirectory } from './fake-etcd.ts';
 import { answers, serve } from './release-server.ts';
 
-const folder = 'etcd-v3.6.1-linux-amd64';
+const directory = 'etcd-v3.6.1-linux-amd64';
 const neverAborted = new AbortController().signal;
 
 /** Sets up a fake release and an empty cache, with helpers that install it from a server. */
 async function createFixture(fake: Partial<FakeEtcd> = {}) {
   const temporary = await temporaryDirectory();
   const cacheDir = join(temporary.path, 'cache');
-  const archive = await packFakeRelease(temporary.path, { folder, version: '3.6.1', ...fake });
+  const archive = await packFakeRelease(temporary.path, { directory, version: '3.6.1', ...fake });
   const PATH = await pathWith(join(temporary.path, 'bin'), ['tar', 'gzip', 'sh']);
   const events: EtcdInstallProgress[] = [];
   const common = {
@@ -31,8 +31,8 @@ async function createFixture(fake: Partial<FakeEtcd> = {}) {
     events,
     /** Installs the archive as if its checksum were the built-in one. */
     installTrusted(base: string, { signal = neverAborted, sha256 = archive.sha256 } = {}) {
-      const url = new URL(`v3.6.1/${folder}.tar.gz`, base);
-      const release = { version: '3.6.1', url, folder, sha256, authorization: null } as const;
+      const url = new URL(`v3.6.1/${directory}.tar.gz`, base);
+      const release = { version: '3.6.1', url, directory, sha256, authorization: null } as const;
       return installRelease(release, { ...common, pin: null, env: { PATH }, signal });
     },
     /** Installs as `e2d etcd install` does, on a machine without a package manager. */
@@ -74,7 +74,7 @@ describe('a release with the right checksum', () => {
     expect((await stat(dir)).mode & 0o777).toBe(0o755);
     const found = await findEtcd({ cacheDir: fixture.cacheDir, env: {}, signal: neverAborted });
     expect(found.binaries).toEqual(installed);
-    expect(server.requests.map(({ url }) => url)).toEqual([`/v3.6.1/${folder}.tar.gz`]);
+    expect(server.requests.map(({ url }) => url)).toEqual([`/v3.6.1/${directory}.tar.gz`]);
   });
 
   test('reports download progress', async () => {

@@ -36,14 +36,14 @@ test('S23: the etcd binary is checked again each time it is needed', async () =>
   const { chosen, cacheDir } = await createOfflineNode({ path });
   const { signal } = new AbortController();
   await chosen.find(signal);
-  expect(await chosen.programs(signal)).toMatchObject({ origin: 'cache', version: '3.5.30' });
+  expect(await chosen.binaries(signal)).toMatchObject({ origin: 'cache', version: '3.5.30' });
   await rm(cacheDir, { recursive: true });
   await writeFakeEtcd(path, { version: '3.5.26' });
-  expect(await chosen.programs(signal)).toMatchObject({ origin: 'path', version: '3.5.26' });
+  expect(await chosen.binaries(signal)).toMatchObject({ origin: 'path', version: '3.5.26' });
   await writeFakeEtcd(path, { version: '3.5.29' });
-  expect(await chosen.programs(signal)).toMatchObject({ version: '3.5.29' });
+  expect(await chosen.binaries(signal)).toMatchObject({ version: '3.5.29' });
   await writeFakeEtcd(path, { version: '3.6.14' });
-  await expect(chosen.programs(signal)).rejects.toMatchObject({
+  await expect(chosen.binaries(signal)).rejects.toMatchObject({
     code: 'E2D_ETCD_NOT_FOUND',
     message: expect.stringContaining('is etcd 3.6.14'),
     remedy: expect.stringContaining('--etcd-version'),
@@ -71,7 +71,7 @@ test('S23: a node whose etcd was adopted without a binary can join once one is i
   expect(await chosen.fit(cluster, signal)).toMatchObject({ sentence });
   await writeFakeEtcd(path, { version: '3.5.29' });
   expect(await chosen.fit(cluster, signal)).toBeNull();
-  expect(await chosen.programs(signal)).toMatchObject({ version: '3.5.29' });
+  expect(await chosen.binaries(signal)).toMatchObject({ version: '3.5.29' });
   expect(chosen.warnings()).toEqual([]);
 });
 
@@ -85,5 +85,5 @@ test('S23: the version requested for the cluster overrides a new member’s own 
   const sentence = expect.stringContaining('is too old to join it');
   expect(await chosen.fit(cluster, signal)).toMatchObject({ sentence });
   expect(await chosen.fit({ ...cluster, ordered: ['3.5.30', '3.6.14'] }, signal)).toBeNull();
-  expect(await chosen.programs(signal)).toMatchObject({ version: '3.5.30' });
+  expect(await chosen.binaries(signal)).toMatchObject({ version: '3.5.30' });
 });

@@ -3,7 +3,7 @@ import type { MembershipChange } from '../../../machines/membership/evidence.ts'
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
 import { changeMembership } from '../../../src/etcd/membership/change-membership.ts';
 import { lockKey } from '../../../src/etcd/membership/keys.ts';
@@ -19,7 +19,7 @@ function crashingAfter(calls: number, endpoint: EtcdEndpoint): EtcdEndpoint {
   const forward = <A extends unknown[], T>(call: (...args: A) => Promise<T>) => {
     return (...args: A): Promise<T> => {
       remaining -= 1;
-      return remaining >= 0 ? call(...args) : Promise.reject(new EtcdFault('unavailable', 'died'));
+      return remaining >= 0 ? call(...args) : Promise.reject(new EtcdError('unavailable', 'died'));
     };
   };
   return {

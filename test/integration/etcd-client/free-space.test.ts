@@ -81,7 +81,7 @@ describe('a full database', () => {
     expect(await freeSpace(deps)).toMatchObject({ kind: 'made', keptRevisions: 0 });
     await expect(endpoint.put('/after', 'x')).resolves.toBeDefined();
     expect((await endpoint.get('/flood/0'))?.value).toBe(value);
-    expect((await endpoint.room()).sizeBytes).toBeLessThan(quotaBytes / 2);
+    expect((await endpoint.quotaUsage()).sizeBytes).toBeLessThan(quotaBytes / 2);
   });
 
   test('is reported as full if it holds only live data', async () => {

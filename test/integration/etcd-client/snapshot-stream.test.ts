@@ -17,7 +17,7 @@ const signal = new AbortController().signal;
  * The silence timeout for a server that does send. It exceeds this process's stalls on a busy
  * machine.
  */
-const silenceMs = 4_000;
+const idleTimeoutMs = 4_000;
 
 afterEach(async () => {
   for (const cleanUp of cleanUps.splice(0)) await cleanUp();
@@ -66,7 +66,7 @@ describe('a snapshot stream', () => {
       end();
     });
     const stream = await openSnapshot(server.url, { signal });
-    await expect(bytesOf(stream)).rejects.toMatchObject({ name: 'EtcdFault', code });
+    await expect(bytesOf(stream)).rejects.toMatchObject({ name: 'EtcdError', code });
   });
 
   test('fails with the status in etcd’s trailers, or in a trailers-only response', async () => {
@@ -108,13 +108,13 @@ describe('a snapshot stream', () => {
 
   test('times out when etcd stalls, before or after the first message', async () => {
     const unresponsive = await serve((call) => void startResponse(call));
-    const opened = openSnapshot(unresponsive.url, { signal, silenceMs: 100 });
+    const opened = openSnapshot(unresponsive.url, { signal, idleTimeoutMs: 100 });
     await expect(opened).rejects.toMatchObject({ code: 'deadline' });
     const stalling = await serve((call) => {
       startResponse(call);
       call.write(first);
     });
-    const stream = await openSnapshot(stalling.url, { signal, silenceMs });
+    const stream = await openSnapshot(stalling.url, { signal, idleTimeoutMs });
     await expect(bytesOf(stream)).rejects.toMatchObject({ code: 'deadline' });
   });
 
@@ -152,7 +152,7 @@ describe('a snapshot stream', () => {
       call.write(trailer);
       end();
     });
-    const stream = await openSnapshot(server.url, { signal, silenceMs });
+    const stream = await openSnapshot(server.url, { signal, idleTimeoutMs });
     const chunks = stream.chunks[Symbol.asyncIterator]();
     let readBytes = (await chunks.next()).value?.length ?? 0;
     const maxBufferedBytes = 16 * 1024 * 1024;
@@ -163,7 +163,7 @@ describe('a snapshot stream', () => {
     };
     await waitUntil(isStalled, { what: 'etcd waits', withinMs: 10_000, everyMs: 5 });
     // A slow reader must not be mistaken for a stalled etcd.
-    await new Promise((resolve) => setTimeout(resolve, silenceMs));
+    await new Promise((resolve) => setTimeout(resolve, idleTimeoutMs));
     expect(sentBytes - readBytes).toBeLessThan(maxBufferedBytes);
     expect(sentBytes).toBeLessThan(count * blob.length);
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {

@@ -48,7 +48,7 @@ test('a small database arrives completely over TLS, followed by its hash', async
 
 test('a client that does not trust the CA gets neither snapshot nor hash', async () => {
   const untrusting = createEtcdEndpoint(cluster.member(0).clientUrl);
-  const refused = { name: 'EtcdFault', code: 'unavailable' };
+  const refused = { name: 'EtcdError', code: 'unavailable' };
   await expect(untrusting.snapshot({ signal })).rejects.toMatchObject(refused);
   await expect(untrusting.hashKv(1)).rejects.toMatchObject(refused);
   untrusting.close();

@@ -209,9 +209,9 @@ test('the hurry signal skips the grace period', async () => {
   const etcd = await launchEtcd(options);
   await waitUntilServing(options.clientUrl);
   process.kill(etcd.pid, 'SIGSTOP');
-  const hurry = new AbortController();
-  const stopping = etcd.stop({ graceMs: 120_000, hurry: hurry.signal });
-  hurry.abort();
+  const force = new AbortController();
+  const stopping = etcd.stop({ graceMs: 120_000, force: force.signal });
+  force.abort();
   expect((await stopping).signal).toBe('SIGKILL');
   await waitUntil(() => !isRunning(etcd.pid), { what: 'etcd has exited', withinMs: 1000 });
 });

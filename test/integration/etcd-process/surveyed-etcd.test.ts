@@ -36,9 +36,9 @@ async function createHost(flags: Readonly<Record<string, string>> = {}) {
 
 test('S23: each check of the host reports the installed and the last used etcd version', async () => {
   const { config, host } = await createHost();
-  expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: null });
+  expect((await host.inspectData()).etcd).toEqual({ version: etcdVersion, last: null });
   await writeLastEtcd(config.stateDir, '3.5.16');
-  expect((await host.surveyData()).etcd).toEqual({ version: etcdVersion, last: '3.5.16' });
+  expect((await host.inspectData()).etcd).toEqual({ version: etcdVersion, last: '3.5.16' });
 });
 
 test('S23: data without a version record is assumed to have its cluster version', async () => {
@@ -53,7 +53,7 @@ test('S23: data without a version record is assumed to have its cluster version'
   await host.launchEtcd(launch, 'n1', new AbortController().signal);
   for (const name of ['last-etcd.json', 'etcd.pid']) rmSync(join(config.stateDir, name));
   const minorVersion = etcdVersion.replace(/\d+$/, '0');
-  await expect.poll(async () => (await host.surveyData()).etcd?.last).toBe(minorVersion);
+  await expect.poll(async () => (await host.inspectData()).etcd?.last).toBe(minorVersion);
 });
 
 test('a stop waits for a cancelled launch, even if other effects ran in between', async () => {
@@ -95,8 +95,8 @@ test('an etcd from a cancelled launch does not count as foreign, and the next la
   // The chart had already left its state when this launch finished, so nothing supervises this
   // etcd.
   const first = await start('no-data');
-  await expect.poll(async () => (await host.surveyData()).data.kind).toBe('readable');
-  expect((await host.surveyData()).occupied).toBeUndefined();
+  await expect.poll(async () => (await host.inspectData()).data.kind).toBe('readable');
+  expect((await host.inspectData()).occupied).toBeUndefined();
   const second = await start('data');
   expect(second.pid).not.toBe(first.pid);
   expect(sandbox.etcdPids()).toEqual([second.pid]);

@@ -13,7 +13,7 @@ import type { TransportHandlers } from '../../../src/gossip/transport.ts';
 import type { GossipEvent } from '../../../src/gossip/view.ts';
 import { Keyring } from '../../../src/gossip/wire/keyring.ts';
 import { poolConfig } from '../../../src/peers/peer-gossip.ts';
-import { meetRealPeers } from '../../../src/peers/real-peers.ts';
+import { joinRealGossip } from '../../../src/peers/real-peers.ts';
 import { identity } from '../../support/builders.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { sendDatagram } from '../../support/send-datagram.ts';
@@ -285,7 +285,7 @@ describe('gossip addresses', () => {
       });
       const config = await load({ flags: { 'gossip-addr': `${addr}:${port}` } });
       const options = { keyring: undefined, log: { warn: () => undefined } as never };
-      await expect(meetRealPeers(config, identity('n1'), options)).rejects.toMatchObject({
+      await expect(joinRealGossip(config, identity('n1'), options)).rejects.toMatchObject({
         code: 'E2D_GOSSIP_ADDR',
         message: `Cannot start gossip: the gossip address ${addr}:${port} is already in use.`,
       });

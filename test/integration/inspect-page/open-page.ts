@@ -24,7 +24,7 @@ export interface PageServer {
   /** The URL of the page, for a browser that has logged in. */
   readonly url: string;
   /** The single-use login URL. */
-  readonly entrance: string;
+  readonly loginUrl: string;
   readonly printed: () => string;
   /** Stops the server as Ctrl-C does, and returns the exit code. */
   end(): Promise<number>;
@@ -38,7 +38,7 @@ export async function serve(
   const interrupted = new AbortController();
   let printed = '';
   let exit: Promise<number> = Promise.resolve(-1);
-  const entrance = await new Promise<string>((resolve, reject) => {
+  const loginUrl = await new Promise<string>((resolve, reject) => {
     const out = (text: string) => {
       printed += text;
       resolve(text.trim());
@@ -57,8 +57,8 @@ export async function serve(
     exit.catch(reject);
   });
   return {
-    url: `${new URL(entrance).origin}/`,
-    entrance,
+    url: `${new URL(loginUrl).origin}/`,
+    loginUrl,
     printed: () => printed,
     end: () => {
       interrupted.abort();
@@ -77,7 +77,7 @@ export interface OpenedPage {
 
 export async function openPage(
   browser: Browser,
-  { url, entrance }: Pick<PageServer, 'url' | 'entrance'>,
+  { url, loginUrl }: Pick<PageServer, 'url' | 'loginUrl'>,
   options: BrowserContextOptions = {},
 ): Promise<OpenedPage> {
   const context = await browser.newContext({ viewport: { width: 1400, height: 900 }, ...options });
@@ -90,7 +90,7 @@ export async function openPage(
   page.on('request', (request) => {
     if (!request.url().startsWith(url)) complaints.push(`request to ${request.url()}`);
   });
-  await page.goto(entrance);
+  await page.goto(loginUrl);
   return { page, complaints, close: () => context.close() };
 }
 

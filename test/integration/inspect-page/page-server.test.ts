@@ -18,7 +18,7 @@ async function start(port = 0): Promise<PageServer> {
 /** Starts a server and logs in through its single-use URL. */
 async function startAndLogIn(): Promise<Session> {
   const served = await start();
-  const result = await get(served.entrance);
+  const result = await get(served.loginUrl);
   expect(result).toMatchObject({ status: 303, headers: { location: '/' } });
   const [setCookie = ''] = result.headers['set-cookie'] ?? [];
   expect(setCookie).toMatch(/; HttpOnly; SameSite=Lax; Path=\/$/);
@@ -64,8 +64,8 @@ function get(
 
 describe('the page server', () => {
   test('prints its URL and listens only on 127.0.0.1', async () => {
-    const { entrance, url, printed } = await start();
-    expect(entrance).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/enter\/[\w-]{32}$/);
+    const { loginUrl, url, printed } = await start();
+    expect(loginUrl).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/enter\/[\w-]{32}$/);
     expect(printed()).toContain('Ctrl-C');
     const port = new URL(url).port;
     await expect(get(`http://127.0.0.2:${port}/`)).rejects.toThrow('ECONNREFUSED');
@@ -108,7 +108,7 @@ describe('the page server', () => {
   });
 
   test('admits only the first browser that uses the login URL', async () => {
-    const { url, entrance } = await start();
+    const { url, loginUrl } = await start();
     const protectedPaths = [
       '',
       'live',
@@ -123,13 +123,13 @@ describe('the page server', () => {
       expect(result).toMatchObject({ status: 403, body: expect.stringContaining('e2d printed') });
       expect(result.headers['set-cookie']).toBeUndefined();
     }
-    expect((await get(entrance, { headers: { Host: 'evil.example' } })).status).toBe(403);
-    const first = await get(entrance);
+    expect((await get(loginUrl, { headers: { Host: 'evil.example' } })).status).toBe(403);
+    const first = await get(loginUrl);
     expect(first.status).toBe(303);
-    const second = await get(entrance);
+    const second = await get(loginUrl);
     expect(second).toMatchObject({ status: 403, body: expect.stringContaining('another browser') });
     const Cookie = String(first.headers['set-cookie']).split(';', 1)[0] ?? '';
-    expect((await get(entrance, { headers: { Cookie } })).status).toBe(303);
+    expect((await get(loginUrl, { headers: { Cookie } })).status).toBe(303);
     expect((await get(url, { headers: { Cookie } })).status).toBe(200);
     expect((await get(url, { headers: { Cookie: `${Cookie}x` } })).status).toBe(403);
     expect((await get(url, { headers: { Cookie: Cookie.replace(/.$/, '') } })).status).toBe(403);

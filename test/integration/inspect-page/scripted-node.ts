@@ -17,7 +17,7 @@ import { healthyProbe, hostCheckReply, prepared } from '../../support/chart-run.
 
 /** Runs the real chart with a real control socket and event log. The test supplies each event. */
 export class ScriptedNode {
-  readonly folder: string;
+  readonly directory: string;
   readonly #name: string;
   readonly #inspection = new Inspection(systemClock);
   readonly #journal: Journal;
@@ -35,19 +35,19 @@ export class ScriptedNode {
     return node;
   }
 
-  private constructor(name: string, folder: string) {
-    this.folder = folder;
+  private constructor(name: string, directory: string) {
+    this.directory = directory;
     this.#name = name;
     const nodeSettings = settings(name);
     this.#journal = openJournal({
-      folder: join(folder, 'events'),
+      directory: join(directory, 'events'),
       settings: nodeSettings,
       config: {},
       node: name,
       charts: { node: ownChartHash() },
       commit: null,
       clock: systemClock,
-      onTrouble: () => undefined,
+      onProblem: () => undefined,
       onRecovered: () => undefined,
     });
     this.#step = firstStep(nodeSettings);
@@ -61,7 +61,7 @@ export class ScriptedNode {
 
   readonly ask: FetchReport = async ({ since, ...options }) => {
     const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
-    const response = await askNode(join(this.folder, 'e2d.sock'), request, {
+    const response = await askNode(join(this.directory, 'e2d.sock'), request, {
       timeoutMs: 2000,
       ...options,
     });
@@ -70,7 +70,7 @@ export class ScriptedNode {
 
   /** Starts serving the control socket. */
   async answer(): Promise<void> {
-    this.#control = await serveControl(join(this.folder, 'e2d.sock'), {
+    this.#control = await serveControl(join(this.directory, 'e2d.sock'), {
       inspect: ({ since }) =>
         this.#inspection.report({
           status: {
@@ -171,7 +171,7 @@ export class ScriptedNode {
   async stop(): Promise<void> {
     await this.fallSilent();
     await this.#journal.close();
-    await rm(this.folder, { recursive: true });
+    await rm(this.directory, { recursive: true });
   }
 
   #record(event: AnyEventObject): void {

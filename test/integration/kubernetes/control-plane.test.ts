@@ -334,11 +334,11 @@ describe.skipIf(!hasKubernetes)('discovery', () => {
     const token = await plane.tokenOf('kube-system', account);
     const kubeconfig = plane.kubeconfig(account, { token }, 'kube-system');
     const host = new LoopbackBlock().next();
-    const folder = join(plane.directory, 'spare');
-    mkdirSync(folder);
+    const directory = join(plane.directory, 'spare');
+    mkdirSync(directory);
     const tlsFlags = cluster.tls?.flagsFor(host) ?? [];
     const spare = new TestNode({
-      ...{ host, folder, name: 'spare', size: 3, bootstrapAddresses: [] },
+      ...{ host, directory, name: 'spare', size: 3, bootstrapAddresses: [] },
       commandPrefix: ['env', `KUBECONFIG=${kubeconfig}`],
       flags: [...tlsFlags, ...plane.nodeFlags, '--peer-discovery', discovery],
     });

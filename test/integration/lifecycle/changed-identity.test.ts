@@ -87,9 +87,9 @@ describe('a node that was first started with a peer address that no machine has'
   });
 
   test('joins a cluster of three once the address is corrected', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-identity-'));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-    const network = await IsolatedNetwork.create({ size: 3, folder });
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-identity-'));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const network = await IsolatedNetwork.create({ size: 3, directory });
     onTestFinished(() => network.destroy());
     const three = new TestCluster({ size: 3, places: network.places });
     onTestFinished(() => three.destroy());

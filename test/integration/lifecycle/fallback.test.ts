@@ -70,7 +70,7 @@ describe('S27: a single member whose binary was overwritten', () => {
   const places = [{ host: block.next(), commandPrefix: killSwitch.commandPrefix }];
   const cluster = new TestCluster({ size: 1, places });
   const node = cluster.node(0);
-  const [binDir, cache] = [join(cluster.folder, 'bin'), join(cluster.folder, 'cache')];
+  const [binDir, cache] = [join(cluster.directory, 'bin'), join(cluster.directory, 'cache')];
   const start = () => node.start('--etcd-bin-dir', binDir, '--etcd-cache-dir', cache);
 
   const withdraw = async () => {
@@ -166,7 +166,7 @@ async function startWithFaultyUpgrade(
   const cluster = new TestCluster({ size: 1, flags });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
-  const cache = join(cluster.folder, 'cache');
+  const cache = join(cluster.directory, 'cache');
   await installFaulty(join(cache, next), next, node, script(node));
   await symlink(join(cacheDir, version), join(cache, version));
   const start = (...more: readonly string[]) =>

@@ -9,12 +9,12 @@ import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-lo
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Lists the directory and everything below it that group or others can access, as `640 <path>`. */
-function listExposed(folder: string): readonly string[] {
-  const { mode } = lstatSync(folder);
+function listExposed(directory: string): readonly string[] {
+  const { mode } = lstatSync(directory);
   return [
-    ...((mode & 0o077) === 0 ? [] : [`${(mode & 0o777).toString(8)} ${folder}`]),
-    ...readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-      const path = join(folder, entry.name);
+    ...((mode & 0o077) === 0 ? [] : [`${(mode & 0o777).toString(8)} ${directory}`]),
+    ...readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+      const path = join(directory, entry.name);
       if (entry.isDirectory()) return listExposedIfExists(path);
       const stats = lstatSync(path, { throwIfNoEntry: false });
       const isExposed =
@@ -25,9 +25,9 @@ function listExposed(folder: string): readonly string[] {
 }
 
 /** A running e2d renames or removes the temporary folder of each snapshot. */
-function listExposedIfExists(folder: string): readonly string[] {
+function listExposedIfExists(directory: string): readonly string[] {
   try {
-    return listExposed(folder);
+    return listExposed(directory);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
@@ -36,7 +36,7 @@ function listExposedIfExists(folder: string): readonly string[] {
 
 describe('files on disk are accessible only to their owner (S20)', () => {
   test.each(['000', '022'])('after backups, restores and restarts, with umask %s', async (mask) => {
-    const { shelf, folder, remove } = fileTestStore();
+    const { shelf, directory, remove } = fileTestStore();
     onTestFinished(remove);
     const commandPrefix = ['/bin/sh', '-c', `umask ${mask}; exec "$@"`, 'sh'];
     const host = new LoopbackBlock().next();
@@ -49,7 +49,7 @@ describe('files on disk are accessible only to their owner (S20)', () => {
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     const expectPrivate = () => {
-      expect([...listExposed(node.dataDir), ...listExposed(folder)]).toEqual([]);
+      expect([...listExposed(node.dataDir), ...listExposed(directory)]).toEqual([]);
     };
 
     await cluster.startHealthy();
@@ -65,14 +65,14 @@ describe('files on disk are accessible only to their owner (S20)', () => {
       '--lineage',
       lineage,
       '--snapshot-backup-url',
-      `file://${folder}`,
+      `file://${directory}`,
     ];
     await rollBack(node, newest.id, restoreFlags);
     expect(await node.movedAside()).toHaveLength(1);
     await node.stop();
     node.start();
     await node.isInState(/standing\.voting/);
-    await waitUntil(() => readdirSync(node.eventsFolder).some((name) => name.endsWith('.gz')), {
+    await waitUntil(() => readdirSync(node.eventsDir).some((name) => name.endsWith('.gz')), {
       what: 'an event log is archived',
       withinMs: 10_000,
     });

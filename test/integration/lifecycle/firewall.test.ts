@@ -11,13 +11,13 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 const timeoutMs = 3_000;
 
-let folder: string;
+let directory: string;
 let network: IsolatedNetwork;
 let cluster: TestCluster;
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'e2d-firewall-'));
-  network = await IsolatedNetwork.create({ size: 4, folder });
+  directory = mkdtempSync(join(tmpdir(), 'e2d-firewall-'));
+  network = await IsolatedNetwork.create({ size: 4, directory });
   const flags = ['--health-check-timeout', `${timeoutMs}ms`, stableLeader];
   cluster = new TestCluster({ size: 3, flags, places: network.places.slice(0, 3) });
 });
@@ -25,7 +25,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await cluster.destroy();
   network.destroy();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('S11: a voter is not removed if its client and gossip ports are blocked but its peer port is open', async () => {
@@ -78,8 +78,8 @@ function closePorts({ host }: TestNode, ...ports: readonly number[]): void {
   }
 }
 
-function eventsOf({ eventsFolder }: TestNode): string {
-  return readdirSync(eventsFolder)
-    .map((file) => readFileSync(join(eventsFolder, file), 'utf8'))
+function eventsOf({ eventsDir }: TestNode): string {
+  return readdirSync(eventsDir)
+    .map((file) => readFileSync(join(eventsDir, file), 'utf8'))
     .join('');
 }

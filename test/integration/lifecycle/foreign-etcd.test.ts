@@ -8,7 +8,7 @@ const node = cluster.node(0);
 /**
  * Like a distribution's or kubeadm's etcd, it shares our client address but not our peer address.
  */
-const foreign = new EtcdProcess(cluster.folder, 'default', {
+const foreign = new EtcdProcess(cluster.directory, 'default', {
   clientUrl: `http://${node.host}:2379`,
   peerUrl: `http://${node.host}:22380`,
 });

@@ -52,11 +52,11 @@ test('S6: a snapshot dated in the future does not cause others to be pruned', as
   if (first === undefined) throw new Error('the store has no snapshot');
   const takenAtMs = Date.parse(first.takenAt) + 400 * 24 * 3_600_000;
   const id = makeSnapshotId({ ...first, takenAtMs, suffix: snapshotIdSuffix(first.id) });
-  const copy = join(cluster.folder, id);
-  cpSync(join(store.folder, first.id), copy, { recursive: true });
+  const copy = join(cluster.directory, id);
+  cpSync(join(store.directory, first.id), copy, { recursive: true });
   const record = { ...first, id, takenAt: utcSeconds(takenAtMs) };
   writeFileSync(join(copy, 'e2d.json'), JSON.stringify(record));
-  renameSync(copy, join(store.folder, id));
+  renameSync(copy, join(store.directory, id));
 
   const prune = ['snapshot', 'prune', '--lineage', first.lineage, ...store.shelf.access];
   expect((await callE2d(...prune)).exit).toBe(0);

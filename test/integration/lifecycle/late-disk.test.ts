@@ -14,7 +14,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
   beforeAll(async () => {
     cluster = new TestCluster({ size: 1 });
     node = cluster.node(0);
-    disk = join(cluster.folder, 'disk');
+    disk = join(cluster.directory, 'disk');
     mkdirSync(disk);
     mkdirSync(node.dataDir);
     mount();
@@ -61,7 +61,7 @@ describe.skipIf(process.getuid?.() !== 0)('a data directory on a separate disk',
 
   test('S1: also waits for the mount if the state directory is elsewhere', async () => {
     await node.killBoth();
-    const state = join(cluster.folder, 'state');
+    const state = join(cluster.directory, 'state');
     renameSync(join(disk, 'e2d'), state);
     unmount();
     const from = node.log.length;

@@ -74,7 +74,7 @@ describe('three nodes, one of which loses its disk and comes back at the same ad
     const lost = await cluster.follower();
     await lost.killBoth();
     await lost.loseDisk();
-    const older = await writeFakeEtcd(join(cluster.folder, 'older'), { version: '3.4.23' });
+    const older = await writeFakeEtcd(join(cluster.directory, 'older'), { version: '3.4.23' });
     lost.start('--etcd-bin-dir', older);
     await lost.hasLogged(/etcd 3\.4\.23 is too old to join/, 20_000);
     await recorder.hasLooked();

@@ -14,7 +14,7 @@ import type { TestNode } from '../../support/test-node.ts';
 import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 
 describe('a network partition', () => {
-  let folder: string;
+  let directory: string;
   let network: IsolatedNetwork;
   let cluster: TestCluster;
   let witnesses: ClusterMonitors;
@@ -23,12 +23,12 @@ describe('a network partition', () => {
   afterEach(async () => {
     await cluster.destroy();
     network.destroy();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   async function startNodes(size: number, timeout: string): Promise<void> {
-    folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
-    network = await IsolatedNetwork.create({ size, folder });
+    directory = mkdtempSync(join(tmpdir(), 'e2d-network-'));
+    network = await IsolatedNetwork.create({ size, directory });
     const flags = ['--health-check-timeout', timeout];
     cluster = new TestCluster({ size, flags, places: network.places });
     before = await cluster.startHealthy();

@@ -16,13 +16,13 @@ test.skipIf(process.getuid?.() !== 0)(
     onTestFinished(() => cluster.destroy());
     const node = cluster.node(0);
     // The directory of the test etcd may be readable only by root.
-    const binDir = join(cluster.folder, 'bin');
+    const binDir = join(cluster.directory, 'bin');
     mkdirSync(binDir);
     const installed = process.env['E2D_ETCD_BIN_DIR'] ?? '';
     for (const name of readdirSync(installed).filter((one) => /^etcd(ctl|utl)?$/.test(one))) {
       copyFileSync(join(installed, name), join(binDir, name));
     }
-    for (const directory of [cluster.folder, join(node.dataDir, '..')]) {
+    for (const directory of [cluster.directory, join(node.dataDir, '..')]) {
       chownSync(directory, nobodyUid, nobodyUid);
     }
     const flags = ['--etcd-bin-dir', binDir];

@@ -72,15 +72,15 @@ class ForwardProxy {
  * own network namespace.
  */
 describe('three nodes with proxy variables for a proxy that forbids everything', () => {
-  let folder: string;
+  let directory: string;
   let network: IsolatedNetwork;
   let proxy: ForwardProxy;
   let cluster: TestCluster;
   let before: HealthyView;
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'e2d-proxy-'));
-    network = await IsolatedNetwork.create({ size: 4, folder });
+    directory = mkdtempSync(join(tmpdir(), 'e2d-proxy-'));
+    network = await IsolatedNetwork.create({ size: 4, directory });
     const [last, ...places] = [...network.places].reverse();
     if (last === undefined) throw new Error('the network has no place for the proxy');
     proxy = new ForwardProxy(last);
@@ -101,7 +101,7 @@ describe('three nodes with proxy variables for a proxy that forbids everything',
     await cluster?.destroy();
     await proxy?.stop();
     network?.destroy();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   test('keep their membership after kills, and never use the proxy', async () => {

@@ -26,7 +26,7 @@ test('a reset keeps the data and the backups, and the next start restores them',
   const cluster = new TestCluster({ size: 1 });
   onTestFinished(() => cluster.destroy());
   const node = cluster.node(0);
-  const store = join(cluster.folder, 'store');
+  const store = join(cluster.directory, 'store');
   mkdirSync(store);
   const backups = ['--snapshot-backup-url', `file://${store}`];
   node.start(...backups);
@@ -88,7 +88,7 @@ test('S8: a member can be reset once it has left, or once its cluster is stopped
   await n1.loseDisk();
   const next = new TestCluster({ size: 1, places: [] });
   onTestFinished(() => next.destroy());
-  const singleNode = next.addNode({ folder: dirname(n1.dataDir) });
+  const singleNode = next.addNode({ directory: dirname(n1.dataDir) });
   singleNode.start();
   await waitUntil(
     async () => (await singleNode.report()).waitingFor?.command?.includes('e2d reset'),

@@ -147,7 +147,7 @@ describe('secrets do not leak (S20)', () => {
     const processes = watch.end();
     texts.push(...processes.map((text) => ['ps', withoutExtraArgs(text)] as const));
 
-    const keyDir = join(cluster.folder, 'tls');
+    const keyDir = join(cluster.directory, 'tls');
     const keyFiles = readdirSync(keyDir).filter((name) => name.endsWith('.key'));
     const keys = keyFiles.map((name) => readFileSync(join(keyDir, name), 'utf8'));
     const secrets: Secrets = {
@@ -170,7 +170,7 @@ describe('secrets do not leak (S20)', () => {
       const planted = forms.map((form, index) => [String(index), `<${form}>`] as const);
       expect(leaks(planted, { [what]: forms }).length, what).toBeGreaterThanOrEqual(forms.length);
     }
-    expect(processes.some((text) => text.includes(cluster.folder) && /etcd\n/.test(text))).toBe(
+    expect(processes.some((text) => text.includes(cluster.directory) && /etcd\n/.test(text))).toBe(
       true,
     );
     expect(processes.some((text) => text.includes('etcdutl'))).toBe(true);

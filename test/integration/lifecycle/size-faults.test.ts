@@ -136,8 +136,8 @@ describe('S25: the cluster grows from one member to five and back without losing
   test(
     'the leader is temporarily cut off',
     async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
-      const network = await IsolatedNetwork.create({ size: 5, folder });
+      const directory = mkdtempSync(join(tmpdir(), 'e2d-network-'));
+      const network = await IsolatedNetwork.create({ size: 5, directory });
       try {
         await start(network.places);
         await resizeTo(3);
@@ -161,7 +161,7 @@ describe('S25: the cluster grows from one member to five and back without losing
       } finally {
         await cluster.destroy();
         network.destroy();
-        rmSync(folder, { recursive: true, force: true });
+        rmSync(directory, { recursive: true, force: true });
       }
     },
     tenMinutesMs,

@@ -7,7 +7,7 @@ test('S13: the peer URL of a manually started etcd is corrected, and other nodes
   onTestFinished(() => cluster.destroy());
   const first = cluster.node(0);
   const urls = { clientUrl: `http://${first.host}:2379`, peerUrl: `http://${first.host}:22380` };
-  const manualEtcd = new EtcdProcess(cluster.folder, 'n1', urls);
+  const manualEtcd = new EtcdProcess(cluster.directory, 'n1', urls);
   manualEtcd.start('new', `n1=${urls.peerUrl}`, ['--data-dir', first.dataDir]);
   await waitUntilEtcdHealthy(manualEtcd);
   await manualEtcd.kill();

@@ -36,7 +36,7 @@ const versionChanges: readonly (readonly [string, VersionChange])[] = [
     { from: '3.6.14', by: ['3.5.30'], mishap: loseDisks },
   ],
   [
-    'down by two, and the steward is killed',
+    'down by two, and the managing node is killed',
     { from: '3.7.4', by: ['3.6.14', '3.5.30'], mishap: killLeaders },
   ],
   ['up, and a node is away all the time', { from: '3.5.30', by: ['3.6.14'], mishap: keepNodeDown }],

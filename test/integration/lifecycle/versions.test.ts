@@ -15,7 +15,7 @@ test('S23: an upgrade from etcd 3.5.16 to 3.6 is refused, and 3.5.16 still start
   await node.isSettled();
   await node.stop();
   // This binary is never launched, so it only has to print its version.
-  start(await writeFakeEtcd(join(cluster.folder, 'newer'), { version: '3.6.14' }));
+  start(await writeFakeEtcd(join(cluster.directory, 'newer'), { version: '3.6.14' }));
   const { decision, waitingFor } = await node.isInState(/awaitingOperator/);
   expect(decision).toMatchObject({ rule: 'S23', reason: expect.stringContaining('3.5.16') });
   expect(waitingFor?.command).toContain('3.5.26');

@@ -64,38 +64,38 @@ async function start(files: TlsFiles, caKeyFile: string | null = null) {
   const log = { info: record, warn: record };
   const watch = await CertificateWatch.start(files, { clock, log, caKeyFile, urls });
   onTestFinished(() => watch.stop());
-  const look = async () => {
+  const refresh = async () => {
     const run = clock.due;
     clock.due = null;
     run?.();
     await waitUntil(() => clock.due !== null, { what: 'the check has finished', withinMs: 5_000 });
   };
-  return { clock, said, watch, look };
+  return { clock, said, watch, refresh };
 }
 
 test('a renewed certificate is used after the next check, and logged once', async () => {
   const { files, renew, first } = await createTlsFiles();
-  const { said, watch, look } = await start(files);
+  const { said, watch, refresh } = await start(files);
   expect(String(watch.shown().certificate)).toBe(first);
   const loggedCount = said.length;
   const second = await renew();
-  await look();
-  await look();
+  await refresh();
+  await refresh();
   expect(String(watch.shown().certificate)).toBe(second);
   expect(said.slice(loggedCount)).toEqual(['Loaded the renewed certificates.']);
 });
 
 test('each expiry stage is logged once and appears in the warnings', async () => {
   const { files } = await createTlsFiles();
-  const { clock, said, watch, look } = await start(files);
+  const { clock, said, watch, refresh } = await start(files);
   const linesAbout = (path: string) => said.filter((line) => line.includes(path));
   expect(linesAbout(files.caCertFile)).toHaveLength(1);
   expect(linesAbout(files.caCertFile)[0]).toContain('in less than a day');
-  await look();
+  await refresh();
   expect(linesAbout(files.caCertFile)).toHaveLength(1);
   clock.now = new Date(clock.now.getTime() + 2 * dayMs);
-  await look();
-  await look();
+  await refresh();
+  await refresh();
   expect(linesAbout(files.caCertFile)).toHaveLength(2);
   expect(watch.warnings()).toContainEqual(expect.stringContaining('ca.crt expired at'));
   expect(watch.report().find(({ role }) => role === 'ca')?.leftMs).toBeLessThan(0);
@@ -118,14 +118,14 @@ describe('the remedy for an expiring certificate', () => {
     const { files } = await createTlsFiles(longLivedCa);
     const caKey = join(dirname(files.caCertFile), 'ca.key');
     await writeFile(caKey, longLivedCa.key);
-    const { clock, said, watch, look } = await start(files, caKey);
+    const { clock, said, watch, refresh } = await start(files, caKey);
     expect(watch.warnings()).toEqual([]);
     const { notBefore, notAfter } = readCertificates(await readFile(files.peer.certFile))[0] ?? {};
     const thirdMs = (Number(notAfter) - Number(notBefore)) / 3;
     const from = formatUtcSeconds(new Date(Number(notBefore) + 2 * thirdMs));
     expect(said[0]).toContain(`in less than a day: it will be renewed automatically from ${from}.`);
     clock.now = new Date(clock.now.getTime() + 2 * dayMs);
-    await look();
+    await refresh();
     const { certFile } = files.peer;
     const flags = `${certFile} --ca-cert ${files.caCertFile} --ca-key ${caKey}`;
     expect(watch.warnings()).toEqual([
@@ -147,9 +147,9 @@ describe('the remedy for an expiring certificate', () => {
 
 test('a missing file causes a warning, and the previous certificate stays in use', async () => {
   const { files, first } = await createTlsFiles();
-  const { watch, look } = await start(files);
+  const { watch, refresh } = await start(files);
   await rm(files.peer.certFile);
-  await look();
+  await refresh();
   expect(watch.warnings()).toContainEqual(
     expect.stringMatching(/cannot read the certificate \S+peer\.crt/),
   );
@@ -158,12 +158,12 @@ test('a missing file causes a warning, and the previous certificate stays in use
 
 test('a CA file that signed none of the certificates is not used until they match', async () => {
   const { files } = await createTlsFiles();
-  const { said, watch, look } = await start(files);
+  const { said, watch, refresh } = await start(files);
   const loggedCount = said.length;
   const before = watch.shown().ca;
   await writeFile(files.caCertFile, new CertificateAuthority('another').certificate);
-  await look();
-  await look();
+  await refresh();
+  await refresh();
   expect(watch.shown().ca).toEqual(before);
   expect(watch.warnings()).toContainEqual(
     expect.stringContaining('cannot use the changed certificates yet'),
@@ -174,19 +174,19 @@ test('a CA file that signed none of the certificates is not used until they matc
       .filter((line) => line.includes('cannot use the changed certificates yet')),
   ).toHaveLength(1);
   await writeFile(files.caCertFile, defaultCa.certificate);
-  await look();
+  await refresh();
   expect(watch.warnings().join()).not.toContain('cannot use the changed certificates yet');
 });
 
 test('a certificate for another host causes a warning until it is replaced', async () => {
   const { files, renew } = await createTlsFiles();
-  const { said, watch, look } = await start(files);
+  const { said, watch, refresh } = await start(files);
   await renew('127.0.0.2');
-  await look();
+  await refresh();
   const refused = 'etcd now uses certificates that clients or peers will reject: The certificate';
   expect(watch.warnings()).toContainEqual(expect.stringContaining(refused));
   expect(said.at(-1)).toContain('is not valid for 127.0.0.1');
   await renew();
-  await look();
+  await refresh();
   expect(watch.warnings().join()).not.toContain('clients or peers will reject');
 });

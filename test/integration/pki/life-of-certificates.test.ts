@@ -10,10 +10,10 @@ import { waitUntil } from '../../support/wait-until.ts';
 const lifeMs = 30_000;
 
 /** Reads the server and peer certificates of all nodes from their files. */
-function certificatesOf({ folder, nodes }: TestCluster): X509Certificate[] {
+function certificatesOf({ directory, nodes }: TestCluster): X509Certificate[] {
   return nodes.flatMap(({ host }) =>
     ['server', 'peer'].map(
-      (role) => new X509Certificate(readFileSync(join(folder, 'tls', `${host}-${role}.crt`))),
+      (role) => new X509Certificate(readFileSync(join(directory, 'tls', `${host}-${role}.crt`))),
     ),
   );
 }

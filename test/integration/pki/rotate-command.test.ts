@@ -39,7 +39,7 @@ const cas = {
 const at = (name: string) => join(directory, name);
 const trustedNow = () => readCertificates(readFileSync(at('ca.crt'))).map((one) => one.fingerprint);
 const member = () => cluster.member(0);
-const takeUp = async () => {
+const reloadCertificates = async () => {
   const [ca, certificate, key] = ['ca.crt', 'client.crt', 'client.key'].map((name) =>
     readFileSync(at(name)),
   );
@@ -71,7 +71,7 @@ beforeAll(async () => {
     ...['--client-cert-auth', '--trusted-ca-file', at('ca.crt')],
     '--enable-grpc-gateway=false',
   ]);
-  await takeUp();
+  await reloadCertificates();
   const own = createEtcdEndpoint(etcd.clientUrl, { tls: () => clientTls });
   const { memberId: id } = await waitUntil(() => own.status().catch(() => null), {
     what: 'etcd serves',
@@ -87,7 +87,7 @@ beforeAll(async () => {
     own,
     member: () => ({ id, name: 'm0' }),
     trustOfEtcd: () => ({ clients: trustOfEtcd, peers: [] }),
-    takeUp,
+    reloadCertificates,
     clock: systemClock,
     log: { info: () => undefined, warn: () => undefined },
   });
@@ -162,7 +162,7 @@ test('no rotation starts before every member has reported, or with a wrong CA or
     exit: 1,
     err: expect.stringContaining('Member m0 has not reported which CAs it trusts'),
   });
-  await follower.look();
+  await follower.refresh();
   const unknown = await rotate(...rotationFlags('next'), '--old-ca-cert', at('third-ca.crt'));
   expect(unknown.err).toContain('No node trusts the old CA "CN=third-ca"');
   expect((await rotate(...rotationFlags('old'))).err).toContain('contains no certificate');

@@ -44,7 +44,7 @@ async function prepareRotation() {
   };
   const certificatesIn = (name: string) =>
     cluster.nodes.map(({ host }) =>
-      readCertificates(readFileSync(join(cluster.folder, 'tls', `${host}-${name}.crt`))),
+      readCertificates(readFileSync(join(cluster.directory, 'tls', `${host}-${name}.crt`))),
     );
   return { cluster, rotate, renewClients, certificatesIn };
 }

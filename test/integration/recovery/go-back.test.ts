@@ -22,12 +22,12 @@ import { fileTestStore } from '../../support/shelf.ts';
 import { runE2d } from '../../support/test-node.ts';
 
 async function healthyCluster(size: number) {
-  const { shelf, folder, remove } = fileTestStore();
+  const { shelf, directory, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  return { shelf, folder, cluster };
+  return { shelf, directory, cluster };
 }
 
 test.each([3, 1])(
@@ -48,8 +48,8 @@ test.each([3, 1])(
     expect(lastRevisionBefore).toBeGreaterThanOrEqual(safetySnapshot.revision);
     const aside = await Promise.all(
       cluster.nodes.map(async (node) => {
-        const [folder] = await node.movedAside();
-        return revisionOfMovedAsideData(node, folder ?? '');
+        const [directory] = await node.movedAside();
+        return revisionOfMovedAsideData(node, directory ?? '');
       }),
     );
     expect(
@@ -62,25 +62,25 @@ test.each([3, 1])(
 );
 
 test('a rollback stays in effect if the disk is lost before the new lineage has a snapshot', async () => {
-  const { cluster, shelf, folder } = await healthyCluster(1);
+  const { cluster, shelf, directory } = await healthyCluster(1);
   const node = cluster.node(0);
   const history = await prepareRollbackHistory(cluster, shelf);
   await shelf.hasSnapshot(await fill(node.gateway, 20, 'bad'), { cluster });
   await requestRestoreWhenReady(node, rollbackRequestFor(history));
   await node.hasLogged(/"effect":"installSnapshot"/, 20_000);
-  renameSync(folder, `${folder}.away`);
+  renameSync(directory, `${directory}.away`);
   await waitForNewLineage(cluster, history.lineage);
   await cluster.isHealthy();
   await node.killBoth();
   await node.loseDisk();
-  renameSync(`${folder}.away`, folder);
+  renameSync(`${directory}.away`, directory);
   cluster.start();
   await cluster.isHealthy();
   expect(await appPairs(node.endpoint)).toEqual(history.pairs);
 });
 
 test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then replaced', async () => {
-  const { cluster, shelf, folder } = await healthyCluster(3);
+  const { cluster, shelf, directory } = await healthyCluster(3);
   const first = await prepareRollbackHistory(cluster, shelf);
   const restored = await restore(first.snapshot.id, first.lineage);
   expect(restored.code, restored.stderr).toBe(0);
@@ -121,7 +121,7 @@ test('"e2d restore" rolls back and undoes the rollback, and a lost disk is then 
 
   function restore(id: string, fromLineage: string) {
     const { dataDir } = cluster.node(1);
-    const targetFlags = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${folder}`];
+    const targetFlags = ['--data-dir', dataDir, '--snapshot-backup-url', `file://${directory}`];
     return runE2d('restore', id, '--yes', '--lineage', fromLineage, ...targetFlags);
   }
 });

@@ -55,7 +55,7 @@ test('S28: when every snapshot is lost, a reset and a new store give an empty cl
   await node.hasRecorded('its lineage', ({ reach }) => reach?.lineage === filled.lineage);
   await loseAll(cluster, lost.shelf, filled);
   for (const { id } of await lost.shelf.snapshots()) {
-    rmSync(join(lost.folder, id), { recursive: true });
+    rmSync(join(lost.directory, id), { recursive: true });
   }
 
   node.start(...lost.shelf.flags);

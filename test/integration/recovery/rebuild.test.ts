@@ -16,12 +16,12 @@ import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 async function healthyCluster(size: number, flags: readonly string[] = []) {
-  const { shelf, remove, folder } = fileTestStore();
+  const { shelf, remove, directory } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: [...shelf.flags, ...flags] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
-  return { cluster, shelf, folder, past: await prepareRollbackHistory(cluster, shelf) };
+  return { cluster, shelf, directory, past: await prepareRollbackHistory(cluster, shelf) };
 }
 
 /** Destroys the lost machines, and waits until the others have noticed. */
@@ -62,7 +62,7 @@ async function waitForRebuild(node: TestNode, oldLineage: string): Promise<strin
 }
 
 test('two of three nodes are lost permanently: "e2d recover" rebuilds from the third', async () => {
-  const { cluster, past, folder } = await healthyCluster(3);
+  const { cluster, past, directory } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: null, lineage: past.lineage } as const;
   await expect(requestRestoreOn(survivor, rebuild)).rejects.toThrow(/the cluster has quorum/);
@@ -71,7 +71,12 @@ test('two of three nodes are lost permanently: "e2d recover" rebuilds from the t
   await losePermanently([first, third], [survivor]);
   await writer.stop();
 
-  const targetFlags = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const targetFlags = [
+    '--data-dir',
+    survivor.dataDir,
+    '--snapshot-backup-url',
+    `file://${directory}`,
+  ];
   const refused = await runE2d('recover', '--yes', '--lineage', 'another', ...targetFlags);
   expect(refused.code).toBe(1);
   expect(refused.stderr).toContain(past.lineage);
@@ -153,7 +158,7 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
 });
 
 test('S15: a survivor whose etcd hangs is not mistaken for one without data', async () => {
-  const { cluster, past, folder } = await healthyCluster(3);
+  const { cluster, past, directory } = await healthyCluster(3);
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const writer = cluster.writer([survivor]);
   await writer.hasWritten(100);
@@ -161,7 +166,12 @@ test('S15: a survivor whose etcd hangs is not mistaken for one without data', as
   await writer.stop();
   const { etcdPid } = survivor;
   signal(etcdPid, 'SIGSTOP');
-  const targetFlags = ['--data-dir', survivor.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const targetFlags = [
+    '--data-dir',
+    survivor.dataDir,
+    '--snapshot-backup-url',
+    `file://${directory}`,
+  ];
   const from = survivor.log.length;
   const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...targetFlags);
   await survivor.hasLogged(/Received a request from a local user: restore/, 30_000, from);

@@ -176,13 +176,13 @@ describe('S28: the remedy that status prints ends the wait', () => {
   });
 
   rootTest('for two clusters that both accepted writes', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'e2d-network-'));
-    const network = await IsolatedNetwork.create({ size: 3, folder });
+    const directory = mkdtempSync(join(tmpdir(), 'e2d-network-'));
+    const network = await IsolatedNetwork.create({ size: 3, directory });
     const cluster = new TestCluster({ size: 3, places: network.places });
     onTestFinished(async () => {
       await cluster.destroy();
       network.destroy();
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     });
     await cluster.startHealthy();
     await waitUntilSettled(cluster);
@@ -234,11 +234,11 @@ describe('S28: on new machines, the remedy that status prints restores the backu
     ['deciding.presuming', ['--restore-presume-lost-after', '1h']],
     ['awaitingOperator', ['--restore-presume-lost-after', '1s', '--restore-policy', 'manual']],
   ])('in state %s with %j', async (state, flags) => {
-    const { folder, remove } = library.copy();
+    const { directory, remove } = library.copy();
     onTestFinished(remove);
     const cluster = createCluster({
       size: 1,
-      flags: [...testStoreAt(folder, folder, []).flags, ...flags],
+      flags: [...testStoreAt(directory, directory, []).flags, ...flags],
     });
     const node = cluster.node(0);
     node.start();

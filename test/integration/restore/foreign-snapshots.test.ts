@@ -29,10 +29,10 @@ function pairsOf(name: string): Pair[] {
 }
 
 /** Writes the DER fixture as a PEM file, which is the form that operators have. */
-function writeCaKey(folder: string): string {
+function writeCaKey(directory: string): string {
   const base64 = readFileSync(new URL('ca-key.der', fixtures)).toString('base64');
   const lines = base64.match(/.{1,64}/g) ?? [];
-  const path = join(folder, 'ca.key');
+  const path = join(directory, 'ca.key');
   const pem = ['-----BEGIN RSA PRIVATE KEY-----', ...lines, '-----END RSA PRIVATE KEY-----', ''];
   writeFileSync(path, pem.join('\n'), { mode: 0o600 });
   return path;
@@ -59,12 +59,16 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
     { name: 'gzip', size: 3, flags: ['--snapshot-compression'] },
     { name: 'plain', size: 1, flags: [] },
   ])('$name, from a file, into a cluster of $size', async ({ name, size, flags }) => {
-    const { folder, remove } = fileTestStore();
+    const { directory, remove } = fileTestStore();
     onTestFinished(remove);
-    const file = join(folder, 'etcd.snapshot');
+    const file = join(directory, 'etcd.snapshot');
     copyFileSync(new URL(name, fixtures), file);
-    const keys = name === 'encrypted' ? ['--ca-key', writeCaKey(folder)] : [];
-    await expectRestoredFrom(testStoreAt(folder, file, [...flags, ...keys]), size, pairsOf(name));
+    const keys = name === 'encrypted' ? ['--ca-key', writeCaKey(directory)] : [];
+    await expectRestoredFrom(
+      testStoreAt(directory, file, [...flags, ...keys]),
+      size,
+      pairsOf(name),
+    );
   });
 
   test('from a single object in a bucket', async () => {
@@ -77,7 +81,7 @@ describe('a snapshot of the first e2d is restored onto empty disks and left unch
 
 describe('a backup store written by etcd-manager', () => {
   let pairs: Pair[];
-  const { folder, shelf, remove } = fileTestStore();
+  const { directory, shelf, remove } = fileTestStore();
 
   beforeAll(async () => {
     const cluster = new TestCluster({ size: 1 });
@@ -92,23 +96,26 @@ describe('a backup store written by etcd-manager', () => {
     } finally {
       await cluster.destroy();
     }
-    mkdirSync(join(folder, 'control'));
-    writeFileSync(join(folder, 'control', 'etcd-cluster-created'), '{"timestamp":1547480961703}');
-    mkdirSync(join(folder, '2019-05-07T18:58:01Z-000979'));
-    writeFileSync(join(folder, '2019-05-07T18:58:01Z-000979', 'etcd.backup.gz'), 'half of it');
+    mkdirSync(join(directory, 'control'));
+    writeFileSync(
+      join(directory, 'control', 'etcd-cluster-created'),
+      '{"timestamp":1547480961703}',
+    );
+    mkdirSync(join(directory, '2019-05-07T18:58:01Z-000979'));
+    writeFileSync(join(directory, '2019-05-07T18:58:01Z-000979', 'etcd.backup.gz'), 'half of it');
     return remove;
   });
 
   /** Writes a backup as etcd-manager does: first the data, then the metadata that completes it. */
   async function backUp(endpoint: string, name: string): Promise<void> {
-    const raw = join(folder, 'raw');
+    const raw = join(directory, 'raw');
     const etcdctl = join(process.env['E2D_ETCD_BIN_DIR'] ?? '', 'etcdctl');
     await run(etcdctl, ['--endpoints', endpoint, 'snapshot', 'save', raw]);
-    mkdirSync(join(folder, name));
-    writeFileSync(join(folder, name, 'etcd.backup.gz'), gzipSync(readFileSync(raw)));
+    mkdirSync(join(directory, name));
+    writeFileSync(join(directory, name, 'etcd.backup.gz'), gzipSync(readFileSync(raw)));
     const clusterSpec = { memberCount: 1, etcdVersion: '3.5.7' };
     const meta = { etcdVersion: '3.5.7', timestamp: '1557254581', clusterSpec };
-    writeFileSync(join(folder, name, '_etcd_backup.meta'), JSON.stringify(meta, null, 2));
+    writeFileSync(join(directory, name, '_etcd_backup.meta'), JSON.stringify(meta, null, 2));
   }
 
   test('has its last complete backup restored into three nodes', async () => {

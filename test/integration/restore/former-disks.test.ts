@@ -14,7 +14,7 @@ import { waitUntil } from '../../support/wait-until.ts';
 
 /** Removes all disks of a cluster, waits for the automatic restore, and writes one more key. */
 async function restoreWithoutDisks(size = 3) {
-  const { shelf, remove, folder } = fileTestStore();
+  const { shelf, remove, directory } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -28,7 +28,7 @@ async function restoreWithoutDisks(size = 3) {
   const lineage = await newLineage(cluster, former);
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   await putKey(cluster.node(0).gateway, '/app/since', 'the restore');
-  return { cluster, lineage, shelf, folder };
+  return { cluster, lineage, shelf, directory };
 }
 
 async function reattachOldDisk(node: TestNode): Promise<void> {
@@ -77,7 +77,7 @@ test('S15: members whose old disks return one at a time join the restored cluste
 });
 
 test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores the later lineage', async () => {
-  const { cluster, lineage, shelf, folder } = await restoreWithoutDisks();
+  const { cluster, lineage, shelf, directory } = await restoreWithoutDisks();
   const [first, second, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   await shelf.hasSnapshot(await fill(first.gateway, 5, 'since'), { cluster });
   await third.killBoth();
@@ -88,7 +88,7 @@ test('S2, S15: two old disks do not form a quorum, and "e2d recover" restores th
   for (const node of [first, second])
     await waitForOperatorPrompt(node, 'S2', /an old or wrong disk is mounted/);
   expect([...first.etcdPids, ...second.etcdPids]).toEqual([]);
-  const targetFlags = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${folder}`];
+  const targetFlags = ['--data-dir', first.dataDir, '--snapshot-backup-url', `file://${directory}`];
   const dryRun = await runE2d('recover', '--dry-run', ...targetFlags);
   expect(dryRun.stdout).toContain(`the cluster later continued as lineage ${lineage}`);
   expect(dryRun.stdout).toContain(`Recommended: ${newest?.id}`);

@@ -20,7 +20,7 @@ const observeMs = 3_000;
 test.each([1, 3])(
   'S1: if the newest snapshot is missing, a cluster of %i restores only on request',
   async (size) => {
-    const { folder, shelf, remove } = fileTestStore();
+    const { directory, shelf, remove } = fileTestStore();
     onTestFinished(remove);
     const cluster = new TestCluster({ size, flags: shelf.flags });
     onTestFinished(() => cluster.destroy());
@@ -32,7 +32,7 @@ test.each([1, 3])(
     await waitForMarkers(cluster, newer);
     await loseAll(cluster, shelf, older);
     for (const { id } of await shelf.restorable()) {
-      if (id > older.snapshot.id) rmSync(join(folder, id), { recursive: true });
+      if (id > older.snapshot.id) rmSync(join(directory, id), { recursive: true });
     }
 
     cluster.start();
@@ -64,7 +64,7 @@ test.each([1, 3])(
 );
 
 test('S1: e2d waits for a newest snapshot that has its full size but not yet its content', async () => {
-  const { folder, shelf, remove } = fileTestStore();
+  const { directory, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -73,7 +73,7 @@ test('S1: e2d waits for a newest snapshot that has its full size but not yet its
   const filled = await fillAndSnapshot(cluster, shelf, 20);
   await waitForMarkers(cluster, filled.snapshot);
   const newest = await loseAll(cluster, shelf, filled);
-  const file = join(folder, newest.snapshot.id, 'etcd.backup.gz');
+  const file = join(directory, newest.snapshot.id, 'etcd.backup.gz');
   const content = readFileSync(file);
   writeFileSync(file, Buffer.alloc(content.length));
 

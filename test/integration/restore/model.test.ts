@@ -44,7 +44,7 @@ class Run {
   readonly spare = new TestCluster({ size: 1 });
   readonly node = this.cluster.node(0);
   /** The backup store is full while this file exists. */
-  readonly fullFlag = join(this.cluster.folder, 'full');
+  readonly fullFlag = join(this.cluster.directory, 'full');
   readonly random: SeededRandom;
   readonly checker: Checker;
   lineage = '';
@@ -58,7 +58,7 @@ class Run {
     // Refusals depend on timing and cause more queries, which must not change the later steps.
     const random = this.random.fork();
     this.checker = new Checker({ model, node, spare, shelf: store.shelf, random });
-    node.program = withFullStore(node.program, store.folder, this.fullFlag);
+    node.program = withFullStore(node.program, store.directory, this.fullFlag);
   }
 
   async start(): Promise<void> {
@@ -179,7 +179,7 @@ class Run {
   }
 
   async #changeLogFiles(): Promise<string[]> {
-    const directory = join(this.store.folder, 'e2d.chain', this.lineage);
+    const directory = join(this.store.directory, 'e2d.chain', this.lineage);
     return (await readdir(directory, { recursive: true })).map((name) => join(directory, name));
   }
 }
@@ -220,13 +220,13 @@ async function changeRolesThenRestoreAndUndo(run: Run): Promise<void> {
 }
 
 async function loseStoreTemporarily(run: Run): Promise<void> {
-  const { folder } = run.store;
-  const movedStoreDir = join(run.cluster.folder, 'store-away');
-  await rename(folder, movedStoreDir);
+  const { directory } = run.store;
+  const movedStoreDir = join(run.cluster.directory, 'store-away');
+  await rename(directory, movedStoreDir);
   await run.writeRandomly();
   const time = await run.quietTime();
   await run.writeRandomly();
-  await rename(movedStoreDir, folder);
+  await rename(movedStoreDir, directory);
   await run.isStored();
   time.isCovered = true;
 }

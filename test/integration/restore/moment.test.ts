@@ -33,7 +33,7 @@ beforeAll(async () => {
   await cluster.startHealthy();
   const node = cluster.node(0);
   await node.isSettled();
-  store = join(cluster.folder, 'store');
+  store = join(cluster.directory, 'store');
   const url = `http://${node.endpoint}`;
   history = new RandomHistory(url, 5);
   await history.steps(50);
@@ -52,7 +52,7 @@ beforeAll(async () => {
     const revision = await history.revision();
     restorePoints.push({ revision, pairs: await unleasedPairs(url, revision) });
   }
-  const aside = join(cluster.folder, 'aside');
+  const aside = join(cluster.directory, 'aside');
   laterSnapshotDir = join(aside, (await saveInto(aside)).id);
   // Enough for several segments, so that this snapshot cannot bridge a gap near the end.
   await history.steps(80);
@@ -109,7 +109,12 @@ test('diff, log and get-key work from the backup store alone', async () => {
   const log = await snapshotCommand('log', '--prefix', 'key-1');
   expect(log).toMatch(/^\S+Z {2}\d+ {2}put {5}key-1/m);
   expect(log).not.toContain('key-2');
-  const got = await snapshotCommand('get', 'latest', '--output', join(cluster.folder, 'latest.db'));
+  const got = await snapshotCommand(
+    'get',
+    'latest',
+    '--output',
+    join(cluster.directory, 'latest.db'),
+  );
   expect(got).toContain(`Saved snapshot ${record.id}@${last?.revision} to`);
   expect(await snapshotCommand('show', record.id)).toContain(
     `any point up to revision ${last?.revision},`,
@@ -126,7 +131,7 @@ test('get-key returns a deleted binary value unchanged or not at all, despite la
     out: '',
     err: expect.stringContaining('is binary'),
   });
-  const output = join(cluster.folder, 'value');
+  const output = join(cluster.directory, 'value');
   expect(await getKey('gone', '--output', output)).toMatchObject({ exit: 0 });
   expect(await readFile(output)).toEqual(binaryValue);
   expect((await getKey('gone', '--output', output)).err).toContain('Use a new file name');
@@ -146,7 +151,7 @@ test('missing, truncated and mismatched change log segments are reported before 
   };
   await withDamagedFile(third, rm, expectRefused);
   await withDamagedFile(third, rm, async () => {
-    const output = ['--output', join(cluster.folder, 'refused.db')];
+    const output = ['--output', join(cluster.directory, 'refused.db')];
     for (const result of [
       await restore('latest', '--json'),
       await callE2d('snapshot', 'get', 'latest', ...output, ...storeFlags()),

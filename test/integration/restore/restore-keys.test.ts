@@ -8,7 +8,7 @@ import { TestCluster } from '../../support/cluster.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-const { folder, shelf, remove } = fileTestStore();
+const { directory, shelf, remove } = fileTestStore();
 let cluster: TestCluster;
 let etcd: Etcd3;
 
@@ -189,10 +189,10 @@ test('S26: does not take an older deletion for the most recent one across a gap'
   const lost = await del('/gap/a');
   await isBackedUp();
   await takeSnapshot();
-  for (const path of await readdir(join(folder, 'e2d.chain'), { recursive: true })) {
+  for (const path of await readdir(join(directory, 'e2d.chain'), { recursive: true })) {
     const [, first, last] = /\/(\d{12})-(\d{12})[^/]*$/.exec(path) ?? [];
     if (Number(first) <= lost && lost <= Number(last))
-      await rename(join(folder, 'e2d.chain', path), join(cluster.folder, `lost-${first}`));
+      await rename(join(directory, 'e2d.chain', path), join(cluster.directory, `lost-${first}`));
   }
   const { exit, err } = await restoreKeys('/gap/a', '--yes');
   expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('the change log lacks') });

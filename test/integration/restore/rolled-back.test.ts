@@ -11,7 +11,7 @@ import { staysTrue, waitUntil } from '../../support/wait-until.ts';
 const observeMs = 3_000;
 
 test('after a disk is reverted, written to and lost, the latest writes are restored once the share is mounted', async () => {
-  const { folder, shelf, remove } = fileTestStore();
+  const { directory, shelf, remove } = fileTestStore();
   onTestFinished(remove);
   const cluster = new TestCluster({ size: 1, flags: shelf.flags });
   onTestFinished(() => cluster.destroy());
@@ -24,7 +24,7 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   cpSync(node.dataDir, copy, { recursive: true, filter: (path) => !path.endsWith('.sock') });
   cluster.start();
   await cluster.isHealthy();
-  const markerFile = join(folder, 'e2d.store.json');
+  const markerFile = join(directory, 'e2d.store.json');
   await shelf.hasSnapshot(await fill(node.gateway, 100, 'abandoned'));
   const markerContent = readFileSync(markerFile, 'utf8');
   rmSync(markerFile);
@@ -35,15 +35,15 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
   const isMissing = async () =>
     (await node.report()).warnings.join().includes('lacks the marker file');
   const explain = () => node.explain();
-  renameSync(folder, `${folder}.away`);
-  mkdirSync(folder);
+  renameSync(directory, `${directory}.away`);
+  mkdirSync(directory);
   await waitUntil(isMissing, {
     what: 'status warns that the backup store is missing',
     withinMs: 20_000,
     explain,
   });
-  rmSync(folder, { recursive: true });
-  renameSync(`${folder}.away`, folder);
+  rmSync(directory, { recursive: true });
+  renameSync(`${directory}.away`, directory);
   const isBack = async () => !(await isMissing());
   await waitUntil(isBack, { what: 'the backup store is back', withinMs: 20_000, explain });
 
@@ -75,27 +75,27 @@ test('after a disk is reverted, written to and lost, the latest writes are resto
 
   await node.killBoth();
   await node.loseDisk();
-  renameSync(folder, `${folder}.away`);
-  mkdirSync(folder);
+  renameSync(directory, `${directory}.away`);
+  mkdirSync(directory);
   cluster.start();
   await node.isInState(/deciding/);
   await expect.poll(async () => (await node.report()).waitingFor?.sentence).toContain('mounted');
   await staysTrue(() => expect(node.etcdPids).toEqual([]), { forMs: observeMs });
   const { waitingFor } = await node.report();
   expect(waitingFor).toMatchObject({ rule: 'S1', sentence: expect.stringContaining('mounted') });
-  expect(readdirSync(folder)).toEqual([]);
+  expect(readdirSync(directory)).toEqual([]);
 
-  rmSync(folder, { recursive: true });
-  const [newest] = (await testStoreAt(`${folder}.away`, folder, []).restorable()).filter(
+  rmSync(directory, { recursive: true });
+  const [newest] = (await testStoreAt(`${directory}.away`, directory, []).restorable()).filter(
     ({ ordinal }) => ordinal > 0,
   );
   const name = String(newest?.id);
-  renameSync(join(`${folder}.away`, name), `${folder}.newest`);
-  renameSync(`${folder}.away`, folder);
+  renameSync(join(`${directory}.away`, name), `${directory}.newest`);
+  renameSync(`${directory}.away`, directory);
   await node.isInState(/awaitingOperator/);
   const { waitingFor: missing } = await node.report();
   expect(missing).toMatchObject({ rule: 'S1', sentence: expect.stringContaining(name) });
-  renameSync(`${folder}.newest`, join(folder, name));
+  renameSync(`${directory}.newest`, join(directory, name));
   await cluster.isHealthy();
   await newLineage(cluster, abandoned.lineage);
   await expectSameKeys(cluster, { pairs });

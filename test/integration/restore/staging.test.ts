@@ -30,7 +30,7 @@ async function createStaging(etcdBinaries = binaries) {
     new RestoreStaging({ dataDir, clock: systemClock, binaries: async () => etcdBinaries });
   const staging = open();
   await staging.ensureDirectory();
-  const fetched = join(staging.folder, 'fetched');
+  const fetched = join(staging.directory, 'fetched');
   await copyFile(snapshot.file, fetched);
   return { dataDir, open, staging, fetched };
 }
@@ -50,7 +50,7 @@ test('the downloaded snapshot is removed once it is staged, and the staged data 
   const plan = planOf('p-1');
   await staging.stage({ plan, ...localMember }, { signal });
   expect(await staging.hasContent(sha256)).toBe(false);
-  expect(await readdir(staging.folder)).toEqual(['p-1']);
+  expect(await readdir(staging.directory)).toEqual(['p-1']);
   // The plan is already staged, so the downloaded snapshot is not needed.
   await staging.stage({ plan, ...localMember }, { signal });
 });
@@ -92,7 +92,7 @@ test('S5: the plan decides whether all members bump revisions or none', async ()
   const plan = { ...planOf('p-2'), snapshot: chosen };
   for (const { staging } of [newer, older]) {
     await staging.stage({ plan, ...localMember }, { signal });
-    const { revision } = await readDataEnd(join(staging.folder, plan.id, 'member'));
+    const { revision } = await readDataEnd(join(staging.directory, plan.id, 'member'));
     expect(revision).toBe(chosen.revision);
   }
 });

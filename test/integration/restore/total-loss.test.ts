@@ -55,8 +55,8 @@ describe('a cluster that loses every process and disk is restored automatically'
   });
 
   test.each([3, 1])('with size %i, from S3, encrypted with a key file', async (size) => {
-    const { folder } = tempFileStore();
-    const keyFile = join(folder, 'key');
+    const { directory } = tempFileStore();
+    const keyFile = join(directory, 'key');
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const encrypted = ['--snapshot-encryption', '--snapshot-encryption-key-file', keyFile];
     const { server, shelf } = await s3TestStore(encrypted);

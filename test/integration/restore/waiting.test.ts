@@ -95,11 +95,11 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   }
 
   test('a missing directory: e2d waits (S1), and restores once it exists', async () => {
-    const { folder, shelf } = copyOf(library);
-    renameSync(folder, `${folder}.away`);
+    const { directory, shelf } = copyOf(library);
+    renameSync(directory, `${directory}.away`);
     const cluster = startCluster(shelf);
     await expectWaiting(cluster, 'S1');
-    renameSync(`${folder}.away`, folder);
+    renameSync(`${directory}.away`, directory);
     await expectRestored(cluster, shelf, library.newer);
   });
 
@@ -129,7 +129,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   );
 
   test('a drill restored alongside a live cluster is never mistaken for that cluster', async () => {
-    const { folder, shelf } = copyOf(library, [library.older]);
+    const { directory, shelf } = copyOf(library, [library.older]);
     const cluster = startCluster(shelf, 3, ['--restore-policy', 'manual']);
     await expectWaiting(cluster, 'S4');
     const { dataDir } = cluster.node(0);
@@ -139,7 +139,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     );
     expect(approved, approved.stderr).toMatchObject({ code: 0 });
     const later = copyOf(library, [library.newer]);
-    cpSync(later.folder, folder, { recursive: true });
+    cpSync(later.directory, directory, { recursive: true });
     await expectRestored(cluster, shelf, library.older);
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     await Promise.all(cluster.nodes.map((node) => node.loseDisk()));
@@ -151,18 +151,18 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   });
 
   test('a new machine waits for an operator, because the old one may only be powered off (S2)', async () => {
-    const { folder } = copyOf(library);
-    const waiting = await expectWaiting(startCluster(testStoreAt(folder, folder, [])), 'S2');
+    const { directory } = copyOf(library);
+    const waiting = await expectWaiting(startCluster(testStoreAt(directory, directory, [])), 'S2');
     expect(waiting?.sentence).toContain('may still have data');
     expect(waiting?.command).toContain('e2d restore latest');
   });
 
   test('snapshots of two lineages: e2d asks which one to restore (S6)', async () => {
-    const { folder, shelf } = copyOf(library);
+    const { directory, shelf } = copyOf(library);
     const otherLibrary = await makeSnapshotLibrary();
     onTestFinished(otherLibrary.remove);
     const other = copyOf(otherLibrary, [otherLibrary.older]);
-    cpSync(other.folder, folder, { recursive: true });
+    cpSync(other.directory, directory, { recursive: true });
     const waiting = await expectWaiting(startCluster(shelf), 'S6');
     expect(waiting?.sentence).toContain('several lineages');
     expect(waiting?.command).toContain('e2d restore ID');
@@ -171,8 +171,8 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   test.each(Object.keys(damages) as Damage[])(
     'the only snapshot is %s: e2d never starts an empty cluster',
     async (damage) => {
-      const { folder, shelf } = copyOf(library, [library.newer]);
-      damages[damage](join(folder, library.newer.snapshot.id));
+      const { directory, shelf } = copyOf(library, [library.newer]);
+      damages[damage](join(directory, library.newer.snapshot.id));
       const before = await shelf.fingerprints();
       const cluster = startCluster(shelf);
       await cluster.node(0).isInState(/deciding|restoring/);
@@ -199,9 +199,9 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   test.each(['truncated', 'empty', 'of a newer etcd'] as const)(
     'S1: the newest is %s: e2d waits, and restores the one before it on request',
     async (damage) => {
-      const { folder, shelf } = copyOf(library);
+      const { directory, shelf } = copyOf(library);
       const { id } = library.newer.snapshot;
-      damages[damage](join(folder, id));
+      damages[damage](join(directory, id));
       const cluster = startCluster(shelf);
       await cluster.node(0).isInState(/awaitingOperator/);
       const waiting = await expectWaiting(cluster, 'S1');
@@ -219,9 +219,9 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   test.each(['flipped', 'without its record'] as const)(
     'the newest is %s: the previous one is restored, and the log says why',
     async (damage) => {
-      const { folder, shelf } = copyOf(library);
+      const { directory, shelf } = copyOf(library);
       const { id } = library.newer.snapshot;
-      damages[damage](join(folder, id));
+      damages[damage](join(directory, id));
       const cluster = startCluster(shelf);
       await expectRestored(cluster, shelf, library.older);
       expect(cluster.node(0).log).toMatch(new RegExp(`(Skipped|Ignoring) snapshot ${id}: [^"]+`));
@@ -229,31 +229,31 @@ describe('with empty disks and no snapshot that can be restored automatically', 
   );
 
   test('the newest is damaged: three nodes agree on the previous one', async () => {
-    const { folder, shelf } = copyOf(library);
-    damages.flipped(join(folder, library.newer.snapshot.id));
+    const { directory, shelf } = copyOf(library);
+    damages.flipped(join(directory, library.newer.snapshot.id));
     const cluster = startCluster(shelf, 3);
     await expectRestored(cluster, shelf, library.older);
   });
 
   test('all snapshots use another key: e2d waits, and restores once it has that key', async () => {
-    const keyFile = (name: string, folder: string) => {
-      writeFileSync(join(folder, name), randomBytes(32).toString('hex'), { mode: 0o600 });
-      return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(folder, name)];
+    const keyFile = (name: string, directory: string) => {
+      writeFileSync(join(directory, name), randomBytes(32).toString('hex'), { mode: 0o600 });
+      return ['--snapshot-encryption', '--snapshot-encryption-key-file', join(directory, name)];
     };
-    const { folder } = copyOf(library, []);
-    const encryptedLibrary = await makeSnapshotLibrary(keyFile('right', folder));
+    const { directory } = copyOf(library, []);
+    const encryptedLibrary = await makeSnapshotLibrary(keyFile('right', directory));
     onTestFinished(encryptedLibrary.remove);
     const copy = copyOf(encryptedLibrary);
-    const shelf = testStoreAt(copy.folder, copy.folder, [
+    const shelf = testStoreAt(copy.directory, copy.directory, [
       ...presumeLost,
-      ...keyFile('wrong', folder),
+      ...keyFile('wrong', directory),
     ]);
     const cluster = startCluster(shelf);
     await expectWaiting(cluster, 'S1');
     // R17: the remedy must name the key, not the backup store.
     await cluster.node(0).hasLogged(/Pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
-    cpSync(join(folder, 'right'), join(folder, 'wrong'));
+    cpSync(join(directory, 'right'), join(directory, 'wrong'));
     cluster.start();
     await cluster.isHealthy();
     await newLineage(cluster, encryptedLibrary.lineage);

@@ -10,7 +10,7 @@ test('a snapshot that was restored without the TLS flags starts with them', asyn
   await cluster.startHealthy();
   await node.isSettled();
   await node.gateway.put('/app', 'saved');
-  const file = join(cluster.folder, 'etcd.db');
+  const file = join(cluster.directory, 'etcd.db');
   const tls = cluster.tls?.flagsFor(node.host) ?? [];
   expect(await node.run('snapshot', 'save', '--output', file, ...tls)).toMatchObject({ code: 0 });
 

@@ -13,7 +13,7 @@ test('S11: a member whose certificate expired while it was down stays a member a
   onTestFinished(() => cluster.destroy());
   const { tls } = cluster;
   if (tls === null) throw new Error('this cluster has certificates');
-  const keyFile = join(cluster.folder, 'gossip.key');
+  const keyFile = join(cluster.directory, 'gossip.key');
   writeFileSync(keyFile, `${randomBytes(32).toString('base64')}\n`, { mode: 0o600 });
   // With the wrong CA key, no node can renew a certificate.
   const otherKey = tls.file('other.key', new CertificateAuthority('other').key);
@@ -23,8 +23,8 @@ test('S11: a member whose certificate expired while it was down stays a member a
   const node = cluster.node(2) as TestNode;
   await node.isSettled();
   await node.killBoth();
-  const certificate = join(cluster.folder, 'tls', `${node.host}-server.crt`);
-  const key = join(cluster.folder, 'tls', `${node.host}-server.key`);
+  const certificate = join(cluster.directory, 'tls', `${node.host}-server.crt`);
+  const key = join(cluster.directory, 'tls', `${node.host}-server.key`);
   copyFileSync(certificate, `${certificate}.good`);
   copyFileSync(key, `${key}.good`);
   const expired = tls.authority.issue('etcd server', [node.host, '127.0.0.1'], {

@@ -19,7 +19,7 @@ const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s']
 test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async () => {
   const cluster = new TestCluster({ size: 3, flags });
   onTestFinished(() => cluster.destroy());
-  const tls = new ClusterTls(cluster.folder);
+  const tls = new ClusterTls(cluster.directory);
   const tlsFlags = new Map(cluster.nodes.map((node) => [node, tls.flagsFor(node.host)] as const));
   const before = await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
@@ -53,7 +53,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   await waitForWarning(first, /TLS migration: n\d, n\d, n\d prepared\. Next: restart .*=switch/);
 
   // A node with certificates from another CA is refused, because no member could talk to it.
-  const foreignTls = new ClusterTls(join(cluster.folder, 'n1'));
+  const foreignTls = new ClusterTls(join(cluster.directory, 'n1'));
   await first.stop();
   first.start(...foreignTls.flagsFor(first.host), '--tls-migration', 'switch');
   await first.hasLogged(/This node and n\d and n\d have certificates from different CAs/, 20_000);

@@ -32,7 +32,7 @@ describe.skipIf(!isInstalled)(`mutual TLS to IP addresses on ${runtime}`, () => 
 
   beforeAll(async () => {
     cluster = new TestCluster({ size: 3, tls: {}, defaultTimeouts: true });
-    const store = `file://${join(cluster.folder, 'backups')}`;
+    const store = `file://${join(cluster.directory, 'backups')}`;
     mkdirSync(new URL(store));
     for (const node of cluster.nodes) {
       node.program = [runtime, join(dist, 'src/cli/main.js')];

@@ -18,7 +18,7 @@ const flags = ['--health-check-timeout', '30s', '--max-removals-per-hour', '100'
 export class AuthCluster {
   readonly #store = fileTestStore();
   readonly shelf = this.#store.shelf;
-  readonly storeFlags = ['--snapshot-backup-url', `file://${this.#store.folder}`];
+  readonly storeFlags = ['--snapshot-backup-url', `file://${this.#store.directory}`];
   readonly cluster: TestCluster;
   readonly #credentials = new Map<string, { readonly certificate: Buffer; readonly key: Buffer }>();
   readonly #opened: EtcdEndpoint[] = [];

@@ -22,32 +22,32 @@ export interface AuthEtcdOptions {
 /** Plain etcd without e2d, which identifies its clients by their certificates. */
 export class AuthEtcd {
   readonly cluster: EtcdCluster;
-  readonly folder: string;
+  readonly directory: string;
   readonly #ca = new CertificateAuthority();
   readonly #issued = new Map<string, KeyPair>();
   readonly #opened: { close(): void }[] = [];
   /** The private key of the servers. No client has it. */
   serverKey = '';
 
-  private constructor(cluster: EtcdCluster, folder: string) {
+  private constructor(cluster: EtcdCluster, directory: string) {
     this.cluster = cluster;
-    this.folder = folder;
+    this.directory = directory;
   }
 
   static async start(options: AuthEtcdOptions = {}): Promise<AuthEtcd> {
     const { size = 1, clientCertAuth = true, gateway = false } = options;
-    const folder = await mkdtemp(join(tmpdir(), 'e2d-guarded-'));
+    const directory = await mkdtemp(join(tmpdir(), 'e2d-guarded-'));
     const cluster = await emptyEtcdCluster();
-    const etcd = new AuthEtcd(cluster, folder);
+    const etcd = new AuthEtcd(cluster, directory);
     for (let index = 0; index < size; index += 1) await cluster.addBlank('https');
     const names = cluster.clientUrls.map((url) => new URL(url).hostname);
     const server = etcd.#ca.issue('server', names);
     etcd.serverKey = server.key;
     const files = { ca: etcd.#ca.certificate, crt: server.certificate, key: server.key };
-    for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
+    for (const [name, text] of Object.entries(files)) await writeFile(join(directory, name), text);
     const flags = [
-      ...['--cert-file', join(folder, 'crt'), '--key-file', join(folder, 'key')],
-      ...(clientCertAuth ? ['--client-cert-auth', '--trusted-ca-file', join(folder, 'ca')] : []),
+      ...['--cert-file', join(directory, 'crt'), '--key-file', join(directory, 'key')],
+      ...(clientCertAuth ? ['--client-cert-auth', '--trusted-ca-file', join(directory, 'ca')] : []),
       `--enable-grpc-gateway=${gateway}`,
     ];
     const initialCluster = initialClusterOf(cluster.members);
@@ -88,7 +88,7 @@ export class AuthEtcd {
   async stop(): Promise<void> {
     for (const one of this.#opened) one.close();
     await this.cluster.stop();
-    await rm(this.folder, { recursive: true, force: true });
+    await rm(this.directory, { recursive: true, force: true });
   }
 
   #track<T extends { close(): void }>(opened: T): T {

@@ -7,7 +7,7 @@ import {
   beginRotation,
   readRotationState,
 } from '../../../src/certificates/rotation/rotation-operations.ts';
-import { openAuthority } from '../../../src/pki/authority.ts';
+import { openCa } from '../../../src/pki/authority.ts';
 import { chainsTo } from '../../../src/pki/examine.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d } from '../../support/call-e2d.ts';
@@ -50,7 +50,7 @@ test.each([[[]], [['--name', 'e2d-ca-2']]])(
     const pair = { certificate: await text('new.crt'), key: await text('new.key') };
     const endpoint = new FakeKeyspace().endpoint([], async () => undefined);
     const bounds = { timeoutMs: 1_000 };
-    const deps = { endpoint, bounds, authority: openAuthority(pair), mayDropOld: false };
+    const deps = { endpoint, bounds, ca: openCa(pair), mayDropOld: false };
     const state = await readRotationState(endpoint, bounds);
     expect(await beginRotation(state, present, { ...deps, now: () => new Date() })).toBe(true);
   },

@@ -5,7 +5,7 @@ import {
   userOf,
 } from '../../../src/certificates/user-registration.ts';
 import type { EndpointTls } from '../../../src/etcd/client/connection.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
@@ -28,7 +28,7 @@ test('the user is the CN of the certificate, and is empty without one', () => {
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 describe('e2d registers its etcd user in the cluster', () => {
-  function startRegistration(fault: EtcdFault | null = null) {
+  function startRegistration(fault: EtcdError | null = null) {
     const stored = new Map<string, string>();
     const said: string[] = [];
     const world = { shown: client, fault, puts: 0 };
@@ -115,7 +115,7 @@ describe('e2d registers its etcd user in the cluster', () => {
 
   test('logging a failure once, and retrying every ten seconds', async () => {
     const { said, world, passed } = startRegistration(
-      new EtcdFault('permission', 'permission denied'),
+      new EtcdError('permission', 'permission denied'),
     );
     await passed(11_000);
     expect(said).toEqual(['The etcd user of e2d cannot write to the cluster.']);
@@ -128,7 +128,7 @@ describe('e2d registers its etcd user in the cluster', () => {
   });
 
   test('logging nothing while etcd is unavailable', async () => {
-    const { said, passed } = startRegistration(new EtcdFault('no-leader', 'no leader'));
+    const { said, passed } = startRegistration(new EtcdError('no-leader', 'no leader'));
     await passed(30_000);
     expect(said).toEqual([]);
   });
@@ -150,14 +150,14 @@ test('logs permission errors immediately and then once a minute, and ignores oth
     clock: { nowMs: () => nowMs },
     log: { warn: ({ fault }: { fault: string }) => recorded.push(fault) } as never,
   });
-  const refused = new EtcdFault('permission', 'refused');
-  tell(new EtcdFault('unavailable', 'away'));
+  const refused = new EtcdError('permission', 'refused');
+  tell(new EtcdError('unavailable', 'away'));
   expect(recorded).toEqual([]);
   tell(refused);
   nowMs = 59_999;
   tell(refused);
   expect(recorded).toEqual(['refused']);
   nowMs = 60_000;
-  tell(new EtcdFault('unauthenticated', 'unknown'));
+  tell(new EtcdError('unauthenticated', 'unknown'));
   expect(recorded).toEqual(['refused', 'unknown']);
 });

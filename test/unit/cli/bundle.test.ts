@@ -177,7 +177,7 @@ describe('through the admin API', () => {
       files: { caCertFile, ...pair(name, { usages: ['server'] }) },
       service: { methods: { status, ...methods } },
       onRejected: () => undefined,
-      onTrouble: () => undefined,
+      onProblem: () => undefined,
     });
     onTestFinished(() => server.close());
     return { address: `${host}:${server.port}`, close: () => server.close() };

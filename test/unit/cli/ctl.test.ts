@@ -7,17 +7,17 @@ import { callE2d } from '../../support/call-e2d.ts';
 
 /** A backup directory as etcd-manager left it in 2019, and a function that runs `e2d ctl` on it. */
 async function storeOf(files: Readonly<Record<string, string>>) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-ctl-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-ctl-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   for (const [path, text] of Object.entries(files)) {
-    await mkdir(join(folder, path, '..'), { recursive: true });
-    await writeFile(join(folder, path), text);
+    await mkdir(join(directory, path, '..'), { recursive: true });
+    await writeFile(join(directory, path), text);
   }
   const ctl = async (...args: readonly string[]) => {
-    const { exit, out, err } = await callE2d('ctl', `-backup-store=${folder}`, ...args);
-    return { exit, err, out: out.replace(`Backup Store: ${folder}\n`, '') };
+    const { exit, out, err } = await callE2d('ctl', `-backup-store=${directory}`, ...args);
+    return { exit, err, out: out.replace(`Backup Store: ${directory}\n`, '') };
   };
-  return { folder, ctl };
+  return { directory, ctl };
 }
 
 const backup = '2019-05-07T18:28:01Z-000977';
@@ -29,22 +29,22 @@ const legacyFiles = {
 };
 
 test('shows the cluster spec, and updates single fields', async () => {
-  const { folder, ctl } = await storeOf(legacyFiles);
+  const { directory, ctl } = await storeOf(legacyFiles);
   const specOutput = 'member_count:3 etcd_version:"3.5.7"\n';
   expect(await ctl()).toEqual({ exit: 0, err: '', out: specOutput });
   expect(await ctl('get')).toEqual({ exit: 0, err: '', out: specOutput });
   expect(await ctl('--member-count', '5', 'configure-cluster')).toMatchObject({
     out: 'set cluster spec to member_count:5 etcd_version:"3.5.7"\n',
   });
-  const written = await readFile(join(folder, 'control/etcd-cluster-spec'), 'utf8');
+  const written = await readFile(join(directory, 'control/etcd-cluster-spec'), 'utf8');
   expect(JSON.parse(written)).toEqual({ memberCount: 5, etcdVersion: '3.5.7' });
 
   // Only configure-cluster creates a missing backup store.
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
   for (const read of ['get', 'list-backups', 'list-commands']) {
-    expect([read, (await ctl(read)).exit > 0, existsSync(folder)]).toEqual([read, true, false]);
+    expect([read, (await ctl(read)).exit > 0, existsSync(directory)]).toEqual([read, true, false]);
   }
-  expect([(await ctl('configure-cluster')).exit, existsSync(folder)]).toEqual([0, true]);
+  expect([(await ctl('configure-cluster')).exit, existsSync(directory)]).toEqual([0, true]);
 });
 
 test('backups and commands are listed, added and removed', async () => {

@@ -19,13 +19,13 @@ const confirmed = ['--yes', '--lineage', 'old'];
 
 /** Creates the files of a stopped member n1. Nothing listens at the default URL of n2. */
 async function stoppedNode(otherUrl?: string) {
-  const folder = mkdtempSync(join(tmpdir(), 'e2d-reset-'));
-  const [dataDir, machine] = [join(folder, 'data'), join(folder, 'machine')];
+  const directory = mkdtempSync(join(tmpdir(), 'e2d-reset-'));
+  const [dataDir, machine] = [join(directory, 'data'), join(directory, 'machine')];
   const stateDir = join(dataDir, 'e2d');
   vi.stubEnv('STATE_DIRECTORY', machine);
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   const block = new LoopbackBlock();
   const peerUrl = `http://${block.next()}:2380`;
@@ -41,8 +41,8 @@ async function stoppedNode(otherUrl?: string) {
   const place = { dataDir, env: process.env, peerUrl };
   const markPath = await writeMachineMarker(place, { reach: { ...ids, index: 9, voters } });
   const reset = (...flags: string[]) => callE2d('reset', '--data-dir', dataDir, ...flags);
-  const files = () => readdirSync(folder, { recursive: true }).sort();
-  return { folder, dataDir, stateDir, place, markPath, reset, files };
+  const files = () => readdirSync(directory, { recursive: true }).sort();
+  return { directory, dataDir, stateDir, place, markPath, reset, files };
 }
 
 async function peerPort(listener: RequestListener): Promise<string> {
@@ -112,10 +112,11 @@ test.each([0, 1, 2, 3])('the same command finishes a reset after %i removals', a
 });
 
 test('damaged files and every copy of the marker are removed', async () => {
-  const { reset, folder, stateDir, markPath, place } = await stoppedNode();
-  vi.stubEnv('XDG_STATE_HOME', folder);
-  mkdirSync(join(folder, 'e2d'));
-  for (const path of [markPath, join(folder, 'e2d', basename(markPath))]) writeFileSync(path, '{');
+  const { reset, directory, stateDir, markPath, place } = await stoppedNode();
+  vi.stubEnv('XDG_STATE_HOME', directory);
+  mkdirSync(join(directory, 'e2d'));
+  for (const path of [markPath, join(directory, 'e2d', basename(markPath))])
+    writeFileSync(path, '{');
   writeFileSync(join(stateDir, 'identity.json'), '{');
   expect((await reset('--yes', '--lineage', 'unknown')).exit).toBe(0);
   expect(await readMachineMarker(place)).toBeNull();

@@ -91,7 +91,7 @@ describe('the snapshot views', () => {
   const single: SnapshotEntry = { kind: 'single', id: 'etcd.snapshot', takenAt, storedBytes: 10 };
 
   test('list the snapshots in a table', () => {
-    const unfinished = [{ id: 'half', begun: { key: 'half/e2d.begun.json', sizeBytes: 1 } }];
+    const unfinished = [{ id: 'half', uploadMarker: { key: 'half/e2d.begun.json', sizeBytes: 1 } }];
     const text = renderSnapshots(
       { entries: [own, single], unknown: [], unfinished },
       { place: 's3://b', nowMs: NOW_MS },

@@ -89,7 +89,7 @@ test.each(awkwardCases)('the suggested mkdir creates a backup store with %s', as
   const error = await findFileRoot(store).catch((thrown: unknown) => thrown);
   const message = presentError(error, { verbose: false });
   execFileSync('sh', ['-c', copied(message, /run "(mkdir .*)"\.$/m)], { cwd: directory });
-  expect(await findFileRoot(store)).toMatchObject({ folder: store });
+  expect(await findFileRoot(store)).toMatchObject({ directory: store });
 });
 
 test('ordinary endpoints stay unquoted, for env files', () => {

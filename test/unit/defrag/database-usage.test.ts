@@ -16,17 +16,17 @@ test('warns once about a filling database, before etcd refuses writes', async ()
   const destination = { write: (line: string) => lines.push(line) };
   const log = await createLog({ level: 'warn', format: 'json', destination });
   let sizeBytes: number | null = null;
-  const room = async () => {
+  const quotaUsage = async () => {
     if (sizeBytes === null) throw new Error('etcd is not up yet');
     return { sizeBytes, inUseBytes: 8_000_000, quotaBytes: 20_000_000 };
   };
-  const watch = watchDatabaseUsage({ room }, { clock, log, driver: settledVoter() });
+  const watch = watchDatabaseUsage({ quotaUsage }, { clock, log, driver: settledVoter() });
   await time.runUntil(10_000);
-  expect(watch.room()).toBeNull();
+  expect(watch.quotaUsage()).toBeNull();
   for (const size of [10_000_000, 19_100_000, null, 19_200_000]) {
     sizeBytes = size;
     await time.runUntil(time.nowMs() + 30_000);
-    expect(watch.room()?.sizeBytes ?? null).toBe(size);
+    expect(watch.quotaUsage()?.sizeBytes ?? null).toBe(size);
   }
   expect(lines.map((line) => JSON.parse(line))).toMatchObject([
     {
@@ -40,5 +40,5 @@ test('warns once about a filling database, before etcd refuses writes', async ()
   watch.stop();
   sizeBytes = 1;
   await time.runUntil(time.nowMs() + 60_000);
-  expect(watch.room()?.sizeBytes).toBe(19_200_000);
+  expect(watch.quotaUsage()?.sizeBytes).toBe(19_200_000);
 });

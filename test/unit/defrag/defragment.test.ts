@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { defragment, measureDatabases } from '../../../src/defrag/defragment.ts';
 import { createEndpointPool, type EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { lockKey, pauseKey } from '../../../src/etcd/membership/keys.ts';
 import {
   machineAt,
@@ -142,10 +142,10 @@ test.each([
   ['defragment', { wasUnderWay: true }],
 ] as const)('a timeout in %s says whether the member was stalled', async (call, expected) => {
   const { run, pool, begin } = await fragmented();
-  const fault = new EtcdFault('deadline', 'No answer came in time.');
+  const fault = new EtcdError('deadline', 'No answer came in time.');
   for (const { config } of run.world.machines) {
     vi.spyOn(pool.at(config.urls.clientAdvertise), call).mockRejectedValue(fault);
   }
   const { obstacle } = await resultOf(run, begin());
-  expect(obstacle).toEqual({ kind: 'failed', fault: fault.fault(), ...expected });
+  expect(obstacle).toEqual({ kind: 'failed', fault: fault.toInfo(), ...expected });
 });

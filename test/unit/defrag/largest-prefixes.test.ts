@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import { largestPrefixes } from '../../../src/defrag/largest-prefixes.ts';
 import type { KeySize } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 
 /** A fake key space with the given value sizes. It refuses responses over four megabytes. */
 function storeOf(sizes: Readonly<Record<string, number>>) {
@@ -21,7 +21,7 @@ function storeOf(sizes: Readonly<Record<string, number>>) {
         .slice(0, limit)
         .map((key): KeySize => ({ key: Buffer.from(key), bytes: sizes[key] ?? 0 }));
       const bytes = page.reduce((sum, one) => sum + one.bytes, 0);
-      if (bytes > 4_000_000) throw new EtcdFault('unknown', 'message too large');
+      if (bytes > 4_000_000) throw new EtcdError('unknown', 'message too large');
       pages.push(bytes);
       return page;
     },

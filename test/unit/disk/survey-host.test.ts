@@ -7,7 +7,7 @@ import { hostCheck } from '../../support/builders.ts';
 
 test('the host survey includes the machine id once the cloud has provided it', async () => {
   const probe = (place: MachinePlacement) => {
-    const host = { surveyData: async () => hostCheck() };
+    const host = { inspectData: async () => hostCheck() };
     const clock = { nowMs: () => 5 };
     const resources = { host, clock, scheduler: asyncScheduler, ownPlace: () => place };
     const observers = createObservers(resources as unknown as NodeResources);

@@ -9,7 +9,16 @@ const names = Object.keys(createEtcdEndpoint('http://127.0.0.1:1')).filter(
 /** The only methods that an observer may call. */
 const readOnlyMethods = [
   ...['memberList', 'status', 'raftProgress', 'linearizableRead', 'serializableRead', 'get'],
-  ...['keySizes', 'countKeys', 'timeToLive', 'room', 'transfers', 'versions', 'roles', 'hashKv'],
+  ...[
+    'keySizes',
+    'countKeys',
+    'timeToLive',
+    'quotaUsage',
+    'transfers',
+    'versions',
+    'roles',
+    'hashKv',
+  ],
   'wasSentDatabase',
   'metrics',
   ...['snapshot', 'watch', 'grantedTime', 'usersMark'],

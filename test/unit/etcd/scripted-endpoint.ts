@@ -1,20 +1,20 @@
 import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 
 /** An endpoint with the given methods. Every other call fails as unavailable. */
 export function scriptedEndpoint(
   url: string,
   methods: Partial<Omit<EtcdEndpoint, 'close'>> & { close?: () => unknown },
 ): EtcdEndpoint {
-  const refuse = () => Promise.reject(new EtcdFault('unavailable', `${url} has no answer`));
+  const refuse = () => Promise.reject(new EtcdError('unavailable', `${url} has no answer`));
   return {
     url,
     memberList: refuse,
     status: refuse,
     raftProgress: refuse,
     hashKv: refuse,
-    room: refuse,
+    quotaUsage: refuse,
     wasSentDatabase: refuse,
     transfers: refuse,
     compact: refuse,

@@ -72,10 +72,10 @@ describe('nodes that search for each other', () => {
     await pool.start('n2', { bootstrap });
     await pool.clock.run(120_000);
     expect(node.gossip.unresponsiveAddresses()).toEqual([bootstrap[2]]);
-    expect(node.gossip.seeksNobody()).toBe(false);
+    expect(node.gossip.hasNoOtherSeeds()).toBe(false);
     const alone = await pool.start('n9', { bootstrap: ['10.0.0.9:7946'] });
     await pool.clock.run(100);
-    expect(alone.gossip.seeksNobody()).toBe(true);
+    expect(alone.gossip.hasNoOtherSeeds()).toBe(true);
     const reported = node.problems.filter(({ code }) => code === 'silentAddress');
     expect(reported.map(({ message }) => message)).toEqual([
       `no node answers at gossip address ${bootstrap[2]}; this node (${bootstrap[0]}) ` +
@@ -322,9 +322,9 @@ describe('one name at two addresses', () => {
 
   test('returns from a cloned node to the original once the original responds', async () => {
     const [own, copied] = [Uint8Array.of(1), Uint8Array.of(2)];
-    const givesNameUp = ([holder]: Uint8Array, [claimant]: Uint8Array) =>
+    const yieldsName = ([holder]: Uint8Array, [claimant]: Uint8Array) =>
       holder === copied[0] && claimant === own[0];
-    const settings = { deadNodeReclaimTimeMs: 1, givesNameUp };
+    const settings = { deadNodeReclaimTimeMs: 1, yieldsName };
     const nodes = await pool.form(3, { settings });
     const [first, second, third] = nodes as [PoolNode, PoolNode, PoolNode];
     third.gossip.setMetadata(own);

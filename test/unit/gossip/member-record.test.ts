@@ -48,7 +48,7 @@ function alive(changes: Partial<Alive> = {}): Alive {
 }
 
 describe('an alive message about another node', () => {
-  const context = { nowMs, deadNodeReclaimTimeMs: 0, givesNameUp: () => false };
+  const context = { nowMs, deadNodeReclaimTimeMs: 0, yieldsName: () => false };
 
   test.each<{ what: string; record: MemberRecord | undefined; message: Alive; kind: string }>([
     { what: 'unknown', record: undefined, message: alive({ incarnation: 0 }), kind: 'accepted' },

@@ -14,7 +14,7 @@ import { realHostEnvironment } from '../../../src/config/host-environment.ts';
 import { options } from '../../../src/config/options.ts';
 import { createFindings } from '../../../src/config/raw-values.ts';
 import { nearest } from '../../../src/config/suggest.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { readBoltFile } from '../../../src/etcd/data-dir/bolt-file.ts';
 import { readIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { readSmallFile } from '../../../src/etcd/data-dir/small-file.ts';
@@ -158,7 +158,7 @@ describe('external input', () => {
   });
 
   test('is truncated in error messages', () => {
-    expect(new EtcdFault('unknown', long).message.length).toBeLessThan(2_100);
+    expect(new EtcdError('unknown', long).message.length).toBeLessThan(2_100);
     const operation = { place: 's3://b', doing: `read "${long}"`, detail: `\u001b[2J${long}` };
     const { message } = storeError('failed', operation);
     expect(message.length).toBeLessThan(2_000);

@@ -38,8 +38,8 @@ describe('a segment', () => {
   test('is for its owner only, and so is the folder', async () => {
     const recording = new Recording(join(await temporaryDirectory(), 'state', 'events'));
     const [file = ''] = await recording.files();
-    expect((await stat(join(recording.folder, file))).mode & 0o777).toBe(0o600);
-    expect((await stat(recording.folder)).mode & 0o777).toBe(0o700);
+    expect((await stat(join(recording.directory, file))).mode & 0o777).toBe(0o600);
+    expect((await stat(recording.directory)).mode & 0o777).toBe(0o700);
   });
 
   test('holds a step as soon as it was given, with its effects and their reasons', async () => {
@@ -67,7 +67,7 @@ describe('a segment', () => {
     const files = await recording.files();
     expect(files.length).toBeGreaterThan(2);
     for (const file of files.slice(1)) {
-      const [header, ...entries] = await collect(readLog(join(recording.folder, file)));
+      const [header, ...entries] = await collect(readLog(join(recording.directory, file)));
       if (header === undefined || !isHeader(header) || header.checkpoint === null) {
         throw new Error(`${file} has no checkpoint`);
       }
@@ -97,21 +97,21 @@ describe('a segment', () => {
   });
 
   test('of a run that was killed stays, and is compressed by the next run', async () => {
-    const folder = await temporaryDirectory();
+    const directory = await temporaryDirectory();
     const killed = new Recording(await temporaryDirectory(), {
       settings: settings('a', { nonce: 'one' }),
     }).begin();
     const [leftoverFile = ''] = await killed.files();
-    await cp(join(killed.folder, leftoverFile), join(folder, leftoverFile));
-    await appendFile(join(folder, leftoverFile), '{"seq":6,"at');
-    const next = new Recording(folder, { settings: settings('a', { nonce: 'two' }) }).begin();
+    await cp(join(killed.directory, leftoverFile), join(directory, leftoverFile));
+    await appendFile(join(directory, leftoverFile), '{"seq":6,"at');
+    const next = new Recording(directory, { settings: settings('a', { nonce: 'two' }) }).begin();
     await next.journal.cleanupDone();
     expect(await next.files()).toEqual([
       '20260102T030405Z-one-0001.jsonl.gz',
       '20260102T030405Z-two-0001.jsonl',
     ]);
     const notes: LogNote[] = [];
-    const runs = await openLogs([folder], { onNote: (note) => notes.push(note) });
+    const runs = await openLogs([directory], { onNote: (note) => notes.push(note) });
     expect(runs.map(({ run }) => run)).toEqual(['one', 'two']);
     for (const run of runs) {
       const last = (await collect(run.lines())).at(-1);
@@ -131,14 +131,14 @@ describe('an event that comes again', () => {
     const first = recording.last.seq - 1;
     recording.probe(900).probe(901).probe(901);
     const [file = ''] = await recording.files();
-    const lines = await collect(readLines(join(recording.folder, file)));
+    const lines = await collect(readLines(join(recording.directory, file)));
     expect(lines.slice(-4)).toEqual([
       { seq: first + 1, atMs: 5_000, again: first },
       { seq: first + 2, atMs: 7_000, again: first },
       expect.objectContaining({ seq: first + 3, atMs: 9_000 }),
       { seq: first + 4, atMs: 11_000, again: first + 3 },
     ]);
-    const entries = await collect(readLog(join(recording.folder, file)));
+    const entries = await collect(readLog(join(recording.directory, file)));
     expect(entries.at(-1)).toEqual({
       seq: first + 4,
       atMs: 11_000,
@@ -168,7 +168,7 @@ test('the report names the file, and says when nothing is recorded any more', as
   const recording = new Recording(await temporaryDirectory());
   expect(recording.journal.report()).toEqual({
     state: 'recording',
-    file: join(recording.folder, '20260102T030405Z-nonce-a-0001.jsonl'),
+    file: join(recording.directory, '20260102T030405Z-nonce-a-0001.jsonl'),
     problem: null,
   });
   await recording.journal.close();

@@ -19,11 +19,11 @@ async function recordedRun(nonce: string, hour = 0): Promise<Recording> {
   });
   recording.begin().probes(30);
   await recording.journal.close();
-  const next = new Recording(recording.folder, { settings: settings('b', { nonce: 'next' }) });
+  const next = new Recording(recording.directory, { settings: settings('b', { nonce: 'next' }) });
   await next.journal.cleanupDone();
   await next.journal.close();
   for (const file of await recording.files()) {
-    if (file.includes('next')) await rm(join(recording.folder, file));
+    if (file.includes('next')) await rm(join(recording.directory, file));
   }
   return recording;
 }
@@ -41,9 +41,9 @@ async function seqsOf(run: { lines(): AsyncIterable<object> } | undefined) {
 const upTo = (last: number) => Array.from({ length: last }, (_, index) => index + 1);
 
 test('a folder is read as its runs, each in the order of its segments', async () => {
-  const { folder, last } = await recordedRun('one');
+  const { directory, last } = await recordedRun('one');
   const { notes, onNote } = collectNotes();
-  const [run, ...others] = await openLogs([folder], { onNote });
+  const [run, ...others] = await openLogs([directory], { onNote });
   expect(others).toEqual([]);
   expect(run).toMatchObject({ run: 'one', header: { segment: 1, checkpoint: null } });
   expect(run?.segments.length).toBeGreaterThan(3);
@@ -54,8 +54,8 @@ test('a folder is read as its runs, each in the order of its segments', async ()
 });
 
 test('files in any order are read the same, whatever they are called', async () => {
-  const { folder, last } = await recordedRun('one');
-  const [{ segments } = { segments: [] }] = await openLogs([folder]);
+  const { directory, last } = await recordedRun('one');
+  const [{ segments } = { segments: [] }] = await openLogs([directory]);
   const renamed = await temporaryDirectory();
   const files = segments.map(({ file }, index) => ({
     file,
@@ -70,18 +70,18 @@ test('files in any order are read the same, whatever they are called', async () 
 
 test('runs come in the order in which they began', async () => {
   const [late, early] = [await recordedRun('late', 2), await recordedRun('early', 1)];
-  const runs = await openLogs([late.folder, early.folder]);
+  const runs = await openLogs([late.directory, early.directory]);
   expect(runs.map(({ run }) => run)).toEqual(['early', 'late']);
 });
 
 describe('what is odd is told, and read all the same:', () => {
   test('a segment that is not there', async () => {
-    const { folder, last } = await recordedRun('one');
-    const [{ segments } = { segments: [] }] = await openLogs([folder]);
+    const { directory, last } = await recordedRun('one');
+    const [{ segments } = { segments: [] }] = await openLogs([directory]);
     for (const { file } of segments.slice(1, 3)) await rm(file);
     const next = segments[3]?.header.checkpoint?.seq ?? 0;
     const { notes, onNote } = collectNotes();
-    const [run] = await openLogs([folder], { onNote });
+    const [run] = await openLogs([directory], { onNote });
     const seqs = await seqsOf(run);
     expect(seqs.at(-1)).toBe(last.seq);
     expect(seqs.slice(seqs.indexOf(next + 1) - 1)[0]).toBeLessThan(next);
@@ -90,15 +90,15 @@ describe('what is odd is told, and read all the same:', () => {
   });
 
   test('the shorter copy of a segment, in either order', async () => {
-    const { folder, last } = await recordedRun('one');
-    const newest = (await recordedFiles(folder)).at(-1) ?? '';
+    const { directory, last } = await recordedRun('one');
+    const newest = (await recordedFiles(directory)).at(-1) ?? '';
     const content = await readFile(newest);
     const plain = newest.endsWith('.gz') ? gunzipSync(content) : content;
     const early = join(await temporaryDirectory(), 'early.jsonl');
     await writeFile(early, plain.subarray(0, plain.indexOf('\n') + 1));
     for (const paths of [
-      [early, folder],
-      [folder, early],
+      [early, directory],
+      [directory, early],
     ]) {
       const { notes, onNote } = collectNotes();
       const [run] = await openLogs(paths, { onNote });
@@ -109,12 +109,12 @@ describe('what is odd is told, and read all the same:', () => {
   });
 
   test('a segment that is there twice', async () => {
-    const { folder, last } = await recordedRun('one');
-    const [compressed = ''] = await recordedFiles(folder);
+    const { directory, last } = await recordedRun('one');
+    const [compressed = ''] = await recordedFiles(directory);
     const plain = compressed.replace('.gz', '');
     await writeFile(plain, gunzipSync(await readFile(compressed)));
     const { notes, onNote } = collectNotes();
-    const [run] = await openLogs([folder], { onNote });
+    const [run] = await openLogs([directory], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
       `Skipped ${compressed}, because it is the same segment as ${plain}.`,
@@ -125,11 +125,11 @@ describe('what is odd is told, and read all the same:', () => {
     ['', 'it is empty.'],
     ['{"format":"e2d-ev', 'its first line is not valid JSON.'],
   ])('a segment of which only %j was written', async (text, reason) => {
-    const { folder, last } = await recordedRun('one');
-    const file = join(folder, '20260102T030405Z-two-0001.jsonl');
+    const { directory, last } = await recordedRun('one');
+    const file = join(directory, '20260102T030405Z-two-0001.jsonl');
     await writeFile(file, text);
     const { notes, onNote } = collectNotes();
-    const [run] = await openLogs([folder], { onNote });
+    const [run] = await openLogs([directory], { onNote });
     expect(await seqsOf(run)).toEqual(upTo(last.seq));
     expect(notes.map(({ sentence }) => sentence)).toEqual([
       `${file} is not an e2d event log: ${reason} It was skipped.`,
@@ -144,10 +144,10 @@ describe('what holds no log is an error that names it:', () => {
     ['empty', 'E2D_LOG_UNREADABLE', /^The directory .*empty contains no event log\.$/],
     ['other.jsonl', 'E2D_LOG_FOREIGN', /other\.jsonl is not an e2d event log/],
   ])('%s', async (name, code, message) => {
-    const folder = await temporaryDirectory();
-    await mkdir(join(folder, 'empty'));
-    await writeFile(join(folder, 'other.jsonl'), '{"level":30}');
-    await expect(openLogs([join(folder, name)])).rejects.toMatchObject({
+    const directory = await temporaryDirectory();
+    await mkdir(join(directory, 'empty'));
+    await writeFile(join(directory, 'other.jsonl'), '{"level":30}');
+    await expect(openLogs([join(directory, name)])).rejects.toMatchObject({
       code,
       exit: 2,
       message: expect.stringMatching(message),
@@ -155,13 +155,13 @@ describe('what holds no log is an error that names it:', () => {
   });
 
   test('a foreign file among the segments of a folder', async () => {
-    const { folder } = await recordedRun('one');
-    await writeFile(join(folder, 'other.jsonl'), '{"level":30}\n');
-    await expect(openLogs([folder])).rejects.toMatchObject({ code: 'E2D_LOG_FOREIGN' });
+    const { directory } = await recordedRun('one');
+    await writeFile(join(directory, 'other.jsonl'), '{"level":30}\n');
+    await expect(openLogs([directory])).rejects.toMatchObject({ code: 'E2D_LOG_FOREIGN' });
   });
 });
 
-async function recordedFiles(folder: string): Promise<readonly string[]> {
-  const [run] = await openLogs([folder]);
+async function recordedFiles(directory: string): Promise<readonly string[]> {
+  const [run] = await openLogs([directory]);
   return run?.segments.map(({ file }) => file) ?? [];
 }

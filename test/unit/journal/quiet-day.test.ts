@@ -25,12 +25,12 @@ test('a quiet day of a cluster of three takes less than 10 MB, and is read in se
   await recording.journal.close();
   expect(recording.messages).toEqual([]);
   const files = await recording.files();
-  const stats = await Promise.all(files.map((file) => stat(join(recording.folder, file))));
+  const stats = await Promise.all(files.map((file) => stat(join(recording.directory, file))));
   const bytes = stats.reduce((sum, { size }) => sum + size, 0);
   expect(bytes * nodes).toBeLessThan(10e6);
   expect(bytes * nodes).toBeGreaterThan(1e6);
 
-  const [run] = await openLogs([recording.folder]);
+  const [run] = await openLogs([recording.directory]);
   let last = 0;
   for await (const line of run?.lines() ?? []) if (!isHeader(line)) last = line.seq;
   expect(last).toBe(recording.last.seq);

@@ -54,10 +54,10 @@ describe('a log reads the same', () => {
   });
 
   test('from a file that was compressed since it was listed', async () => {
-    const folder = await temporaryDirectory();
+    const directory = await temporaryDirectory();
     const text = await recorded();
-    await writeFile(join(folder, 'x.jsonl.gz'), gzipSync(text));
-    expect(await collect(readLog(join(folder, 'x.jsonl')))).toEqual(await read(text));
+    await writeFile(join(directory, 'x.jsonl.gz'), gzipSync(text));
+    expect(await collect(readLog(join(directory, 'x.jsonl')))).toEqual(await read(text));
   });
 });
 
@@ -166,11 +166,11 @@ describe('what cannot be read is said to be unreadable:', () => {
     ['.', 'it is a directory'],
     ['x.jsonl/y', 'part of the path is not a directory'],
   ])('%s', async (name, reason) => {
-    const folder = await temporaryDirectory();
-    await writeFile(join(folder, 'x.jsonl'), 'x');
-    const errorMessage = await errorMessageOf(collect(readLog(join(folder, name))));
+    const directory = await temporaryDirectory();
+    await writeFile(join(directory, 'x.jsonl'), 'x');
+    const errorMessage = await errorMessageOf(collect(readLog(join(directory, name))));
     expect(errorMessage).toContain('E2D_LOG_UNREADABLE: Cannot read the event log ');
-    expect(errorMessage).toContain(`${join(folder, name)}: ${reason}`);
+    expect(errorMessage).toContain(`${join(directory, name)}: ${reason}`);
   });
 
   test('a compressed file that was cut off', async () => {

@@ -13,14 +13,14 @@ import { hostCheckReply, prepared, probed } from '../../support/chart-run.ts';
 
 /** A folder of its own for a test, gone when it is over. */
 export async function temporaryDirectory(): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-journal-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-journal-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  return directory;
 }
 
 /** A real chart, folded by hand on a clock that a test moves, each step given to a journal. */
 export class Recording {
-  readonly folder: string;
+  readonly directory: string;
   readonly journal: Journal;
   readonly messages: string[] = [];
   readonly #settings: NodeSettings;
@@ -28,18 +28,18 @@ export class Recording {
   nowMs = 1_000;
   wallMs = Date.parse('2026-01-02T03:04:05.678Z');
 
-  constructor(folder: string, options: Partial<JournalOptions> = {}) {
-    this.folder = folder;
+  constructor(directory: string, options: Partial<JournalOptions> = {}) {
+    this.directory = directory;
     this.#settings = options.settings ?? settings();
     this.journal = openJournal({
-      folder,
+      directory,
       settings: this.#settings,
       config: { dataDir: '/data' },
       node: null,
       charts: { node: 'abc' },
       commit: null,
       clock: { nowMs: () => this.nowMs, wallTime: () => new Date(this.wallMs) },
-      onTrouble: (sentence) => this.messages.push(sentence),
+      onProblem: (sentence) => this.messages.push(sentence),
       onRecovered: (sentence) => this.messages.push(sentence),
       ...options,
     });
@@ -78,13 +78,13 @@ export class Recording {
   }
 
   async files(): Promise<readonly string[]> {
-    return (await readdir(this.folder)).sort();
+    return (await readdir(this.directory)).sort();
   }
 
   /** The lines of an uncompressed segment. */
   async lines(file?: string): Promise<readonly string[]> {
     const name = file ?? (await this.files()).at(-1) ?? '';
-    return (await readFile(join(this.folder, name), 'utf8')).trimEnd().split('\n');
+    return (await readFile(join(this.directory, name), 'utf8')).trimEnd().split('\n');
   }
 
   #record(event: AnyEventObject): this {

@@ -43,8 +43,8 @@ function failure(code: string): Error {
   return Object.assign(new Error(`${code}: something`), { code });
 }
 
-async function seqsIn(folder: string, notes: LogNote[] = []): Promise<readonly number[]> {
-  const [run] = await openLogs([folder], { onNote: (note) => notes.push(note) });
+async function seqsIn(directory: string, notes: LogNote[] = []): Promise<readonly number[]> {
+  const [run] = await openLogs([directory], { onNote: (note) => notes.push(note) });
   const lines = run === undefined ? [] : await collect(run.lines());
   return lines.flatMap((line) => (isHeader(line) ? [] : [line.seq]));
 }
@@ -54,10 +54,10 @@ describe('a disk that is full', () => {
     const disk = new Disk();
     const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
     const [first = ''] = await recording.files();
-    const before = await readFile(join(recording.folder, first), 'utf8');
+    const before = await readFile(join(recording.directory, first), 'utf8');
     disk.room = 10;
     recording.probe(901);
-    expect(await readFile(join(recording.folder, first), 'utf8')).toBe(before);
+    expect(await readFile(join(recording.directory, first), 'utf8')).toBe(before);
     expect(recording.messages).toEqual([writeFailedMessage('no space left on device')]);
     expect(recording.journal.report()).toEqual({
       state: 'not-recording',
@@ -74,7 +74,7 @@ describe('a disk that is full', () => {
     ]);
     expect(recording.journal.report().file).toMatch(/-0002\.jsonl$/);
     const notes: LogNote[] = [];
-    const seqs = await seqsIn(recording.folder, notes);
+    const seqs = await seqsIn(recording.directory, notes);
     expect(seqs.slice(0, 5)).toEqual([1, 2, 3, 4, 5]);
     expect(seqs.slice(5)).toEqual([27, 28]);
     expect(notes.map(({ sentence }) => sentence)).toEqual([
@@ -108,21 +108,21 @@ describe('a disk that is full', () => {
     disk.canTruncate = false;
     recording.probe(901);
     const notes: LogNote[] = [];
-    expect(await seqsIn(recording.folder, notes)).toEqual([1, 2, 3, 4, 5]);
+    expect(await seqsIn(recording.directory, notes)).toEqual([1, 2, 3, 4, 5]);
     expect(notes).toMatchObject([{ kind: 'torn' }]);
   });
 
   test.skipIf(!canMount())('of the real kind does the same', async () => {
-    const folder = await temporaryDirectory();
-    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', folder]);
-    onTestFinished(() => void execFileSync('umount', ['-l', folder]));
-    const recording = new Recording(join(folder, 'events')).begin().probes(150);
+    const directory = await temporaryDirectory();
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'tmpfs', directory]);
+    onTestFinished(() => void execFileSync('umount', ['-l', directory]));
+    const recording = new Recording(join(directory, 'events')).begin().probes(150);
     expect(recording.messages).toEqual([writeFailedMessage('no space left on device')]);
-    const before = await seqsIn(recording.folder);
+    const before = await seqsIn(recording.directory);
     expect(before.length).toBeGreaterThan(20);
     // Old segments are compressed in the background, and that may lack room as well, or make some.
     await recording.journal.cleanupDone();
-    for (const file of await recording.files()) await rm(join(recording.folder, file));
+    for (const file of await recording.files()) await rm(join(recording.directory, file));
     recording.nowMs += 30_000;
     recording.probe(901);
     const recordingMessages = recording.messages.filter((sentence) =>
@@ -132,19 +132,19 @@ describe('a disk that is full', () => {
       writeFailedMessage('no space left on device'),
       resumedMessage,
     ]);
-    expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
+    expect(await seqsIn(recording.directory)).toEqual([recording.last.seq]);
   });
 });
 
 test('a folder that is removed is noticed within a second, and made again', async () => {
   const recording = new Recording(await temporaryDirectory()).begin();
-  await rm(recording.folder, { recursive: true });
+  await rm(recording.directory, { recursive: true });
   recording.probe(900);
   expect(recording.messages).toEqual([writeFailedMessage('the file was deleted')]);
   recording.nowMs += 30_000;
   recording.probe(900);
   expect(recording.messages).toEqual([writeFailedMessage('the file was deleted'), resumedMessage]);
-  expect(await seqsIn(recording.folder)).toEqual([recording.last.seq]);
+  expect(await seqsIn(recording.directory)).toEqual([recording.last.seq]);
 });
 
 test.each([
@@ -163,7 +163,7 @@ test.each([
   recording.probe(900);
   expect(recording.messages).toEqual([writeFailedMessage(problem), resumedMessage]);
   expect(recording.journal.report().file).toMatch(/-0001\.jsonl$/);
-  expect(await seqsIn(recording.folder)).toEqual([6]);
+  expect(await seqsIn(recording.directory)).toEqual([6]);
 });
 
 test('a folder that is a file is told', async () => {
@@ -182,7 +182,7 @@ test('an event that is no plain data does not reach the driver as an error', asy
   const { last } = recording;
   recording.journal.record({ ...last, seq: last.seq + 1, event: circular as typeof last.event });
   expect(recording.messages).toEqual([expect.stringContaining('circular')]);
-  expect(await seqsIn(recording.folder)).toEqual([1, 2, 3, 4, 5]);
+  expect(await seqsIn(recording.directory)).toEqual([1, 2, 3, 4, 5]);
 });
 
 function canMount(): boolean {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { endHungEtcd } from '../../../src/member/hung-etcd.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { nodeOn, runningEtcd } from '../node/scripted-host.ts';
 
 interface Scenario {
-  readonly signs: Awaited<ReturnType<NodeResources['host']['vitalSigns']>>;
+  readonly signs: Awaited<ReturnType<NodeResources['host']['processActivity']>>;
   readonly hasServed?: boolean;
   readonly answers?: boolean;
   /** The node that holds the restart lock. */
@@ -42,7 +42,7 @@ async function runScenario({
   const own = {
     url: 'http://m',
     status: async () => {
-      if (!answers) throw new EtcdFault('deadline', 'no answer in time');
+      if (!answers) throw new EtcdError('deadline', 'no answer in time');
     },
   } as unknown as NodeResources['own'];
   const held = JSON.stringify({ node: holder, change: 'restart' });
@@ -58,7 +58,7 @@ async function runScenario({
     }),
   });
   const etcd = { ...runningEtcd, stop: async (options: unknown) => stopped.push(options) };
-  const host = { ...resources.host, vitalSigns: async () => signs };
+  const host = { ...resources.host, processActivity: async () => signs };
   const unreachable = unresponsive.map((url) => scriptedEndpoint(url, {}));
   const endpoints = holder === undefined ? unresponsive : [busy.url];
   const reason = { rule: 'S14', sentence: 'does it hang?' } as const;

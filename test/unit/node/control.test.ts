@@ -13,11 +13,11 @@ import { degraded } from '../cli/status-example.ts';
 import { load } from '../config/machine.ts';
 
 test('a node answers while it waits to start, and then keeps its socket and port', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const port = await freePort();
   const config = await load({
-    flags: { 'data-dir': join(folder, 'data'), 'http-addr': `127.0.0.1:${port}` },
+    flags: { 'data-dir': join(directory, 'data'), 'http-addr': `127.0.0.1:${port}` },
   });
   const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
   onTestFinished(() => control.close());
@@ -43,20 +43,20 @@ test('a node answers while it waits to start, and then keeps its socket and port
 
   const { ino } = await stat(controlSocketOf(config.stateDir));
   await control.lockStateDir(config.stateDir);
-  await control.serve(config, { status: () => degraded }, { standsNow: async () => true });
+  await control.serve(config, { status: () => degraded }, { checkCondition: async () => true });
   expect(await ask('status')).toEqual(degraded);
   expect((await stat(controlSocketOf(config.stateDir))).ino).toBe(ino);
   expect(await get('/startupz')).toEqual([200, `${degraded.next}\n`]);
 });
 
 test('S1: writes nothing where a disk is missing, and commands and HTTP still answer', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
   const port = await freePort();
   const config = await load({
-    flags: { 'data-dir': join(folder, 'data'), 'http-addr': `127.0.0.1:${port}` },
+    flags: { 'data-dir': join(directory, 'data'), 'http-addr': `127.0.0.1:${port}` },
   });
-  vi.stubEnv('STATE_DIRECTORY', join(folder, 'machine'));
+  vi.stubEnv('STATE_DIRECTORY', join(directory, 'machine'));
   onTestFinished(() => void vi.unstubAllEnvs());
   await writeMachineMarker(markerLocationOf(config), { mountPoint: config.dataDir });
   const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
@@ -75,13 +75,13 @@ test('S1: writes nothing where a disk is missing, and commands and HTTP still an
 });
 
 test('commands report why a node exited, until it is started again', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-control-'));
-  onTestFinished(() => rm(folder, { recursive: true }));
-  const ask = () => askNode(controlSocketOf(folder), { method: 'status' }, { timeoutMs: 1 });
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ask = () => askNode(controlSocketOf(directory), { method: 'status' }, { timeoutMs: 1 });
   const exitWith = async (thrown: unknown) => {
     const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
     await control.recordExit(new Error('of a folder that another e2d has'));
-    await control.lockStateDir(folder);
+    await control.lockStateDir(directory);
     await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
     await control.recordExit(thrown);
     await control.close();
@@ -98,6 +98,6 @@ test('commands report why a node exited, until it is started again', async () =>
     // A later start may have failed before it locked the state directory.
     remedy: expect.stringMatching(/ If a later start failed, the e2d log shows why\./),
   });
-  await writeFile(join(folder, 'last-end.json'), '{"at":');
+  await writeFile(join(directory, 'last-end.json'), '{"at":');
   await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
 });

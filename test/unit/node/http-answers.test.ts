@@ -15,10 +15,10 @@ const etcd = { ...degraded.etcd, memberId: own.id };
 async function statusCodes(
   overrides: Partial<StatusReport>,
   paths: readonly string[],
-  standsNow = async (_: EtcdCondition) => true,
+  checkCondition = async (_: EtcdCondition) => true,
 ) {
   const report = { ...degraded, etcd, ...overrides };
-  const node = { status: () => report, standsNow };
+  const node = { status: () => report, checkCondition };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
   const asked = paths.map(async (path) => (await fetch(`http://${address}${path}`)).status);
@@ -54,7 +54,7 @@ test('/member passes once this etcd process has had quorum, even if it loses it'
   const report = { ...degraded, etcd: { ...etcd, pid: 7 } };
   const node = {
     status: () => report,
-    standsNow: async (one: EtcdCondition) => conditionsMet.includes(one),
+    checkCondition: async (one: EtcdCondition) => conditionsMet.includes(one),
   };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
@@ -70,7 +70,7 @@ test('/member passes once this etcd process has had quorum, even if it loses it'
 
 /** Sends a request line that no HTTP client would send, and returns the whole response. */
 async function sendRaw(line: string, status: () => StatusReport): Promise<string> {
-  const node = { status, standsNow: async () => true };
+  const node = { status, checkCondition: async () => true };
   const { address, close } = await serveHttp({ host: '127.0.0.1', port: 0 }, node);
   onTestFinished(close);
   const socket = connect(Number(address.split(':')[1]), '127.0.0.1');

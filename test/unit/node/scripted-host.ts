@@ -7,7 +7,7 @@ import { load } from '../config/machine.ts';
 /** The state of a host before e2d starts on it. */
 export interface HostScript {
   readonly identity?: Identity | null;
-  readonly survey?: Awaited<ReturnType<Host['surveyData']>>;
+  readonly survey?: Awaited<ReturnType<Host['inspectData']>>;
   readonly etcd?: EtcdProcess | null;
   readonly name?: string;
   readonly flags?: Readonly<Record<string, string>>;
@@ -48,19 +48,19 @@ export async function nodeOn(script: HostScript) {
     return answer;
   };
   const host: Host = {
-    ensureFolders: async () => undefined,
+    ensureDirectories: async () => undefined,
     readIdentity: async () => identity,
     writeIdentity: async (one) => {
       written.push(one);
     },
     readTlsListing: async () => null,
     writeTlsListing: async () => undefined,
-    unheard: { read: async () => new Map(), write: async () => undefined },
+    ungossipedEtcds: { read: async () => new Map(), write: async () => undefined },
     newNodeId: () => '00000000000a',
     rememberReach: async () => undefined,
     rememberMember: async () => undefined,
     readOwner: async () => null,
-    surveyData: async () => survey ?? hostCheck(),
+    inspectData: async () => survey ?? hostCheck(),
     clearAbandonedStart: async () => {
       done.push('clear');
     },
@@ -88,7 +88,7 @@ export async function nodeOn(script: HostScript) {
     fitEtcd: async () => null,
     adoptEtcd: async () => etcd,
     hasLastEtcdEnded: async () => hasEnded,
-    vitalSigns: async () => ({ condition: 'other', responds: true, serves: false }),
+    processActivity: async () => ({ condition: 'other', responds: true, serves: false }),
     launchEtcd: async () => {
       done.push('launch');
       return runningEtcd;

@@ -9,7 +9,7 @@ test('logs who made a request, in both log formats', async () => {
     address: '10.0.0.9',
     serialNumber: '01',
   };
-  const request = { method: 'restore', parameters: { order }, isOrder: true, refusal: null };
+  const request = { method: 'restore', parameters: { order }, isMutation: true, refusal: null };
   for (const format of ['json', 'pretty'] as const) {
     const lines: string[] = [];
     const destination = { write: (line: string) => void lines.push(line) };

@@ -65,14 +65,14 @@ test('S22: only a possible clone gives up its name, and only to the real member'
     encodeAnnouncement({ ...withData, ...changes }) ?? new Uint8Array(0);
   const copy = metadata({ mayBeCopy: true });
   const nothingYet = new Uint8Array(0);
-  expect(settings?.givesNameUp?.(copy, metadata())).toBe(true);
+  expect(settings?.yieldsName?.(copy, metadata())).toBe(true);
   // The copy may be all that is left of the data (S2).
   const others = [metadata({ data: 'none', clusterId: null }), metadata({ clusterId: 'c2' })];
   for (const claimant of [copy, nothingYet, ...others]) {
-    expect(settings?.givesNameUp?.(copy, claimant)).toBe(false);
+    expect(settings?.yieldsName?.(copy, claimant)).toBe(false);
   }
-  expect(settings?.givesNameUp?.(metadata(), metadata())).toBe(false);
-  expect(settings?.givesNameUp?.(nothingYet, metadata())).toBe(false);
+  expect(settings?.yieldsName?.(metadata(), metadata())).toBe(false);
+  expect(settings?.yieldsName?.(nothingYet, metadata())).toBe(false);
 });
 
 test('nodes that forgot each other reconnect at their last known addresses', async () => {

@@ -7,7 +7,7 @@ import type { NodeEvent } from '../../../machines/node/events.ts';
 import { describeEvent } from '../../../src/journal/replay/describe-event.ts';
 import { createObservers } from '../../../src/node/observers.ts';
 import { probePeerlessEtcds$ } from '../../../src/peers/peerless-etcds.ts';
-import { unheardFile } from '../../../src/peers/peerless-etcds-file.ts';
+import { ungossipedEtcdFile } from '../../../src/peers/peerless-etcds-file.ts';
 import type { UngossipedEtcd } from '../../../src/runtime/host.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 
@@ -16,7 +16,7 @@ const url = 'http://10.0.0.4:2379';
 /** A node that gets no gossip from the addresses in `silent`, and probes them for etcd. */
 function startProbing({ own, clusterId }: { own: string | null; clusterId: string }) {
   const silent: string[] = [];
-  const unheard = new Map<string, UngossipedEtcd | null>();
+  const ungossipedEtcds = new Map<string, UngossipedEtcd | null>();
   const written: (readonly string[])[] = [];
   const etcd = { isUp: true };
   const status = async () => {
@@ -27,16 +27,16 @@ function startProbing({ own, clusterId }: { own: string | null; clusterId: strin
     written.push([...etcds.keys()]);
   };
   const resources = {
-    unheard,
+    ungossipedEtcds,
     voters: [],
     belonging: { clusterId: own, lineage: null },
     scheduler: asyncScheduler,
     config: { urls: { clientAdvertise: 'http://10.0.0.1:2379' }, requiredSize: 1 },
     gossip: { search: () => ({ silent }), peers: () => [] },
-    host: { unheard: { write } },
+    host: { ungossipedEtcds: { write } },
     endpoints: { at: () => ({ status }) },
   } as unknown as NodeResources;
-  const node = { silent, unheard, written, etcd, rounds: 0 };
+  const node = { silent, ungossipedEtcds, written, etcd, rounds: 0 };
   const subscription = probePeerlessEtcds$(resources).subscribe(() => {
     node.rounds += 1;
   });
@@ -48,9 +48,9 @@ test('an address that becomes unreachable later is probed, and forgotten once it
   const node = startProbing({ own: null, clusterId: 'c' });
   await expect.poll(() => node.rounds).toBeGreaterThan(0);
   node.silent.push('10.0.0.4:7980');
-  await expect.poll(() => [...node.unheard]).toEqual([[url, { clusterId: 'c' }]]);
+  await expect.poll(() => [...node.ungossipedEtcds]).toEqual([[url, { clusterId: 'c' }]]);
   node.silent.pop();
-  await expect.poll(() => [...node.unheard]).toEqual([]);
+  await expect.poll(() => [...node.ungossipedEtcds]).toEqual([]);
   expect(node.written).toEqual([[url], []]);
 });
 
@@ -61,11 +61,11 @@ test.each([
 ])('S7: an etcd that stops responding %s', async (_, own, expected, written) => {
   const node = startProbing({ own, clusterId: 'c' });
   node.silent.push('10.0.0.4:7980');
-  await expect.poll(() => node.unheard.get(url)).toEqual({ clusterId: 'c' });
+  await expect.poll(() => node.ungossipedEtcds.get(url)).toEqual({ clusterId: 'c' });
   node.etcd.isUp = false;
   const { rounds } = node;
   await expect.poll(() => node.rounds).toBeGreaterThan(rounds + 1);
-  expect(node.unheard.get(url)).toEqual(expected);
+  expect(node.ungossipedEtcds.get(url)).toEqual(expected);
   expect(node.written).toEqual(written);
 });
 
@@ -83,7 +83,7 @@ test('a failing --peer-discovery source emits an event when it fails and when it
     discoveryProblems,
   };
   const resources = {
-    unheard: new Map(),
+    ungossipedEtcds: new Map(),
     voters: [],
     scheduler: asyncScheduler,
     clock: { nowMs: () => 0 },
@@ -111,7 +111,7 @@ test('the first response of a discovery source emits an event immediately', () =
   const discoveryProblems = () => problems;
   const gossip = { peers: () => [], peers$: () => NEVER, discoveryPolls$, discoveryProblems };
   const resources = {
-    unheard: new Map(),
+    ungossipedEtcds: new Map(),
     voters: [],
     scheduler: asyncScheduler,
     clock: { nowMs: () => 0 },
@@ -133,8 +133,8 @@ test('the first response of a discovery source emits an event immediately', () =
 test('the etcds that were found are stored in the state directory', async () => {
   const stateDir = await mkdtemp(join(tmpdir(), 'e2d-unheard-'));
   onTestFinished(() => rm(stateDir, { recursive: true }));
-  expect((await unheardFile(stateDir).read()).size).toBe(0);
+  expect((await ungossipedEtcdFile(stateDir).read()).size).toBe(0);
   const etcds = new Map([[url, { clusterId: null }]]);
-  await unheardFile(stateDir).write(etcds);
-  expect(await unheardFile(stateDir).read()).toEqual(etcds);
+  await ungossipedEtcdFile(stateDir).write(etcds);
+  expect(await ungossipedEtcdFile(stateDir).read()).toEqual(etcds);
 });

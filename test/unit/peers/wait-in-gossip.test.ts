@@ -42,7 +42,7 @@ test.each<[string, Readonly<Record<string, string>>]>([
     const signal = AbortSignal.timeout(300_000);
     const log = createLog({ level: 'fatal', format: 'json' });
     const errorCodes: string[] = [];
-    const onTrouble = async ({ code }: E2dError) => void errorCodes.push(code);
+    const onProblem = async ({ code }: E2dError) => void errorCodes.push(code);
     const openKeys = async () => {
       const follow = () => {
         steps.push('keys followed');
@@ -50,7 +50,7 @@ test.each<[string, Readonly<Record<string, string>>]>([
       };
       return { keyring: new Keyring([randomBytes(32)]), follow };
     };
-    const waiting = { log, signal, reload, onTrouble, openKeys };
+    const waiting = { log, signal, reload, onProblem, openKeys };
     expect(await prepareWhileGossiping(config, prepare, waiting)).toBe('ready');
     expect(new Set(errorCodes)).toEqual(new Set(['E2D_TLS_REFUSED']));
     expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);

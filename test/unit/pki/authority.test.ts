@@ -6,7 +6,7 @@ import {
   createCa,
   type IssueOptions,
   type KeyPair,
-  openAuthority,
+  openCa,
 } from '../../../src/pki/authority.ts';
 import { pemBlocks, toPem } from '../../../src/pki/pem.ts';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
@@ -46,7 +46,7 @@ let ca: Authority;
 
 beforeAll(async () => {
   pair = await make();
-  ca = openAuthority(pair);
+  ca = openCa(pair);
 });
 
 describe('a new CA', () => {
@@ -62,7 +62,7 @@ describe('a new CA', () => {
     expect(certificate.subject).toBe('CN=e2d-ca');
     expect(certificate.x509.checkPrivateKey(createPrivateKey(made.key))).toBe(true);
     expect(certificate.x509.verify(certificate.x509.publicKey)).toBe(true);
-    expect(openAuthority(made).algorithm).toBe(algorithm);
+    expect(openCa(made).algorithm).toBe(algorithm);
   });
 
   test('is valid from five minutes ago, rounded to the minute, until the end of its lifetime', () => {
@@ -127,7 +127,7 @@ describe('an issued certificate', () => {
 
   test('can expire after 2049', async () => {
     const far = new Date('2051-01-01T00:00:00Z');
-    const late = openAuthority(await make('ecdsa-p256', far));
+    const late = openCa(await make('ecdsa-p256', far));
     const { certificate } = await late.issue({ ...leaf, now: far });
     expect(read(certificate).notAfter).toEqual(new Date(far.getTime() + 1000 * hourMs));
   });
@@ -160,7 +160,7 @@ describe('a CA is opened', () => {
   test('with the PKCS#1 key that the Go e2d wrote', async () => {
     const der = await readFile('test/fixtures/e2d-go-snapshots/ca-key.der');
     const pem = toPem('RSA PRIVATE KEY', der);
-    const old = openAuthority({
+    const old = openCa({
       certificate: certificateFor(pem),
       key: pem,
     });
@@ -171,7 +171,7 @@ describe('a CA is opened', () => {
 
   test('from a bundle, by the certificate that matches its key', async () => {
     const other = await make();
-    const opened = openAuthority({
+    const opened = openCa({
       certificate: `new:\n${other.certificate}old:\n${pair.certificate}`,
       key: pair.key,
     });
@@ -181,7 +181,7 @@ describe('a CA is opened', () => {
   test('with keys in PKCS#8 and on larger curves', async () => {
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-384' });
     const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-    const opened = openAuthority({ certificate: certificateFor(key), key });
+    const opened = openCa({ certificate: certificateFor(key), key });
     expect(opened.hasSigned((await opened.issue(leaf)).certificate)).toBe(true);
   });
 
@@ -212,14 +212,12 @@ describe('a CA is opened', () => {
       /Cannot parse the CA certificate/,
     ],
   ])('never with a key %s', (_, wrong, message) => {
-    expect(() => openAuthority({ ...pair, ...wrong })).toThrow(
-      refusal('E2D_PKI_AUTHORITY', message),
-    );
+    expect(() => openCa({ ...pair, ...wrong })).toThrow(refusal('E2D_PKI_AUTHORITY', message));
   });
 
   test('never with a certificate that is not a CA', async () => {
     const issued = await ca.issue(leaf);
-    expect(() => openAuthority(issued)).toThrow(
+    expect(() => openCa(issued)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /"etcd peer" is not a CA certificate/),
     );
   });
@@ -268,7 +266,7 @@ describe('a renewed certificate', () => {
   );
 
   test('is refused if another CA signed the old one, even a CA with the same name', async () => {
-    const foreign = await openAuthority(await make()).issue(leaf);
+    const foreign = await openCa(await make()).issue(leaf);
     await expect(ca.renew(foreign.certificate, { now })).rejects.toEqual(
       refusal('E2D_PKI_AUTHORITY', /was not signed by the CA "e2d-ca"/),
     );
@@ -291,7 +289,7 @@ describe('a certificate reissued under another CA', () => {
         hosts: ['a.b', 'fd00::5', '10.0.0.5'],
         algorithm,
       });
-      const next = openAuthority(await make('rsa-2048', later));
+      const next = openCa(await make('rsa-2048', later));
       const trusted = `${next.certificate}${pair.certificate}`;
       const { certificate, ...result } = next.reissue(old.certificate, { trusted, now: later });
       const [before, after] = [read(old.certificate), read(certificate)];
@@ -317,7 +315,7 @@ describe('a certificate reissued under another CA', () => {
   );
 
   test('is refused if no trusted CA signed the old one, even with a matching name', async () => {
-    const foreign = await openAuthority(await make()).issue(leaf);
+    const foreign = await openCa(await make()).issue(leaf);
     const options = { trusted: pair.certificate, now };
     expect(() => ca.reissue(foreign.certificate, options)).toThrow(
       refusal('E2D_PKI_AUTHORITY', /^The certificate to reissue was not signed by a trusted CA/),

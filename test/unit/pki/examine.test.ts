@@ -201,7 +201,7 @@ describe('a CA bundle', () => {
     const forger = new CertificateAuthority('leaf', {
       ...validity,
       below: root,
-      isAuthority: false,
+      isCa: false,
     });
     const forged = forger.issue('x', ['10.0.0.1'], validity);
     const chain = { ...forged, certificate: forged.certificate + forger.certificate };

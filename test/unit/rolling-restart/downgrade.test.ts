@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
 import type { DowngradeRequest, ReportedVersions } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
 import { cancelDowngrade, lowerStorage } from '../../../src/rolling-restart/downgrade.ts';
 import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
@@ -22,7 +22,7 @@ function downgradingEtcd(reported: readonly ReportedVersions[], isEnabled = fals
     downgrade: async (request) => {
       asked.push(request);
       if (remaining.length > 1) remaining.shift();
-      if (isEnabled) throw new EtcdFault('already-exists', 'a downgrade job in progress');
+      if (isEnabled) throw new EtcdError('already-exists', 'a downgrade job in progress');
       isEnabled = request.action === 'Enable';
     },
   });
@@ -61,7 +61,7 @@ test('S23: waits while the data still has the newer version', async () => {
 });
 
 test('passes on etcd’s error if it refuses the downgrade', async () => {
-  const problem = new EtcdFault('unknown', 'invalid downgrade target version');
+  const problem = new EtcdError('unknown', 'invalid downgrade target version');
   const etcd = scriptedEndpoint('http://a', {
     versions: async () => newer,
     downgrade: () => Promise.reject(problem),
@@ -71,13 +71,13 @@ test('passes on etcd’s error if it refuses the downgrade', async () => {
 
 test('cancelling is not an error if no downgrade is in progress', async () => {
   const etcd = scriptedEndpoint('http://a', {
-    downgrade: () => Promise.reject(new EtcdFault('not-found', 'no inflight downgrade job')),
+    downgrade: () => Promise.reject(new EtcdError('not-found', 'no inflight downgrade job')),
   });
   await expect(cancelDowngrade(etcd, {})).resolves.toBeUndefined();
 });
 
 test('retries the cancellation, because etcd 3.5 cancels without responding', async () => {
-  const errors = [new EtcdFault('deadline', 'no answer'), new EtcdFault('not-found', 'none')];
+  const errors = [new EtcdError('deadline', 'no answer'), new EtcdError('not-found', 'none')];
   const downgrade = () => Promise.reject(errors.shift());
   await cancelDowngrade(scriptedEndpoint('http://a', { downgrade }), {});
   expect(errors).toEqual([]);

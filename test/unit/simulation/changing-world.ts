@@ -62,7 +62,7 @@ export async function continuousBackupWorld({
     /** Loses all disks. Returns the revision that is restored, or null while the cluster waits. */
     async lose(): Promise<number | null> {
       const before = chosen.length;
-      state.look(run.world);
+      state.check(run.world);
       await loseAllDisks(run);
       await run.pass(5_000);
       return chosen[before]?.keyspace.revision ?? null;

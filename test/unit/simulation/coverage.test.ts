@@ -173,8 +173,8 @@ const unreachable: readonly string[] = [
   'restart-existing.active #0 chart.stopped → restart-existing.inactive',
   // These two states share their handler for an exit of etcd with later states. A node enters them
   // only without a plan, and neither writes one, so there is no proposal to withdraw.
-  'restore-from-snapshot.active.equipping #1 etcd.exited [proposalStands] → restore-from-snapshot.active.withdrawing',
-  'restore-from-snapshot.active.choosing #1 etcd.exited [proposalStands] → restore-from-snapshot.active.withdrawing',
+  'restore-from-snapshot.active.equipping #1 etcd.exited [proposalIsPending] → restore-from-snapshot.active.withdrawing',
+  'restore-from-snapshot.active.choosing #1 etcd.exited [proposalIsPending] → restore-from-snapshot.active.withdrawing',
   // The download comes before any plan, and never in a rebuild, so etcd is still needed.
   'restore-from-snapshot.active.equipping #0 etcd.exited [etcdIsNotNeeded] → (stays)',
 ];

@@ -70,7 +70,7 @@ function conditionsOf({ links, machines, store }: World) {
     latencyMs: Math.round(links.latencyMs(from, to)),
     store: store && [store.isDown, store.slowMs, store.failing],
     machines: machines.map((machine) => ({
-      e2d: machine.life?.time.isRunning ?? 'down',
+      e2d: machine.e2dProcess?.time.isRunning ?? 'down',
       etcd: machine.etcd?.isRunning === true && !machine.etcd.isPaused,
       requiredSize: machine.config.requiredSize,
       full: machine.disk.full,
@@ -133,22 +133,22 @@ describe('instant faults', () => {
     const before = conditionsOf(run.world);
     const machine = machineAt(run.world, 1);
     inject(run.world, faultOf(kind))?.();
-    expect([machine.life !== null, machine.etcd?.isRunning]).toEqual([e2dIsUp, etcdIsUp]);
+    expect([machine.e2dProcess !== null, machine.etcd?.isRunning]).toEqual([e2dIsUp, etcdIsUp]);
     await run.pass(30_000);
     expect(conditionsOf(run.world)).toEqual(before);
   });
 
   test('clock-jump moves only the wall clock, for this and the next e2d run', async () => {
     const { world } = await settledWorld();
-    const { life } = machineAt(world, 1);
-    const [wallMs, nowMs] = [life?.time.wallTime().getTime() ?? 0, life?.time.nowMs()];
+    const { e2dProcess } = machineAt(world, 1);
+    const [wallMs, nowMs] = [e2dProcess?.time.wallTime().getTime() ?? 0, e2dProcess?.time.nowMs()];
     inject(world, faultOf('clock-jump', { strength: 0.75 }))?.();
-    expect(life?.time.wallTime().getTime()).toBe(wallMs + 1_800_000);
-    expect(life?.time.nowMs()).toBe(nowMs);
+    expect(e2dProcess?.time.wallTime().getTime()).toBe(wallMs + 1_800_000);
+    expect(e2dProcess?.time.nowMs()).toBe(nowMs);
     machineAt(world, 1).killE2d();
     await world.time.runUntil(30_000);
-    const next = machineAt(world, 1).life;
-    expect(next).not.toBe(life);
+    const next = machineAt(world, 1).e2dProcess;
+    expect(next).not.toBe(e2dProcess);
     expect(next?.time.wallSkewMs).toBe(1_800_000);
   });
 });
@@ -181,7 +181,7 @@ describe('the scope of a fault', () => {
     machine.killE2d();
     machine.killEtcd();
     await run.pass(30_000);
-    expect([machine.crashPoint, machine.lives.length]).toEqual([null, 3]);
+    expect([machine.crashPoint, machine.processes.length]).toEqual([null, 3]);
   });
 
   test('disk-lost and disk-corrupt spare a cluster that could not survive it', async () => {
@@ -214,7 +214,7 @@ describe('the scope of a fault', () => {
 
   test('machines stay down until every disaster that affects them has ended', async () => {
     const { world, pass } = await settledWorld();
-    const isUp = () => world.machines.map(({ life }) => life !== null);
+    const isUp = () => world.machines.map(({ e2dProcess }) => e2dProcess !== null);
     const first = inject(world, faultOf('disaster'));
     const second = inject(world, faultOf('disaster', { machines: [1] }));
     await pass(10_000);
@@ -236,7 +236,7 @@ describe('the scope of a fault', () => {
   test('operator-hurry reaches a paused process only after it resumes', async () => {
     const { world, pass } = await settledWorld();
     const machine = machineAt(world, 1);
-    const steps = () => machine.life?.entries.length;
+    const steps = () => machine.e2dProcess?.entries.length;
     const resume = machine.pauseE2d();
     const before = steps();
     const start = inject(world, faultOf('operator-hurry'));
@@ -244,9 +244,9 @@ describe('the scope of a fault', () => {
     resume();
     expect(steps()).toBeGreaterThan(before ?? 0);
     await pass(20_000);
-    expect(machine.life).toBeNull();
+    expect(machine.e2dProcess).toBeNull();
     start?.();
     await pass(20_000);
-    expect(machine.life).not.toBeNull();
+    expect(machine.e2dProcess).not.toBeNull();
   });
 });

@@ -75,7 +75,7 @@ test('a CA rotation restarts every etcd and ends with only the new CA', async ()
   const pids = run.world.machines.map(({ etcd }) => etcd?.pid);
   injectFault(run, 'authority-change');
   await run.pass(120_000);
-  expect(run.world.authorityPhase).toBe('done');
+  expect(run.world.rotationPhase).toBe('done');
   for (const [index, { certificates, etcd }] of run.world.machines.entries()) {
     expect(certificates).toEqual({ trusted: 'new', issuer: 'new', inEtcd: 'new' });
     expect(etcd?.pid).not.toBe(pids[index]);
@@ -164,7 +164,7 @@ describe('foreign clusters', () => {
     const run = await settledWorld();
     injectFault(run, 'other-cluster');
     await run.pass(10_000);
-    const seen = machineAt(run.world, 0).life?.node.resources.gossip?.peers() ?? [];
+    const seen = machineAt(run.world, 0).e2dProcess?.node.resources.gossip?.peers() ?? [];
     expect(seen.map(({ clusterId }) => clusterId)).toContain([...run.world.strangers.keys()][0]);
   });
 });
@@ -181,8 +181,8 @@ describe('faults that do not heal', () => {
     const run = await settledWorld();
     injectFault(run, 'e2d-gone', { strength: 0.8 })();
     await run.pass(20_000);
-    const { life, etcd, isE2dGone } = machineAt(run.world, 1);
-    expect([life, etcd?.isRunning, isE2dGone]).toEqual([null, true, true]);
+    const { e2dProcess, etcd, isE2dGone } = machineAt(run.world, 1);
+    expect([e2dProcess, etcd?.isRunning, isE2dGone]).toEqual([null, true, true]);
   });
 
   test('a coordinator is lost after a peer acknowledges, but before it commits', async () => {

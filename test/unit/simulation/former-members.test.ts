@@ -40,6 +40,6 @@ test('S2: a node about to restore contacts former members that have returned', a
   };
   machine.startE2d();
   await pass(5_000);
-  const { peers = [] } = machine.life?.node.driver.snapshot.context ?? {};
+  const { peers = [] } = machine.e2dProcess?.node.driver.snapshot.context ?? {};
   expect(peers.map(({ name }) => name)).toContain(returned.name);
 });

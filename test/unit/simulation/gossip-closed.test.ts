@@ -29,7 +29,9 @@ test('S7: new machines found no cluster beside one that gossip alone does not re
   for (const machine of machines) machine.startE2d();
   await pass(20_000);
   expect(dataOf(machines)).toEqual(['none', 'none', 'none']);
-  const decisions = machines.map(({ life }) => life?.node.driver.snapshot.context.decision);
+  const decisions = machines.map(
+    ({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.decision,
+  );
   expect(decisions[0]).toMatchObject({
     kind: 'ask',
     rule: 'S7',

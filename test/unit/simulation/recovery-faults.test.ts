@@ -70,13 +70,13 @@ describe('a completely lost cluster', () => {
 
   test('completes the restore even if e2d crashes during it', async () => {
     const { run } = await backedUpWorld();
-    const lives = run.world.machines.map((machine) => machine.lives.length);
+    const processes = run.world.machines.map((machine) => machine.processes.length);
     inject(run.world, faultOf('restore-crash', { strength: 0.3, machines: [0, 1, 2] }));
     await loseAllDisks(run);
     await run.pass(60_000);
     expect(kindsIn(run.world)).toEqual(restored);
     const died = run.world.machines.filter(
-      (machine, at) => machine.lives.length > (lives[at] ?? 0) + 1,
+      (machine, at) => machine.processes.length > (processes[at] ?? 0) + 1,
     );
     expect(died.length).toBeGreaterThan(0);
   });

@@ -76,7 +76,7 @@ test.each([
   const away = machineAt(world, 2);
   const start = away.powerOff();
   if (isEmpty) away.disk.wipe();
-  world.authorityPhase = 'done';
+  world.rotationPhase = 'done';
   for (const machine of world.machines.filter((one) => one !== away)) {
     machine.certificates = { trusted: 'new', issuer: 'new', inEtcd: 'new' };
   }

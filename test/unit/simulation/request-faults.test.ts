@@ -44,7 +44,7 @@ test('a new etcd version reaches every member', async () => {
   const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.5 });
   await run.pass(90_000);
   const versions = run.world.machines.map(
-    ({ life }) => life?.node.driver.snapshot.context.identity.settings?.version,
+    ({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.identity.settings?.version,
   );
   expect(versions).toEqual(['3.6.99', '3.6.99', '3.6.99']);
   end?.();
@@ -55,7 +55,7 @@ test('rejected settings are tried on one member only, and all members keep runni
   const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.8 });
   await run.pass(30_000);
   const refused = run.world.machines.filter(
-    ({ life }) => life?.node.driver.snapshot.context.refusedSettings !== null,
+    ({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.refusedSettings !== null,
   );
   expect(refused).toHaveLength(1);
   expect(run.world.machines.map(({ etcd }) => etcd?.isRunning)).toEqual([true, true, true]);

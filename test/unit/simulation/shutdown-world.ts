@@ -14,7 +14,8 @@ type Machines = readonly SimulatedMachine[];
 
 export const timeoutMs = 10_000;
 
-export const contextOf = ({ life }: SimulatedMachine) => life?.node.driver.snapshot.context;
+export const contextOf = ({ e2dProcess }: SimulatedMachine) =>
+  e2dProcess?.node.driver.snapshot.context;
 export const serves = (machine: SimulatedMachine) =>
   contextOf(machine)?.probe?.linearizable === 'ok' && contextOf(machine)?.identity.plan === null;
 export const runsEtcd = ({ etcd }: SimulatedMachine) => etcd?.isRunning === true;
@@ -54,7 +55,7 @@ export async function shutdownWorld(
   async function pass(ms: number, stepMs = 250): Promise<void> {
     for (let left = ms; left > 0; left -= stepMs) {
       await run.pass(Math.min(left, stepMs));
-      for (const checker of checkers) checker.look?.(world);
+      for (const checker of checkers) checker.check?.(world);
     }
   }
 
@@ -94,7 +95,7 @@ export async function shutdownWorld(
         starts.push(machine.stopService(false));
         await pass(apartMs);
       }
-      await until(() => machines.every(({ life }) => life === null), 120_000);
+      await until(() => machines.every(({ e2dProcess }) => e2dProcess === null), 120_000);
       return () => {
         for (const start of starts) start();
       };

@@ -12,7 +12,7 @@ test.each([60_000, 244_000])(
     const fault = { atMs: 0, forMs: asleepMs, machines: [0], strength: 0 };
     const endFault = recoveryFaults['operator-rebuild'](world, fault);
     const asleep = world.machines.slice(1);
-    const wakeAll = asleep.map(({ life }) => life?.time.suspend());
+    const wakeAll = asleep.map(({ e2dProcess }) => e2dProcess?.time.suspend());
     // A suspended machine does not buffer packets.
     const addresses = asleep.map(({ address }) => address);
     const heal = world.links.cut([survivor.address], addresses);

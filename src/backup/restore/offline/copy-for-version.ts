@@ -41,18 +41,18 @@ export async function copyForVersion<T>(
 ): Promise<T> {
   const directories: string[] = [];
   const newDirectory = async () => {
-    const folder = await makeScratchDirectory(request.workDir);
-    directories.push(folder);
-    return folder;
+    const directory = await makeScratchDirectory(request.workDir);
+    directories.push(directory);
+    return directory;
   };
   try {
     const written = await rewriteForVersion(request, newDirectory);
     const copy = await bumpDatabaseRevision(written.file, request, await newDirectory());
     return await work(
-      await verifyCopy(copy, { ...written, request, folder: await newDirectory() }),
+      await verifyCopy(copy, { ...written, request, directory: await newDirectory() }),
     );
   } finally {
-    for (const folder of directories) await rm(folder, { recursive: true, force: true });
+    for (const directory of directories) await rm(directory, { recursive: true, force: true });
   }
 }
 
@@ -68,7 +68,7 @@ async function rewriteForVersion(
   const [sourceDir, targetDir] = [await newDirectory(), await newDirectory()];
   const restoreOptions = {
     binaries: from,
-    folder: sourceDir,
+    directory: sourceDir,
     file,
     integrity: 'trailer',
     signal,
@@ -77,10 +77,10 @@ async function rewriteForVersion(
   // Read these first, because leases start to expire as soon as etcd serves.
   const { revision } = await readDatabaseEnd(database);
   const leases = await readDatabaseLeases(database);
-  const source = await startScratchEtcd({ binaries: from, folder: sourceDir, signal });
+  const source = await startScratchEtcd({ binaries: from, directory: sourceDir, signal });
   try {
     if (source.hasUsers) throw authEnabledCopyError(to.version);
-    const target = await startScratchEtcd({ binaries: to, folder: targetDir, signal });
+    const target = await startScratchEtcd({ binaries: to, directory: targetDir, signal });
     try {
       const keys = await copyKeys({ from: source, to: target, revision, leases }, { signal });
       await target.end();
@@ -114,22 +114,22 @@ function authEnabledCopyError(version: string): E2dError {
 async function bumpDatabaseRevision(
   file: string,
   { from, to, seenRevision, signal }: VersionRequest,
-  folder: string,
+  directory: string,
 ): Promise<string> {
   const canBump = await snapshotTool(to).canBump({ signal });
   const bumpRevision = revisionJump * (Math.floor(seenRevision / revisionJump) + 1);
   const binaries = canBump ? to : from;
-  return restoreScratch({ binaries, folder, file, integrity: 'pages', bumpRevision, signal });
+  return restoreScratch({ binaries, directory, file, integrity: 'pages', bumpRevision, signal });
 }
 
 async function verifyCopy(
   file: string,
-  parts: RewrittenDatabase & { readonly request: VersionRequest; readonly folder: string },
+  parts: RewrittenDatabase & { readonly request: VersionRequest; readonly directory: string },
 ): Promise<CopiedDatabase> {
-  const { folder } = parts;
+  const { directory } = parts;
   const { to, signal, seenRevision } = parts.request;
-  await restoreScratch({ binaries: to, folder, file, integrity: 'pages', signal });
-  const etcd = await startScratchEtcd({ binaries: to, folder, signal });
+  await restoreScratch({ binaries: to, directory, file, integrity: 'pages', signal });
+  const etcd = await startScratchEtcd({ binaries: to, directory, signal });
   try {
     const keys = (await etcd.countKeys()) ?? 0;
     const isComplete = keys >= parts.keys && etcd.revision > seenRevision;

@@ -1,7 +1,7 @@
 import { systemClock } from '../../../clock/clock.ts';
 import { pollUntilAborted } from '../../../clock/polling.ts';
 import type { Connection, Rpc } from '../../../etcd/client/connection.ts';
-import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../etcd/client/etcd-error.ts';
 import { keepAlive } from '../../../etcd/client/keep-alive.ts';
 import { type Replay, stallMs } from './replay.ts';
 import type { Lease, ReplayedLeases } from './replayed-leases.ts';
@@ -47,7 +47,7 @@ export class LeaseRenewer {
         await this.#call(({ leaseClient }, call) => leaseClient.leaseGrant(request, call));
         this.#schedule({ id, seconds });
       } catch (error) {
-        if (!(error instanceof EtcdFault) || error.code !== 'already-exists') throw error;
+        if (!(error instanceof EtcdError) || error.code !== 'already-exists') throw error;
         // It was left to expire. If it is too late to renew it, it is granted again.
         await this.#renew([id]);
       }

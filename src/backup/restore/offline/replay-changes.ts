@@ -20,18 +20,17 @@ const defaultBatchBytes = 128 * 1024 * 1024;
  * in e2d. Errors of the disk, the backup store or the snapshot, and a cancellation, are passed on.
  */
 export async function replayChanges(request: ReplayRequest): Promise<number> {
-  const { binaries, signal, portionBytes = defaultBatchBytes } = request;
+  const { binaries, signal, batchBytes = defaultBatchBytes } = request;
   const isWalSupported = await canWriteWal(binaries, signal);
   const feed = new ChangeFeed(request.changes);
   const leases = new ReplayedLeases({ countsAllKeys: !isWalSupported });
   try {
     for (let { integrity } = request; !feed.isDone; integrity = 'known') {
-      const replay = { ...request, integrity, portionBytes, feed, leases };
+      const replay = { ...request, integrity, batchBytes, feed, leases };
       if (!isWalSupported) await runStage(replayBatchThroughApi, replay);
       // The WAL method puts back a revision that is too large for it. The API applies just that
       // one.
-      else if (feed.hasPutBack)
-        await runStage(replayBatchThroughApi, { ...replay, portionBytes: 1 });
+      else if (feed.hasPutBack) await runStage(replayBatchThroughApi, { ...replay, batchBytes: 1 });
       else await runStage(replayThroughWal, replay);
     }
   } catch (error) {
@@ -51,13 +50,13 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
 /** A stage takes the database from `file`, applies some of the changes and puts it back. */
 async function runStage(
   stage: (replay: Replay) => Promise<void>,
-  replay: Omit<Replay, 'folder'>,
+  replay: Omit<Replay, 'directory'>,
 ): Promise<void> {
-  const folder = await makeScratchDirectory(replay.workDir);
+  const directory = await makeScratchDirectory(replay.workDir);
   try {
-    await stage({ ...replay, folder });
+    await stage({ ...replay, directory });
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

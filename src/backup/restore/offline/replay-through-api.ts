@@ -1,6 +1,6 @@
 import { rename, rm } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
-import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../etcd/client/load-etcd3.ts';
 import { BrokenChangeLogError } from '../../chain/change-log-errors.ts';
 import { mismatchError, replayFailedError } from './change-feed.ts';
@@ -29,16 +29,16 @@ const flags = [electionFlag, '--max-txn-ops=2000000000', '--max-request-bytes=20
  * and the revision is checked at the start, after every transaction and at the end.
  */
 export async function replayThroughApi(replay: Replay): Promise<void> {
-  const { file, folder, binaries, integrity, signal, feed } = replay;
+  const { file, directory, binaries, integrity, signal, feed } = replay;
   // Leases start to run as soon as etcd serves, so the client must be ready by then.
   await loadEtcd3();
-  const database = await restoreScratch({ binaries, folder, file, integrity, signal });
+  const database = await restoreScratch({ binaries, directory, file, integrity, signal });
   await rm(file);
   await requireSpaceForBatch(database, replay);
   const lastWritten = async () =>
     (await snapshotTool(binaries).status(database, { signal })).revision;
   const before = await lastWritten();
-  const etcd = await startScratchEtcd({ binaries, folder, signal, flags });
+  const etcd = await startScratchEtcd({ binaries, directory, signal, flags });
   const renewer = new LeaseRenewer(etcd.connection, replay);
   const client = new TransactionClient(etcd.url, etcd.writeToken);
   try {
@@ -53,7 +53,7 @@ export async function replayThroughApi(replay: Replay): Promise<void> {
     client.close();
     await etcd.end();
   } catch (error) {
-    if (error instanceof EtcdFault) await etcd.throwIfExiting();
+    if (error instanceof EtcdError) await etcd.throwIfExiting();
     throw error;
   } finally {
     renewer.stop();
@@ -80,7 +80,7 @@ async function startedUnchanged(
     await connection.local(({ kv }, call) => kv.range(range, call), { signal, timeoutMs: stallMs });
     return false;
   } catch (error) {
-    if (error instanceof EtcdFault && error.code === 'compacted') return true;
+    if (error instanceof EtcdError && error.code === 'compacted') return true;
     throw error;
   }
 }
@@ -105,9 +105,9 @@ interface Session {
 }
 
 async function sendBatch({ etcd, renewer, client }: Session, replay: Replay): Promise<void> {
-  const { feed, leases, portionBytes, onProgress } = replay;
+  const { feed, leases, batchBytes, onProgress } = replay;
   const compaction = compactionRevisionOf(replay);
-  for (let sizeBytes = 0; sizeBytes < portionBytes; ) {
+  for (let sizeBytes = 0; sizeBytes < batchBytes; ) {
     const change = await feed.next();
     if (change === null) return;
     if (sizeBytes === 0 && compaction > 0) await etcd.compact(compaction);
@@ -157,7 +157,7 @@ async function checkAfterTimeout(
 }
 
 function nullIfTimedOut(error: unknown): null {
-  if (error instanceof EtcdFault && error.code === 'deadline') return null;
+  if (error instanceof EtcdError && error.code === 'deadline') return null;
   throw error;
 }
 

@@ -43,9 +43,9 @@ const flags = [electionFlag, '--pre-vote', '--snapshot-count=1000000000000'];
  * at a revision that is too large for this etcd's WAL, and puts it back.
  */
 export async function replayThroughWal(replay: Replay): Promise<void> {
-  const { file, folder, feed, leases, binaries, integrity, signal } = replay;
-  const dataDir = join(folder, 'data');
-  const database = scratchDatabase(folder);
+  const { file, directory, feed, leases, binaries, integrity, signal } = replay;
+  const dataDir = join(directory, 'data');
+  const database = scratchDatabase(directory);
   const cluster = { ...member, initialCluster, token: 'scratch', bumpRevision: null };
   await snapshotTool(binaries).restore({ file, dataDir, integrity, signal, ...cluster });
   feed.startAfter((await readDatabaseEnd(file)).revision);
@@ -72,12 +72,12 @@ async function* batchRequests(
   initialRequests: readonly Uint8Array[],
   replay: Replay,
 ): AsyncGenerator<Uint8Array> {
-  const { feed, leases, portionBytes, binaries } = replay;
+  const { feed, leases, batchBytes, binaries } = replay;
   const maxRequestBytes = largestWalRequest(binaries);
   yield* initialRequests;
   const compaction = compactionRevisionOf(replay);
   if (compaction > 0) yield requestToCompact(compaction);
-  for (let sizeBytes = 0; sizeBytes < portionBytes; ) {
+  for (let sizeBytes = 0; sizeBytes < batchBytes; ) {
     const change = await feed.next();
     if (change === null) break;
     const request = requestToWrite(change.events);
@@ -102,13 +102,13 @@ interface Batch {
 
 /** Runs etcd until it has applied the WAL. A killed etcd resumes where its database ends. */
 async function applyWal({ from, index, dataDir }: Batch, replay: Replay): Promise<void> {
-  const { folder, feed } = replay;
-  const database = scratchDatabase(folder);
+  const { directory, feed } = replay;
+  const database = scratchDatabase(directory);
   const target = { index, revision: feed.revision };
   feed.lastGoodRevision = from;
   for (;;) {
     // etcd 3.4 does not replace the sockets of an earlier process.
-    for (const socket of Object.values(sockets)) await rm(join(folder, socket), { force: true });
+    for (const socket of Object.values(sockets)) await rm(join(directory, socket), { force: true });
     const etcd = new ScratchProcess({ ...replay, dataDir, name: member.name, flags });
     try {
       await etcd.started();
@@ -133,13 +133,13 @@ async function waitUntilApplied(
   etcd: ScratchProcess,
   replay: Replay,
 ): Promise<void> {
-  const { folder, feed, signal, onProgress } = replay;
+  const { directory, feed, signal, onProgress } = replay;
   let lastIndex = 0;
   for (let progressAtMs = performance.now(); performance.now() - progressAtMs < stallMs; ) {
     await pause(pollMs, null, { signal });
     etcd.throwIfExited();
     // etcd may rewrite a page while it is being read.
-    const end = await readDatabaseEnd(scratchDatabase(folder)).catch(() => null);
+    const end = await readDatabaseEnd(scratchDatabase(directory)).catch(() => null);
     if (end === null || end.index === lastIndex) continue;
     [lastIndex, progressAtMs] = [end.index, performance.now()];
     onProgress?.(end.revision);

@@ -23,7 +23,7 @@ export interface ReplayRequest {
   /** Called at most once, after a successful replay, if the TTL of any lease is unknown. */
   readonly onWarning?: (message: string) => void;
   /** The size of the changes that one etcd process applies. It keeps them all in memory. */
-  readonly portionBytes?: number;
+  readonly batchBytes?: number;
   /** Returns the revision up to which history may be compacted. By default none of it may. */
   readonly forgetBefore?: () => number;
   /** The bytes that must stay free for other users of the same disk. */
@@ -32,9 +32,9 @@ export interface ReplayRequest {
 
 /** A replay in progress. */
 export interface Replay extends Omit<ReplayRequest, 'changes'> {
-  readonly portionBytes: number;
+  readonly batchBytes: number;
   /** A scratch directory, which is removed after the replay. */
-  readonly folder: string;
+  readonly directory: string;
   readonly feed: ChangeFeed;
   readonly leases: ReplayedLeases;
 }
@@ -47,12 +47,12 @@ export const stallMs = 10 * 60_000;
 
 /** Throws `E2D_DISK_FULL` unless the disk has space for the next portion of changes. */
 export async function requireSpaceForBatch(database: string, replay: Replay): Promise<void> {
-  const { folder, portionBytes, reserveBytes = 0 } = replay;
+  const { directory, batchBytes, reserveBytes = 0 } = replay;
   const { size } = await stat(database);
   // The portion is written to the WAL and to the database, and the result is copied once more.
-  const bytes = size + 2 * portionBytes;
+  const bytes = size + 2 * batchBytes;
   await requireDiskSpace({
-    directory: folder,
+    directory,
     bytes,
     reserveBytes,
     operation: 'replaying the change log',

@@ -6,7 +6,7 @@ import { textOf } from '../../../errors/e2d-error.ts';
 import { Connection } from '../../../etcd/client/connection.ts';
 import { integerFromWire, statusFromWire } from '../../../etcd/client/decode.ts';
 import type { StatusResponse } from '../../../etcd/client/endpoint.ts';
-import { isEtcdAuthError, toEtcdFault } from '../../../etcd/client/etcd-error.ts';
+import { isEtcdAuthError, toEtcdError } from '../../../etcd/client/etcd-error.ts';
 import { readHashKv } from '../../../etcd/client/hash-kv.ts';
 import type { HashKv } from '../../taking/snapshot-source.ts';
 import { type ScratchOptions, ScratchProcess, sockets } from './scratch-process.ts';
@@ -55,7 +55,7 @@ const readTimeoutMs = 10 * 60_000;
 const singleMember = { name: 'scratch', peerUrl: 'http://127.0.0.1:2380' };
 
 interface RestoreScratchOptions
-  extends Pick<ScratchOptions, 'binaries' | 'folder' | 'signal'>,
+  extends Pick<ScratchOptions, 'binaries' | 'directory' | 'signal'>,
     Pick<RestoreRequest, 'file' | 'integrity'>,
     Partial<Pick<RestoreRequest, 'bumpRevision'>> {}
 
@@ -65,10 +65,10 @@ interface RestoreScratchOptions
  */
 export async function restoreScratch({
   binaries,
-  folder,
+  directory,
   ...request
 }: RestoreScratchOptions): Promise<string> {
-  const dataDir = dataDirIn(folder);
+  const dataDir = dataDirIn(directory);
   await snapshotTool(binaries).restore({
     bumpRevision: null,
     ...request,
@@ -77,15 +77,15 @@ export async function restoreScratch({
     token: 'scratch',
     initialCluster: `${singleMember.name}=${singleMember.peerUrl}`,
   });
-  return scratchDatabase(folder);
+  return scratchDatabase(directory);
 }
 
-export function scratchDatabase(folder: string): string {
-  return join(dataDirIn(folder), 'member', 'snap', 'db');
+export function scratchDatabase(directory: string): string {
+  return join(dataDirIn(directory), 'member', 'snap', 'db');
 }
 
-function dataDirIn(folder: string): string {
-  return join(folder, 'data');
+function dataDirIn(directory: string): string {
+  return join(directory, 'data');
 }
 
 type StartOptions = Omit<ScratchOptions, 'name' | 'dataDir'> &
@@ -101,17 +101,17 @@ type StartOptions = Omit<ScratchOptions, 'name' | 'dataDir'> &
 export async function startScratchEtcd(startOptions: StartOptions): Promise<ScratchEtcd> {
   const options = {
     name: singleMember.name,
-    dataDir: dataDirIn(startOptions.folder),
+    dataDir: dataDirIn(startOptions.directory),
     ...startOptions,
   };
   options.signal.throwIfAborted();
-  const folder = await open(options.folder, 'r');
+  const directory = await open(options.directory, 'r');
   // Going through the file descriptor keeps the socket path short, however deep the directory is.
-  const url = `unix:/proc/self/fd/${folder.fd}/${sockets.client}`;
+  const url = `unix:/proc/self/fd/${directory.fd}/${sockets.client}`;
   const user = new ScratchUser();
   const connection = new Connection(url, { token: () => user.token });
-  await user.writeKey(options.folder).catch(async (error) => {
-    await folder.close();
+  await user.writeKey(options.directory).catch(async (error) => {
+    await directory.close();
     throw restoreFailedError(
       `Cannot write to the directory of the scratch etcd: ${textOf(error)}.`,
       error,
@@ -124,7 +124,7 @@ export async function startScratchEtcd(startOptions: StartOptions): Promise<Scra
   const stop = async () => {
     connection.close();
     await etcdProcess.kill();
-    await folder.close();
+    await directory.close();
   };
   const end = async () => {
     connection.close();
@@ -261,7 +261,7 @@ async function nullIfAuthRequired<T>(response: Promise<T>): Promise<T | null> {
   try {
     return await response;
   } catch (error) {
-    if (isEtcdAuthError(toEtcdFault(error))) return null;
+    if (isEtcdAuthError(toEtcdError(error))) return null;
     throw error;
   }
 }

@@ -14,7 +14,7 @@ import { isMachineFailure, restoreFailedError } from './tool-failure.ts';
 export interface ScratchOptions {
   readonly binaries: EtcdBinaries;
   /** A directory from `makeScratchDirectory`. It holds the sockets and a record of the process. */
-  readonly folder: string;
+  readonly directory: string;
   /** A data dir that was restored for one member. etcd writes to it. */
   readonly dataDir: string;
   readonly name: string;
@@ -76,7 +76,7 @@ export class ScratchProcess {
   constructor(options: ProcessOptions) {
     this.#options = options;
     const child = spawn(options.binaries.etcd, options.command?.args ?? argumentsOf(options), {
-      cwd: options.folder,
+      cwd: options.directory,
       env: options.command?.environment ?? etcdEnvironment(process.env),
       stdio: ['ignore', 'ignore', 'pipe'],
     });
@@ -110,7 +110,7 @@ export class ScratchProcess {
   async started(): Promise<void> {
     if (this.#child.pid === undefined) return;
     this.#watchdog = spawnWatchdog(this.#child.pid);
-    await recordScratchProcess(this.#options.folder, this.#child.pid);
+    await recordScratchProcess(this.#options.directory, this.#child.pid);
   }
 
   /**

@@ -18,9 +18,9 @@ export class ScratchUser {
   /** etcd resolves the key file relative to its working directory. */
   readonly etcdFlag = `--auth-token=jwt,priv-key=${keyFile},sign-method=HS256`;
 
-  /** `folder` must be accessible only to the current user. */
-  async writeKey(folder: string): Promise<void> {
-    await writeFile(join(folder, keyFile), this.#key, { mode: 0o600, flag: 'wx' });
+  /** `directory` must be accessible only to the current user. */
+  async writeKey(directory: string): Promise<void> {
+    await writeFile(join(directory, keyFile), this.#key, { mode: 0o600, flag: 'wx' });
   }
 
   get token(): string {

@@ -34,24 +34,24 @@ const pauseMs = 500;
  */
 export async function collectSurvivingData(request: SurvivingDataRequest): Promise<void> {
   const { file, workDir, binaries, signal } = request;
-  const folder = await makeScratchDirectory(workDir);
+  const directory = await makeScratchDirectory(workDir);
   try {
-    const copy = join(folder, 'db');
+    const copy = join(directory, 'db');
     const unapplied = await copyWhenUnchanged(request, copy);
     if (unapplied.length === 0) return await rename(copy, file);
     if (!(await canWriteWal(binaries, signal))) throw untestedWalError(request, unapplied.length);
-    const restoreOptions = { binaries, folder, file: copy, integrity: 'pages', signal } as const;
+    const restoreOptions = { binaries, directory, file: copy, integrity: 'pages', signal } as const;
     const database = await restoreScratch(restoreOptions);
     await rm(copy);
     await appendRequests(
       join(database, '../../wal'),
       unapplied.map(({ bytes }) => bytes),
     );
-    const etcd = await startScratchEtcd({ binaries, folder, signal });
+    const etcd = await startScratchEtcd({ binaries, directory, signal });
     await etcd.end();
     await rename(database, file);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 }
 

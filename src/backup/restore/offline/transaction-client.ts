@@ -1,5 +1,5 @@
 import type { ClientHttp2Session } from 'node:http2';
-import { EtcdFault } from '../../../etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../etcd/client/etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from '../../../etcd/client/grpc-over-http2.ts';
 import { decodeMessage, type Responses } from '../../../etcd/client/messages.ts';
 import { stallMs } from './replay.ts';
@@ -24,15 +24,15 @@ export class TransactionClient {
     this.#session.on('error', () => undefined);
   }
 
-  /** Rejects with an `EtcdFault`. */
+  /** Rejects with an `EtcdError`. */
   async send(message: Buffer): Promise<TransactionResult> {
     const connectionLostError = (cause?: unknown) =>
-      new EtcdFault('unavailable', 'The connection to the scratch etcd was lost.', cause);
+      new EtcdError('unavailable', 'The connection to the scratch etcd was lost.', cause);
     if (this.#session.closed || this.#session.destroyed) throw connectionLostError();
     const request = grpcRequest(this.#session, 'KV/Txn', { message, token: this.#token });
     request.setTimeout(stallMs, () => request.destroy(new Error('etcd did not respond')));
     const bytes = await grpcResponse(request).catch((error) => {
-      throw error instanceof EtcdFault ? error : connectionLostError(error);
+      throw error instanceof EtcdError ? error : connectionLostError(error);
     });
     const response = decodeMessage('TxnResponse', bytes);
     const revision = response.header?.revision.toNumber() ?? 0;

@@ -39,35 +39,35 @@ type TestOutcome = Omit<RestoreTestResult, 'tookMs'>;
 /**
  * Runs a restore test: restores a snapshot into an isolated scratch etcd, compares its content with
  * the record, and cleans up. Rejects only if the test could not run, which says nothing about the
- * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdFault` or the signal's reason.
+ * snapshot: `E2D_RESTORE_FAILED`, `E2D_SNAPSHOT_NEWER`, an `EtcdError` or the signal's reason.
  */
-export async function proveSnapshot(request: RestoreTestRequest): Promise<RestoreTestResult> {
+export async function testRestore(request: RestoreTestRequest): Promise<RestoreTestResult> {
   const { workDir, signal, clock } = request;
   signal.throwIfAborted();
   const startedAtMs = clock.nowMs();
-  const folder = await makeScratchDirectory(workDir);
+  const directory = await makeScratchDirectory(workDir);
   let result: TestOutcome;
   try {
-    result = await testInDirectory(folder, request, startedAtMs);
+    result = await testInDirectory(directory, request, startedAtMs);
   } catch (error) {
     signal.throwIfAborted();
     if (!isCorruptSnapshot(error)) throw error;
     result = failedResult(error.message);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
   return { ...result, tookMs: clock.nowMs() - startedAtMs };
 }
 
 async function testInDirectory(
-  folder: string,
+  directory: string,
   request: RestoreTestRequest,
   startedAtMs: number,
 ): Promise<TestOutcome> {
   const { file, binaries, signal, clock } = request;
   const integrity = request.hasTrailer ? 'trailer' : 'pages';
-  await restoreScratch({ binaries, folder, file, integrity, signal });
-  const etcd = await startScratchEtcd({ binaries, folder, signal });
+  await restoreScratch({ binaries, directory, file, integrity, signal });
+  const etcd = await startScratchEtcd({ binaries, directory, signal });
   try {
     const servingMs = clock.nowMs() - startedAtMs;
     return { ...(await inspectRestored(etcd, request)), servingMs };
@@ -84,8 +84,8 @@ async function inspectRestored(
   const compared = await compare(etcd, request);
   const keys = await etcd.countKeys();
   const keysText = keys === null ? 'key count unknown (authentication is enabled)' : `${keys} keys`;
-  const sentence = `Restored to revision ${revision}, ${keysText}; ${compared.sentence}.`;
-  return { outcome: compared.outcome, sentence, keys, revision };
+  const message = `Restored to revision ${revision}, ${keysText}; ${compared.sentence}.`;
+  return { outcome: compared.outcome, sentence: message, keys, revision };
 }
 
 /** `sentence` is the last clause of the message about the snapshot. */
@@ -133,6 +133,6 @@ async function hashAt(etcd: ScratchEtcd, revision: number): Promise<HashKv | 'co
   }
 }
 
-function failedResult(sentence: string): TestOutcome {
-  return { outcome: 'failed', sentence, keys: null, revision: null, servingMs: null };
+function failedResult(message: string): TestOutcome {
+  return { outcome: 'failed', sentence: message, keys: null, revision: null, servingMs: null };
 }

@@ -77,7 +77,7 @@ test('a node that answers slowly is not mistaken for a missing one', async () =>
     processId: 1,
     stateSinceMs: 0,
     quorumSinceMs: 0,
-    faultAgeMs: 0,
+    lastErrorAgeMs: 0,
     certificates: [],
     search: null,
     room: null,

@@ -55,8 +55,8 @@ test.for([binaries.version, '3.4.23'])(
     const seenRevision = 1_000_000_050;
     const request = { file: snapshot.file, from: binaries, to, seenRevision, signal };
     const found = await copyForVersion({ ...request, workDir: snapshot.dir }, async (copy) => {
-      const folder = await makeScratchDirectory(snapshot.dir);
-      const parts = { binaries: to, folder, signal };
+      const directory = await makeScratchDirectory(snapshot.dir);
+      const parts = { binaries: to, directory, signal };
       await restoreScratch({ ...parts, file: copy.file, integrity: 'pages' });
       const etcd = await startScratchEtcd(parts);
       const { kvs } = await etcd.connection.local(({ kv }, call) =>
@@ -83,10 +83,10 @@ test('S2: no lease expires during the copy, however long it takes', async () => 
   const short = await takeSnapshot({ leased: ['key-2'], leaseSeconds });
   onTestFinished(() => short.clear());
   const serve = async (isRestored: boolean) => {
-    const folder = await makeScratchDirectory(short.dir);
-    const parts = { binaries, folder, signal };
+    const directory = await makeScratchDirectory(short.dir);
+    const parts = { binaries, directory, signal };
     if (isRestored) await restoreScratch({ ...parts, file: short.file, integrity: 'trailer' });
-    const database = scratchDatabase(folder);
+    const database = scratchDatabase(directory);
     const leases = isRestored ? await readDatabaseLeases(database) : new Map<string, number>();
     return { leases, etcd: await startScratchEtcd(parts) };
   };

@@ -44,18 +44,18 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   const { shortestTtl = method === 'API' ? 600 : 1 } = options;
   const cluster = await startEtcdCluster(1, ['--max-txn-ops=20000', '--max-request-bytes=9000000']);
   onTestFinished(() => cluster.stop());
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-replay-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const { clientUrl } = cluster.member(0);
   const history = new RandomHistory(clientUrl, seed, shortestTtl);
   await before(history);
-  const snapshot = join(folder, 'snapshot.db');
+  const snapshot = join(directory, 'snapshot.db');
   const user = login === undefined ? [] : [`--user=${login}`];
   const save = [`--endpoints=${clientUrl}`, ...user, 'snapshot', 'save', snapshot];
   expect(spawnSync(binaries.etcdctl, save, { env: { ETCDCTL_API: '3' } }).status).toBe(0);
   if (login === undefined) await history.follow((await history.revision()) + 1);
-  const file = join(folder, 'replayed.db');
-  const replayBinaries = method === 'API' ? await asPreRelease(binaries, folder) : binaries;
+  const file = join(directory, 'replayed.db');
+  const replayBinaries = method === 'API' ? await asPreRelease(binaries, directory) : binaries;
 
   async function replay(
     changes: Iterable<StoredRevision> | AsyncIterable<StoredRevision>,
@@ -65,20 +65,20 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     async function* changeStream() {
       yield* changes;
     }
-    const parts = { file, workDir: folder, binaries: replayBinaries, signal };
+    const parts = { file, workDir: directory, binaries: replayBinaries, signal };
     return replayChanges({ ...parts, integrity: 'trailer', changes: changeStream(), ...more });
   }
 
   /** Serves the result of the last replay. */
   async function serve<T>(inspect: (etcd: ScratchEtcd) => Promise<T>): Promise<T> {
-    const parts = { binaries, folder: await makeScratchDirectory(folder), signal };
+    const parts = { binaries, directory: await makeScratchDirectory(directory), signal };
     await restoreScratch({ ...parts, file, integrity: 'known' });
     const etcd = await startScratchEtcd(parts);
     try {
       return await inspect(etcd);
     } finally {
       await etcd.stop();
-      await rm(parts.folder, { recursive: true, force: true });
+      await rm(parts.directory, { recursive: true, force: true });
     }
   }
 
@@ -92,7 +92,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
     });
   }
 
-  return { history, folder, file, replay, serve, hashLike };
+  return { history, directory, file, replay, serve, hashLike };
 }
 
 export async function enableAuthentication(history: RandomHistory): Promise<void> {

@@ -2,8 +2,8 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
-  proveSnapshot,
   type RestoreTestRequest,
+  testRestore,
 } from '../../../../src/backup/restore/offline/verify-snapshot.ts';
 import { compareVersions } from '../../../../src/etcd/binaries/etcd-version.ts';
 import { processesIn } from '../../../../src/playground/processes.ts';
@@ -55,7 +55,7 @@ async function expectNothingLeft({ workDir }: RestoreTestRequest): Promise<void>
 describe('a restore test', () => {
   test('passes a snapshot that matches the cluster’s data', async () => {
     const testRequest = await request();
-    const result = await proveSnapshot(testRequest);
+    const result = await testRestore(testRequest);
     const { revision } = snapshot.hashKv;
     expect(result).toMatchObject({
       outcome: 'proven',
@@ -71,7 +71,7 @@ describe('a restore test', () => {
   test('fails a snapshot whose hash differs from the recorded one', async () => {
     const hashKv = { ...recorded(), hash: snapshot.hashKv.hash + 1 };
     const testRequest = await request({ hashKv });
-    expect(await proveSnapshot(testRequest)).toMatchObject({
+    expect(await testRestore(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(
         `is ${snapshot.hashKv.hash} instead of the recorded ${hashKv.hash}`,
@@ -83,7 +83,7 @@ describe('a restore test', () => {
   test('fails a snapshot that does not reach the recorded revision', async () => {
     const revision = snapshot.hashKv.revision + 1;
     const testRequest = await request({ hashKv: { ...recorded(), revision } });
-    expect(await proveSnapshot(testRequest)).toMatchObject({
+    expect(await testRestore(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining(`expected at least revision ${revision}`),
     });
@@ -95,7 +95,7 @@ describe('a restore test', () => {
     ['compacted beyond the recorded revision', { revision: 5, compactRevision: 3 }],
   ])('is inconclusive with a hash that was %s', async (_, overrides) => {
     const testRequest = await request({ hashKv: { ...recorded(), ...overrides, hash: 1 } });
-    expect(await proveSnapshot(testRequest)).toMatchObject({
+    expect(await testRestore(testRequest)).toMatchObject({
       outcome: 'inconclusive',
       sentence: expect.stringContaining('the hashes cannot be compared'),
       keys: keyCount,
@@ -105,13 +105,13 @@ describe('a restore test', () => {
   test('only opens the snapshot and counts its keys if no hash was recorded', async () => {
     const file = await snapshot.copy('bare', cutTrailer);
     const testRequest = await request({ file, hasTrailer: false, hashKv: null });
-    expect(await proveSnapshot(testRequest)).toMatchObject({ outcome: 'proven', keys: keyCount });
+    expect(await testRestore(testRequest)).toMatchObject({ outcome: 'proven', keys: keyCount });
   });
 
   test('fails a damaged snapshot', async () => {
     const file = await snapshot.copy('flipped', flipPages);
     const testRequest = await request({ file });
-    expect(await proveSnapshot(testRequest)).toMatchObject({
+    expect(await testRestore(testRequest)).toMatchObject({
       outcome: 'failed',
       sentence: expect.stringContaining('is not a valid snapshot'),
       keys: null,
@@ -122,14 +122,14 @@ describe('a restore test', () => {
 
   test('does not blame the snapshot if etcd cannot be started', async () => {
     const testRequest = await request({ binaries: { ...binaries, etcd: '/nowhere/etcd' } });
-    await expect(proveSnapshot(testRequest)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
+    await expect(testRestore(testRequest)).rejects.toMatchObject({ code: 'E2D_RESTORE_FAILED' });
     await expectNothingLeft(testRequest);
   });
 
   test('leaves nothing behind if it is aborted while etcd starts', async () => {
     const abort = new AbortController();
     const testRequest = await request({ signal: abort.signal });
-    const testing = proveSnapshot(testRequest);
+    const testing = testRestore(testRequest);
     testing.catch(() => undefined);
     await waitUntil(() => processesIn(testRequest.workDir, 'etcd').length > 0, {
       what: 'the scratch etcd runs',
@@ -148,7 +148,7 @@ describe('a restore test', () => {
         file: authSnapshot.file,
         hashKv: { ...recorded(), ...authSnapshot.hashKv },
       });
-      expect(await proveSnapshot(testRequest)).toMatchObject({
+      expect(await testRestore(testRequest)).toMatchObject({
         outcome: 'proven',
         sentence: expect.stringContaining(
           `the hash at revision ${authSnapshot.hashKv.revision} matches`,
@@ -157,7 +157,7 @@ describe('a restore test', () => {
       });
       const hashKv = { ...recorded(), ...authSnapshot.hashKv, hash: authSnapshot.hashKv.hash + 1 };
       const other = await request({ file: authSnapshot.file, hashKv });
-      expect(await proveSnapshot(other)).toMatchObject({ outcome: 'failed' });
+      expect(await testRestore(other)).toMatchObject({ outcome: 'failed' });
       await expectNothingLeft(other);
     } finally {
       authSnapshot.clear();

@@ -49,7 +49,7 @@ test.each(versions.flatMap((version) => methods.map((method) => [version, method
     await touchKeysTwice(history);
     const last = await history.note();
     await history.close();
-    const replayOptions = { portionBytes: 1_000_000 };
+    const replayOptions = { batchBytes: 1_000_000 };
     for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
     expect(await replay([...history.changes, largeAt(last + 1)])).toBe(last + 1);
   },

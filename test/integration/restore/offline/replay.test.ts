@@ -7,7 +7,7 @@ import type { StoredRevision } from '../../../../machines/backup/change-log-segm
 import { BrokenChangeLogError } from '../../../../src/backup/chain/change-log-errors.ts';
 import { TransactionClient } from '../../../../src/backup/restore/offline/transaction-client.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { readDatabaseLeases } from '../../../../src/etcd/data-dir/database-leases.ts';
 import type { RandomHistory } from '../../../support/random-history.ts';
 import { randomRuns } from '../../../support/samples.ts';
@@ -56,8 +56,8 @@ describe.each(methods)('replay through the %s', (method) => {
     await touchKeysTwice(history);
     await history.note();
     await history.close();
-    const portionBytes = method === 'WAL' ? 1 : 100_000;
-    for (const hash of history.hashes) expect(await hashLike(hash, { portionBytes })).toEqual(hash);
+    const batchBytes = method === 'WAL' ? 1 : 100_000;
+    for (const hash of history.hashes) expect(await hashLike(hash, { batchBytes })).toEqual(hash);
   });
 
   test('a revision can have more deletions than a function can have arguments', async () => {
@@ -88,7 +88,7 @@ describe.each(methods)('replay through the %s', (method) => {
     await history.call('kv/put', { key: base64('last'), value });
     await history.note();
     await history.close();
-    const replayOptions = { portionBytes: 4_000_000, forgetBefore: () => Number.POSITIVE_INFINITY };
+    const replayOptions = { batchBytes: 4_000_000, forgetBefore: () => Number.POSITIVE_INFINITY };
     for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
     expect((await readDatabaseLeases(file)).get(lease)).toBe(700);
     expect((await stat(file)).size).toBeLessThan(30_000_000);
@@ -173,8 +173,8 @@ describe.each(methods)('replay through the %s', (method) => {
 });
 
 test('a crash of etcd during the replay is not blamed on the snapshot', async () => {
-  const { replay, folder } = await liveHistory('WAL', { before: putOne });
-  const etcd = join(folder, 'crashing-etcd');
+  const { replay, directory } = await liveHistory('WAL', { before: putOne });
+  const etcd = join(directory, 'crashing-etcd');
   const script = `[ "$1" = --version ] && exit\necho 'panic: bad entry' >&2\nexit 2`;
   await writeFile(etcd, `#!/bin/sh\n${script}\n`, { mode: 0o700 });
   await expect(replay([putAt(3)], { binaries: { ...binaries, etcd } })).rejects.toMatchObject({
@@ -191,7 +191,7 @@ test('a transaction that times out in the API is checked, and not sent again', a
   onTestFinished(() => spy.mockRestore());
   async function timeOut(this: TransactionClient, message: Buffer): Promise<never> {
     await send.call(this, message);
-    throw new EtcdFault('deadline', 'etcdserver: request timed out');
+    throw new EtcdError('deadline', 'etcdserver: request timed out');
   }
   spy.mockImplementationOnce(timeOut);
   expect(await replay([putAt(3), putAt(4)])).toBe(4);

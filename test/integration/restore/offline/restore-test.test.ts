@@ -7,7 +7,7 @@ import { defectOf, reportedTestOutcome } from '../../../../machines/backup/defec
 import { dataKey, isRestoreTestFile } from '../../../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { transactionOf } from '../../../../src/backup/restore/offline/change-transaction.ts';
-import { proveSnapshot } from '../../../../src/backup/restore/offline/verify-snapshot.ts';
+import { testRestore } from '../../../../src/backup/restore/offline/verify-snapshot.ts';
 import { restoreTestEntry } from '../../../../src/backup/restore/restore-test-entry.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
@@ -54,14 +54,14 @@ async function backup() {
     if (found?.kind !== 'e2d') throw new Error('the backup store has no snapshot');
     return found;
   };
-  const prove = async (clock = systemClock) => {
+  const runRestoreTest = async (clock = systemClock) => {
     const keys = { keys: [], encryptionKey: null };
     const snapshots = { ...keys, config: undefined as never, catalogue: open(), close() {} };
     const workDir = await mkdtemp(join(snapshot.dir, 'work-'));
     return restoreTestEntry(await entry(), { snapshots, workDir, clock, binaries, signal });
   };
   const results = async () => (await readdir(join(directory, record.id))).filter(isRestoreTestFile);
-  return { entry, prove, results, revision };
+  return { entry, runRestoreTest, results, revision };
 }
 
 function overflow(): never {
@@ -69,9 +69,9 @@ function overflow(): never {
 }
 
 test('a bug in the replay fails the restore test, and the snapshot stays usable', async () => {
-  const { prove, entry, revision } = await backup();
+  const { runRestoreTest, entry, revision } = await backup();
   vi.mocked(transactionOf).mockImplementation(overflow);
-  const result = await prove();
+  const result = await runRestoreTest();
   expect(result).toMatchObject({ outcome: 'proven', revision });
   expect(result.withoutChanges).toContain('Maximum call stack size exceeded');
   expect(reportedTestOutcome(result)).toBe('failed');
@@ -80,29 +80,29 @@ test('a bug in the replay fails the restore test, and the snapshot stays usable'
 });
 
 test('a bug that prevents testing the snapshot itself also fails the restore test', async () => {
-  const { prove, entry } = await backup();
-  vi.mocked(proveSnapshot).mockImplementation(overflow);
-  const result = await prove();
+  const { runRestoreTest, entry } = await backup();
+  vi.mocked(testRestore).mockImplementation(overflow);
+  const result = await runRestoreTest();
   expect(reportedTestOutcome(result)).toBe('failed');
   expect((await entry()).proof).toEqual(result);
   expect(defectOf(await entry())).toBeNull();
 });
 
 test('a problem with the machine is not stored as a result', async () => {
-  const { prove, results } = await backup();
+  const { runRestoreTest, results } = await backup();
   const full = new E2dError('The disk is full.', { code: 'E2D_DISK_FULL' });
-  vi.mocked(proveSnapshot).mockRejectedValue(full);
-  await expect(prove()).rejects.toBe(full);
+  vi.mocked(testRestore).mockRejectedValue(full);
+  await expect(runRestoreTest()).rejects.toBe(full);
   expect(await results()).toEqual([]);
 });
 
 test('two results of the same second are both stored, and the later one counts', async () => {
-  const { prove, results, entry, revision } = await backup();
+  const { runRestoreTest, results, entry, revision } = await backup();
   const now = new Date();
   const clock = { ...systemClock, wallTime: () => now };
   vi.mocked(transactionOf).mockImplementationOnce(overflow);
-  await prove(clock);
-  const second = await prove(clock);
+  await runRestoreTest(clock);
+  const second = await runRestoreTest(clock);
   expect(second).toMatchObject({ outcome: 'proven', revision: revision + 1 });
   expect(second.measured?.revisions).toBe(1);
   expect(await results()).toHaveLength(2);

@@ -107,11 +107,11 @@ describe('a restore', () => {
   });
 
   test('reports the same IDs that etcd then uses', async () => {
-    const folder = await makeScratchDirectory(snapshot.dir);
-    const restoreRequest = request({ dataDir: join(folder, 'data') });
+    const directory = await makeScratchDirectory(snapshot.dir);
+    const restoreRequest = request({ dataDir: join(directory, 'data') });
     await tool.restore(restoreRequest);
     const reportedIds = await verifyRestoredDataDir(restoreRequest.dataDir);
-    const etcd = await startScratchEtcd({ binaries, folder, signal, ...restoreRequest });
+    const etcd = await startScratchEtcd({ binaries, directory, signal, ...restoreRequest });
     expect(etcd.ids).toEqual(reportedIds);
     await etcd.stop();
   });
@@ -203,17 +203,17 @@ describe('a revision bump', () => {
   });
 
   test.skipIf(!supportsBump)('cancels a watch from an old revision', async () => {
-    const folder = await makeScratchDirectory(snapshot.dir);
-    const restoreRequest = request({ dataDir: join(folder, 'data'), bumpRevision: 1_000_000 });
+    const directory = await makeScratchDirectory(snapshot.dir);
+    const restoreRequest = request({ dataDir: join(directory, 'data'), bumpRevision: 1_000_000 });
     await tool.restore(restoreRequest);
-    const etcd = await startScratchEtcd({ binaries, folder, signal, ...restoreRequest });
+    const etcd = await startScratchEtcd({ binaries, directory, signal, ...restoreRequest });
     try {
       const { revision } = snapshot.hashKv;
       expect(etcd.revision).toBe(revision + 1_000_000);
       expect(await etcd.countKeys()).toBe(keyCount);
       const watch = ['--endpoints=unix://client:1', 'watch', 'key-1', `--rev=${revision}`];
       const { stdout, stderr } = spawnSync('timeout', ['10', binaries.etcdctl, ...watch], {
-        cwd: folder,
+        cwd: directory,
         encoding: 'utf8',
       });
       expect(`${stdout}${stderr}`).toContain('required revision has been compacted');

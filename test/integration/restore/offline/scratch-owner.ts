@@ -7,8 +7,8 @@ import { binaries } from './snapshots.ts';
 
 const [file = '', parentDir = '', action] = process.argv.slice(2);
 const { signal } = new AbortController();
-const folder = await makeScratchDirectory(parentDir);
-const dataDir = join(folder, 'data');
+const directory = await makeScratchDirectory(parentDir);
+const dataDir = join(directory, 'data');
 await snapshotTool(binaries).restore({
   file,
   dataDir,
@@ -20,7 +20,7 @@ await snapshotTool(binaries).restore({
   integrity: 'trailer',
   bumpRevision: null,
 });
-const etcd = await startScratchEtcd({ binaries, folder, dataDir, name: 'a', signal });
+const etcd = await startScratchEtcd({ binaries, directory, dataDir, name: 'a', signal });
 process.stdout.write(`${etcd.pid}\n`);
 if (action === 'exit') process.exit(0);
 setInterval(() => undefined, 1_000);

@@ -144,8 +144,8 @@ test('a compaction during the upload of a snapshot leaves no gap after it', asyn
         }
       })(),
   };
-  await node.keeper.followDuring(endpoint, async (onBegun) => {
-    onBegun({ start: { lineage, snapshotId, revision }, key, usersMark, takenAtMs: Date.now() });
+  await node.keeper.followDuring(endpoint, async (onStarted) => {
+    onStarted({ start: { lineage, snapshotId, revision }, key, usersMark, takenAtMs: Date.now() });
     for (const value of ['1', '2', '3']) await etcd.put('/f', value);
     await until('the watch has read them', () => received === 3);
     await etcd.endpoint.compact(revision + 3);

@@ -45,18 +45,18 @@ afterAll(() => cluster.destroy());
 async function startChangeLog() {
   const node = cluster.node(0);
   const url = `http://${node.endpoint}`;
-  const folder = await mkdtemp(join(cluster.folder, 'store-'));
+  const directory = await mkdtemp(join(cluster.directory, 'store-'));
   const saved = await callE2dJson(
     'snapshot',
     'save',
     '--to',
-    `file://${folder}`,
+    `file://${directory}`,
     '--host',
     node.host,
   );
   const record = saved['record'] as SnapshotRecord;
-  const catalogue = new Catalogue(openFileStore(folder));
-  const stateDir = await mkdtemp(join(cluster.folder, 'state-'));
+  const catalogue = new Catalogue(openFileStore(directory));
+  const stateDir = await mkdtemp(join(cluster.directory, 'state-'));
   const keeper = new ContinuousBackup({
     clock: fastClock,
     files: segmentFilesIn(stateDir),
@@ -89,7 +89,7 @@ async function startChangeLog() {
     predicate: (found: Awaited<ReturnType<typeof write>>) => boolean,
   ) => waitUntil(async () => predicate(await write()), { what, withinMs: 30_000, everyMs: 20 });
   return {
-    folder,
+    directory,
     stateDir,
     record,
     keeper,
@@ -97,8 +97,8 @@ async function startChangeLog() {
     endpoint,
     write,
     writeUntil,
-    prove: () =>
-      callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${folder}`),
+    runRestoreTest: () =>
+      callE2d('snapshot', 'verify', '--restore', '--snapshot-backup-url', `file://${directory}`),
     endedNow: () => lastUpdate?.ended,
     ended: () =>
       waitUntil(() => lastUpdate?.ended, { what: 'the change log ends', withinMs: 30_000 }),
@@ -106,52 +106,52 @@ async function startChangeLog() {
 }
 
 test('the hourly hash from etcd verifies the changes before it', async () => {
-  const { record, write, writeUntil, prove } = await startChangeLog();
+  const { record, write, writeUntil, runRestoreTest } = await startChangeLog();
   await writeUntil('a hash is stored', ({ stored }) => stored.some(({ liveHash }) => liveHash));
   const { liveHash } = (await write()).stored.findLast((one) => one.liveHash) ?? {};
   expect(liveHash?.revision).toBeGreaterThan(record.revision);
-  expect(await prove()).toMatchObject({
+  expect(await runRestoreTest()).toMatchObject({
     exit: 0,
     out: expect.stringContaining(`the hash at revision ${liveHash?.revision} matches`),
   });
 });
 
 test('a change log without segments is continued only if etcd has the hash of its snapshot', async () => {
-  const { folder, record, following, endpoint } = await startChangeLog();
+  const { directory, record, following, endpoint } = await startChangeLog();
   following.unsubscribe();
   await endpoint.put('/while', 'no node follows');
   const find = () => {
-    const view = { catalogue: new Catalogue(openFileStore(folder)), keys: [] };
+    const view = { catalogue: new Catalogue(openFileStore(directory)), keys: [] };
     return findLatestLogBase(view, { lineage: record.lineage, endpoint, signal });
   };
   expect(await find()).toMatchObject({ id: record.id });
   const other = { ...record, hashKv: { ...record.hashKv, hash: 1 } };
-  await writeFile(join(folder, record.id, 'e2d.json'), JSON.stringify(other));
+  await writeFile(join(directory, record.id, 'e2d.json'), JSON.stringify(other));
   expect(await find()).toBeNull();
 });
 
 test('S24: the change log ends if its snapshot is missing', async () => {
-  const { folder, record, writeUntil, ended } = await startChangeLog();
+  const { directory, record, writeUntil, ended } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
-  await rm(join(folder, record.id), rmOptions);
+  await rm(join(directory, record.id), rmOptions);
   expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
 test('S24: the change log ends if a segment is missing', async () => {
-  const { folder, record, writeUntil, ended } = await startChangeLog();
+  const { directory, record, writeUntil, ended } = await startChangeLog();
   await writeUntil('two segments are stored', ({ segments }) => segments > 1);
-  const [first = ''] = await segmentsIn(folder, record);
+  const [first = ''] = await segmentsIn(directory, record);
   await rm(first);
   expect(await ended()).toBe(`the segment after revision ${record.revision} is missing`);
 });
 
 test('S24: the change log ends if a segment failed its restore test', async () => {
-  const { folder, record, writeUntil, prove, ended } = await startChangeLog();
+  const { directory, record, writeUntil, runRestoreTest, ended } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
-  const [first = ''] = await segmentsIn(folder, record);
+  const [first = ''] = await segmentsIn(directory, record);
   await truncate(first, 30);
-  expect(await prove()).toMatchObject({ exit: 1 });
-  expect(await listSnapshots(folder)).toContain('FAILED');
+  expect(await runRestoreTest()).toMatchObject({ exit: 1 });
+  expect(await listSnapshots(directory)).toContain('FAILED');
   expect(await ended()).toBe('it failed its restore test');
 });
 
@@ -182,26 +182,26 @@ test('the change log ends if a segment is lost from the state directory', async 
 });
 
 test('a hash that cannot be compared neither verifies a snapshot nor clears an earlier failure', async () => {
-  const { folder, record, following, prove } = await startChangeLog();
+  const { directory, record, following, runRestoreTest } = await startChangeLog();
   following.unsubscribe();
   const hashKv = { ...record.hashKv, hash: 1 };
   const recordAs = (etcdVersion: string) =>
     writeFile(
-      join(folder, record.id, 'e2d.json'),
+      join(directory, record.id, 'e2d.json'),
       JSON.stringify({ ...record, hashKv, etcdVersion }),
     );
   const verifyAs = async (etcdVersion: string) => {
     await recordAs(etcdVersion);
     // Restore test results are named by the second, so wait for the next one.
     await pause(1_000 - (Date.now() % 1_000));
-    expect(await prove()).toMatchObject({ exit: 1 });
-    return listSnapshots(folder);
+    expect(await runRestoreTest()).toMatchObject({ exit: 1 });
+    return listSnapshots(directory);
   };
   expect(await verifyAs('3.4.1')).toContain('inconclusive');
   expect(await verifyAs(record.etcdVersion)).toContain('FAILED');
   expect(await verifyAs('3.4.1')).toContain('FAILED');
 });
 
-async function listSnapshots(folder: string): Promise<string> {
-  return (await callE2d('snapshot', 'list', '--snapshot-backup-url', `file://${folder}`)).out;
+async function listSnapshots(directory: string): Promise<string> {
+  return (await callE2d('snapshot', 'list', '--snapshot-backup-url', `file://${directory}`)).out;
 }

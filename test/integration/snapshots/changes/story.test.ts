@@ -12,8 +12,11 @@ import { longTimeoutEndpoint } from './patient-endpoint.ts';
 const { signal } = new AbortController();
 
 /** Returns all revisions in the change logs of all snapshots in a backup store. */
-async function revisionsIn({ folder, shelf }: FileTestStore): Promise<Map<number, StoredRevision>> {
-  const { objects } = openFileStore(folder);
+async function revisionsIn({
+  directory,
+  shelf,
+}: FileTestStore): Promise<Map<number, StoredRevision>> {
+  const { objects } = openFileStore(directory);
   const found = new Map<number, StoredRevision>();
   for (const record of await shelf.snapshots()) {
     const changeLog = await listChangeLog(objects, record, { keys: [], signal });

@@ -242,7 +242,7 @@ describe('an unfinished snapshot', () => {
         },
       }),
     );
-    await expect(saving).rejects.toMatchObject({ name: 'EtcdFault', code: 'unavailable' });
+    await expect(saving).rejects.toMatchObject({ name: 'EtcdError', code: 'unavailable' });
     await killed;
     victimEndpoint.close();
     await victimCluster.stop();

@@ -84,7 +84,7 @@ describe('a listing', () => {
     const drill = buildRecord({ takenAtMs: NOW_MS, lineage: 'elm', revision: 900, parent });
     const store = new MemoryStore({ ...objectsOf(origin), ...objectsOf(drill) });
     const listed = async () => {
-      const { entries } = await new Catalogue(store.open()).list({ signal, withHeirs: true });
+      const { entries } = await new Catalogue(store.open()).list({ signal, withSuccessors: true });
       return entries.find(({ id }) => id === origin.id);
     };
     const put = (first: number, last: number) => {
@@ -157,7 +157,7 @@ describe('a listing', () => {
     await store.remove(recordKey(id), { signal });
     const { entries, problems, unfinished } = await listingOf(store);
     expect([...entries, ...problems]).toEqual([]);
-    expect(unfinished).toMatchObject([{ id, begun: { key: uploadMarkerKey(id) } }]);
+    expect(unfinished).toMatchObject([{ id, uploadMarker: { key: uploadMarkerKey(id) } }]);
   });
 
   test('ignores nested objects and objects without a proper directory name', async () => {

@@ -50,9 +50,9 @@ const held = { ...watchResponse([]), events: [leasedBy('8')] };
 
 /** Runs the follower once for each list of responses. Each watch fails after its last response. */
 async function follow(...watches: (readonly WatchResponse[])[]) {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
-  onTestFinished(() => rm(folder, { recursive: true, force: true }));
-  const spool = new ChangeSpool(segmentFilesIn(folder));
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-follower-'));
+  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  const spool = new ChangeSpool(segmentFilesIn(directory));
   await spool.files.clear();
   const asked: number[] = [];
   const remaining = [...watches];

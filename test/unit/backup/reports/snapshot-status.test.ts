@@ -111,7 +111,7 @@ describe('an operator is warned', () => {
       processId: 1,
       stateSinceMs: 0,
       quorumSinceMs: 0,
-      faultAgeMs: 0,
+      lastErrorAgeMs: 0,
       warnings: warningsOf(run),
       certificates: [],
       search: null,

@@ -4,7 +4,7 @@ import { planKeys } from '../../../../src/backup/restore-keys/plan-keys.ts';
 import { selectorOf } from '../../../../src/backup/restore-keys/selector.ts';
 import type { StoredValue } from '../../../../src/backup/restore-keys/stored-values.ts';
 import { writeKeys } from '../../../../src/backup/restore-keys/write-keys.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import type { ConditionalPut, LiveValue } from '../../../../src/etcd/client/raw-keys.ts';
 import { inspectValue } from '../../../../src/kubernetes/object-summary.ts';
 
@@ -43,7 +43,7 @@ class MemoryKeys {
   }
   async putAll(puts: readonly ConditionalPut[]): Promise<boolean> {
     if (puts.length > this.maxOperations)
-      throw new EtcdFault('unknown', 'etcdserver: too many operations in txn request');
+      throw new EtcdError('unknown', 'etcdserver: too many operations in txn request');
     if (puts.some((put) => put.modRevision !== (this.values.get(put.key)?.modRevision ?? '0')))
       return false;
     for (const { key, value } of puts) this.#put(key, Buffer.from(value));

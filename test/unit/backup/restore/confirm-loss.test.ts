@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { confirmAbsence, confirmLoss } from '../../../../src/backup/restore/confirm-loss.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
-import type { VitalSigns } from '../../../../src/runtime/host.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
+import type { ProcessActivity } from '../../../../src/runtime/host.ts';
 import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts';
 import { nodeOn } from '../../node/scripted-host.ts';
 
@@ -12,11 +12,11 @@ interface Etcd {
   readonly reads?: readonly boolean[];
   readonly pid?: number | null;
   readonly hasServed?: boolean;
-  readonly signs?: VitalSigns;
+  readonly signs?: ProcessActivity;
 }
 
-const running: VitalSigns = { condition: 'other', responds: true, serves: false };
-const hung: VitalSigns = { condition: 'other', responds: false, serves: false };
+const running: ProcessActivity = { condition: 'other', responds: true, serves: false };
+const hung: ProcessActivity = { condition: 'other', responds: false, serves: false };
 
 async function confirm({
   leader,
@@ -30,14 +30,14 @@ async function confirm({
   const own = scriptedEndpoint('http://a', {
     linearizableRead: async () => {
       looks += 1;
-      if (!reads[Math.min(looks, reads.length) - 1]) throw new EtcdFault('deadline', 'no answer');
+      if (!reads[Math.min(looks, reads.length) - 1]) throw new EtcdError('deadline', 'no answer');
     },
     ...(leader === undefined ? {} : { status: async () => ({ leaderId: leader }) as never }),
   });
   const clock = { ...resources.clock, setTimeout: (run: () => void) => void queueMicrotask(run) };
   const deps = {
     own,
-    host: { ...resources.host, vitalSigns: async () => signs },
+    host: { ...resources.host, processActivity: async () => signs },
     clock: { ...clock, clearTimeout: () => undefined } as never,
   };
   const outcome = await confirmLoss(deps, { pid, hasServed }, new AbortController().signal).then(
@@ -85,8 +85,8 @@ describe('a member of a lost cluster', () => {
     const former = [{ id: 'm9', peerUrl: 'http://10.0.0.9:2380' }];
     return confirmAbsence(former, { ...resources, endpoints }, new AbortController().signal);
   };
-  const refusing = (code: EtcdFault['code'], message: string) => () =>
-    Promise.reject(new EtcdFault(code, message));
+  const refusing = (code: EtcdError['code'], message: string) => () =>
+    Promise.reject(new EtcdError(code, message));
 
   test.each([
     ['answers', async () => ({ memberId: 'm9' })],

@@ -19,7 +19,7 @@ async function rebuild({ from, to }: { readonly from: LogEnd; readonly to: OwnDa
   const choice = { id: 'data-of-a1', sha256: 'ff', revision: 9, replaces: 'l1' };
   const host = {
     ...resources.host,
-    surveyData: async () => hostCheck({ data }),
+    inspectData: async () => hostCheck({ data }),
     chooseSnapshot: async () => {
       // Writes that arrive while the copy is made may or may not be included in it.
       data = to;

@@ -32,7 +32,7 @@ vi.mock('../../../../src/backup/restore/offline/replay-changes.ts', () => ({
   },
 }));
 vi.mock('../../../../src/backup/restore/offline/verify-snapshot.ts', () => ({
-  proveSnapshot: async () => ({
+  testRestore: async () => ({
     outcome: 'proven',
     sentence: 'Restored.',
     keys: 1,

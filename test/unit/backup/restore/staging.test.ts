@@ -16,7 +16,7 @@ async function staged() {
   const binaries = () => Promise.reject(new Error('no program is needed'));
   const staging = new RestoreStaging({ dataDir, clock: systemClock, binaries });
   await mkdir(join(dataDir, 'member'));
-  await mkdir(join(staging.folder, plan.id, 'member'), { recursive: true });
+  await mkdir(join(staging.directory, plan.id, 'member'), { recursive: true });
   return { dataDir, staging };
 }
 
@@ -35,13 +35,13 @@ test('data that an earlier restore moved aside is not reported', async () => {
 
 test('leftovers of cancelled plans are removed before the next plan', async () => {
   const { staging } = await staged();
-  await mkdir(join(staging.folder, 'p2', 'member'), { recursive: true });
-  await writeFile(join(staging.folder, 'fetched'), 'a content');
-  await staging.keep(join(staging.folder, 'fetched'), 'c1');
+  await mkdir(join(staging.directory, 'p2', 'member'), { recursive: true });
+  await writeFile(join(staging.directory, 'fetched'), 'a content');
+  await staging.keep(join(staging.directory, 'fetched'), 'c1');
   await staging.removeAllExcept([null, plan]);
-  expect((await readdir(staging.folder)).sort()).toEqual(['c1.snapshot', 'p1']);
+  expect((await readdir(staging.directory)).sort()).toEqual(['c1.snapshot', 'p1']);
   expect(await staging.hasContent('c1')).toBe(true);
   await staging.removeAllExcept([plan], 'c2');
-  expect(await readdir(staging.folder)).toEqual(['p1']);
+  expect(await readdir(staging.directory)).toEqual(['p1']);
   expect(await staging.hasContent('c1')).toBe(false);
 });

@@ -29,7 +29,7 @@ function createPoller() {
   return async (...added: string[]) => {
     keys.push(...added);
     listed = 0;
-    await watch.look({ list } as ObjectStore, [entry], { signal });
+    await watch.refresh({ list } as ObjectStore, [entry], { signal });
     return { ...watch.reachOf(id), listed };
   };
 }

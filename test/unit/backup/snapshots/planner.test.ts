@@ -342,7 +342,7 @@ test('a node sees the end of a log that continued, and forgets it after a rollba
   const poll = async (lineage: string) => {
     const { entries } = (await store.reader()).listing;
     const own = entries.filter(isE2dEntry).filter(({ record }) => record.lineage === lineage);
-    return (await watch.look(store.objects, own, new AbortController()))?.revision;
+    return (await watch.refresh(store.objects, own, new AbortController()))?.revision;
   };
   await store.log(store.snapshot(10), 30);
   for (const at of [21, 22, 23, 24, 25, 26]) store.snapshot(at);

@@ -14,22 +14,22 @@ import { defaultBounds, textOf } from '../../../support/store-contract.ts';
  * writer has exactly that effect.
  */
 async function hungStore() {
-  const folder = await mkdtemp(join(tmpdir(), 'e2d-hung-share-'));
-  const pipe = join(folder, '.pipe');
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-hung-share-'));
+  const pipe = join(directory, '.pipe');
   execFileSync('mkfifo', [pipe]);
   const link = vi.fn(async () => (await open(pipe, 'r')).close());
-  const { objects } = openFileStore(folder, { link });
+  const { objects } = openFileStore(directory, { link });
   const answer = () => closeSync(openSync(pipe, constants.O_RDWR | constants.O_NONBLOCK));
-  return { folder, objects, link, answer };
+  return { directory, objects, link, answer };
 }
 
 test('a hung share does not block local disk access, and is used again after it recovers (S19)', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
-  const { folder, objects, link, answer } = await hungStore();
+  const { directory, objects, link, answer } = await hungStore();
   onTestFinished(async () => {
     vi.useRealTimers();
     answer();
-    await rm(folder, { recursive: true });
+    await rm(directory, { recursive: true });
   });
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
   const written = keys.map((key) => objects.create(key, textOf(key), defaultBounds()));

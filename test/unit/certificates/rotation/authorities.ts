@@ -2,12 +2,7 @@ import { randomUUID } from 'node:crypto';
 import type { RotationPhase } from '../../../../machines/certificates/progress.ts';
 import type { Rotation, RotationReport } from '../../../../src/etcd/pki/rotation.ts';
 import { signRotation } from '../../../../src/etcd/pki/rotation-signature.ts';
-import {
-  type Authority,
-  createCa,
-  type KeyPair,
-  openAuthority,
-} from '../../../../src/pki/authority.ts';
+import { type Authority, createCa, type KeyPair, openCa } from '../../../../src/pki/authority.ts';
 import { readCertificates } from '../../../../src/pki/read-certificates.ts';
 
 export const dayMs = 86_400_000;
@@ -15,14 +10,14 @@ export const dayMs = 86_400_000;
 export const now = new Date();
 
 export interface TestCa extends KeyPair {
-  readonly authority: Authority;
+  readonly ca: Authority;
   readonly fingerprint: string;
 }
 
 export async function testCa(commonName: string): Promise<TestCa> {
   const lifetimeMs = 400 * dayMs;
   const pair = await createCa({ algorithm: 'ecdsa-p256', commonName, lifetimeMs, now });
-  return { ...pair, authority: openAuthority(pair), fingerprint: fingerprintOf(pair.certificate) };
+  return { ...pair, ca: openCa(pair), fingerprint: fingerprintOf(pair.certificate) };
 }
 
 export function fingerprintOf(certificate: string): string {
@@ -32,13 +27,13 @@ export function fingerprintOf(certificate: string): string {
 }
 
 export async function issue(
-  { authority }: TestCa,
+  { ca }: TestCa,
   profile: 'server' | 'peer' | 'client',
   hosts: readonly string[] = ['127.0.0.1'],
 ): Promise<KeyPair> {
   const given = profile === 'client' ? [] : hosts;
   const commonName = `etcd ${profile}`;
-  return authority.issue({ profile, commonName, hosts: given, lifetimeMs: 30 * dayMs, now });
+  return ca.issue({ profile, commonName, hosts: given, lifetimeMs: 30 * dayMs, now });
 }
 
 export function rotationOf(

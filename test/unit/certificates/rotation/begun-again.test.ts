@@ -29,7 +29,7 @@ const members: readonly Member[] = Object.keys(trusted).map((name) => ({
 
 test('a rotation restarted during drop-old advances to drop-old and cannot be aborted', async () => {
   const endpoint = new FakeKeyspace().endpoint(members, async () => undefined);
-  const deps = { endpoint, authority: newCa.authority, mayDropOld: true, now: () => now, bounds };
+  const deps = { endpoint, ca: newCa.ca, mayDropOld: true, now: () => now, bounds };
   const writeReports = async () => {
     const { rotation } = await readRotationState(endpoint, bounds);
     for (const [id, authorities] of Object.entries(trusted)) {
@@ -64,7 +64,7 @@ test('a rotation restarted during drop-old advances to drop-old and cannot be ab
 
 test('of two operators who read the same state, only one reissues the certificates', async () => {
   const endpoint = new FakeKeyspace().endpoint(members, async () => undefined);
-  const deps = { endpoint, authority: newCa.authority, mayDropOld: false, now: () => now, bounds };
+  const deps = { endpoint, ca: newCa.ca, mayDropOld: false, now: () => now, bounds };
   const facts = {
     trusted: [oldCa.fingerprint, newCa.fingerprint],
     certificate: (await issue(oldCa, 'peer')).certificate,

@@ -21,7 +21,7 @@ test.each([
     const warnings: string[] = [];
     /** Runs one check of the follower, and returns the work that it finds. */
     const workOf = async (follower: RotationFollower) => {
-      await follower.look();
+      await follower.refresh();
       return (await firstValueFrom(follower.demand$))?.work ?? null;
     };
     const start = () =>
@@ -30,7 +30,7 @@ test.each([
         own,
         member: () => ({ id: 'a', name: 'a' }),
         trustOfEtcd: () => null,
-        takeUp: async () => undefined,
+        reloadCertificates: async () => undefined,
         clock: { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined },
         log: {
           info: () => undefined,

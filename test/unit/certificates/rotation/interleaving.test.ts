@@ -54,12 +54,12 @@ class TestMachine {
     machine.disk.set('ca', oldCa.certificate);
     machine.disk.set('peer-ca', peerCa.certificate);
     for (const role of roles) {
-      const authority = separatePeers && role === 'peer' ? peerCa : oldCa;
-      const pair = await issue(authority, role, [`127.0.0.${index + 1}`]);
+      const ca = separatePeers && role === 'peer' ? peerCa : oldCa;
+      const pair = await issue(ca, role, [`127.0.0.${index + 1}`]);
       machine.disk.set(role, pair.certificate).set(`${role}.key`, pair.key);
     }
     machine.startEtcd();
-    machine.takeUp();
+    machine.reloadCertificates();
     return machine;
   }
 
@@ -71,7 +71,7 @@ class TestMachine {
     this.etcd = { clients: this.text('ca'), peers: this.text(this.files.trusted.at(-1) ?? '') };
   }
 
-  takeUp(): void {
+  reloadCertificates(): void {
     this.e2d = { trusted: this.text('ca'), client: this.text('client') };
   }
 
@@ -125,7 +125,7 @@ function addNode(
       own: keys.endpoint(members, () => gate()),
       member: () => ({ id: `a${index}`, name: `n${index}` }),
       trustOfEtcd: () => ({ clients: ids(machine.etcd.clients), peers: ids(machine.etcd.peers) }),
-      takeUp: async () => machine.takeUp(),
+      reloadCertificates: async () => machine.reloadCertificates(),
       clock,
       log: silentLog,
       access: machine.access(() => gate()),
@@ -134,13 +134,13 @@ function addNode(
     async (turn) => {
       gate = turn;
       follower ??= make();
-      await follower.look();
+      await follower.refresh();
       const demand = await firstValueFrom(follower.demand$);
       if (demand?.work) await follower.follow(demand.work);
     },
     () => {
       follower = null;
-      machine.takeUp();
+      machine.reloadCertificates();
     },
   );
 }
@@ -149,7 +149,7 @@ function addNode(
 async function operate(endpoint: EtcdEndpoint, mayAbort: () => boolean): Promise<void> {
   const state = await readRotationState(endpoint, bounds);
   const { rotation } = state;
-  const deps = { endpoint, now: () => now, bounds, authority: newCa.authority, mayDropOld: true };
+  const deps = { endpoint, now: () => now, bounds, ca: newCa.ca, mayDropOld: true };
   if (rotation === null) await beginRotation(state, oldCa, deps);
   else if (rotation.phase === 'trust-both' && mayAbort()) await abortRotation(state, deps);
   else await advanceRotation({ ...state, rotation }, deps);

@@ -13,18 +13,18 @@ test('a node reports its trusted CAs once, and again if the report is deleted', 
     own,
     member: () => ({ id: 'a', name: 'a' }),
     trustOfEtcd: () => null,
-    takeUp: async () => {
+    reloadCertificates: async () => {
       takenUp += 1;
     },
     clock: { wallTime: () => now, setTimeout: () => null, clearTimeout: () => undefined },
     log: { info: () => undefined, warn: () => undefined },
   });
-  await follower.look();
-  await follower.look();
+  await follower.refresh();
+  await follower.refresh();
   expect({ published: keys.texts.length, takenUp }).toEqual({ published: 1, takenUp: 1 });
   const success = [{ kind: 'delete', key: `${pkiNodesPrefix}a` }] as const;
   await own.transact({ conditions: [], success }, { timeoutMs: 1_000 });
   expect(keys.texts).toEqual([]);
-  await follower.look();
+  await follower.refresh();
   expect(keys.texts).toHaveLength(1);
 });

@@ -15,7 +15,7 @@ const oldCa = await testCa('old');
 const newCa = await testCa('new');
 const thirdCa = await testCa('third');
 const leaf = await issue(oldCa, 'peer');
-const reissuedLeaf = newCa.authority.reissue(leaf.certificate, { trusted: oldCa.certificate, now });
+const reissuedLeaf = newCa.ca.reissue(leaf.certificate, { trusted: oldCa.certificate, now });
 
 describe('a CA bundle', () => {
   const rotation = rotationOf(oldCa, newCa);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { takeTurn } from '../../../../src/cli/adopt/take-over.ts';
+import { acquireRestartLock } from '../../../../src/cli/adopt/take-over.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { pauseKey } from '../../../../src/etcd/membership/keys.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 
@@ -17,19 +17,19 @@ function singleMemberEtcd(
   const ended: string[] = [];
   const own = scriptedEndpoint('http://a:1', {
     grantLease: async () => {
-      if (isFull) throw new EtcdFault('no-space', 'database space exceeded');
+      if (isFull) throw new EtcdError('no-space', 'database space exceeded');
       return '7';
     },
     revokeLease: async (id) => void ended.push(id),
     transact: async () => ({ succeeded: true, found, revision: '1' }),
   });
-  const look = () => Promise.reject(new Error('it is refused before that'));
-  return { ended, leaving: { own, name: 'a', look } };
+  const probe = () => Promise.reject(new Error('it is refused before that'));
+  return { ended, leaving: { own, name: 'a', probe } };
 }
 
 test('S14: refuses to adopt by restart while the cluster is paused', async () => {
   const { ended, leaving } = singleMemberEtcd([[], [], [pause], []]);
-  await expect(takeTurn(leaving, signal)).rejects.toMatchObject({
+  await expect(acquireRestartLock(leaving, signal)).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
     message: expect.stringContaining('paused by ann (moving racks)'),
     remedy: expect.stringContaining('e2d cluster resume'),
@@ -38,7 +38,9 @@ test('S14: refuses to adopt by restart while the cluster is paused', async () =>
 });
 
 test('S14: refuses to adopt by restart if the restart lock cannot be taken', async () => {
-  await expect(takeTurn(singleMemberEtcd([], true).leaving, signal)).rejects.toMatchObject({
+  await expect(
+    acquireRestartLock(singleMemberEtcd([], true).leaving, signal),
+  ).rejects.toMatchObject({
     code: 'E2D_ADOPT_REFUSED',
     message: expect.stringContaining('the database is full'),
   });

@@ -297,9 +297,9 @@ Warning: m3 may still be serving clients behind a network partition.
     expect(text).toContain('Will join the new cluster, as a learner first: m2.');
     expect(renderIntent(second, view)).toContain('Will be discarded: revisions 4701 to 4711');
     const source = { kind: 'snapshot', snapshot: stored.find('other') } as const;
-    expect(renderIntent({ source, revision: 4650, lost: null, unfit: null }, view)).toContain(
-      'ALL data in the cluster. This source is not from lineage l-1',
-    );
+    expect(
+      renderIntent({ source, revision: 4650, lost: null, excludedBecause: null }, view),
+    ).toContain('ALL data in the cluster. This source is not from lineage l-1');
   });
 
   test('mark a snapshot that is encrypted with another key as unusable', () => {

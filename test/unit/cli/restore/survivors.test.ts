@@ -72,7 +72,8 @@ test('S1: damaged data blocks a proposal until its node reports the result of a 
     const etcd = { ...degraded.etcd, data: 'none' } as const;
     const peers = [{ ...peer, data: 'unreadable', ...result } as const];
     const survivors = survivorsIn({ ...degraded, etcd, peers, members: [] });
-    return rankSources({ survivors, snapshots: [], clusterId: null, lineage: 'l1' }).unfathomed;
+    return rankSources({ survivors, snapshots: [], clusterId: null, lineage: 'l1' })
+      .withUnknownRevision;
   };
   expect(unknown({})).toMatchObject([{ name: 'm2' }]);
   expect(unknown({ hasNothingReadable: true })).toEqual([]);

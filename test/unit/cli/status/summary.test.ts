@@ -11,7 +11,7 @@ const inputs = {
   processId: 1,
   stateSinceMs: 0,
   quorumSinceMs: 0,
-  faultAgeMs: 0,
+  lastErrorAgeMs: 0,
   certificates: [],
   search: null,
   room: null,

@@ -12,8 +12,8 @@ import { degraded } from '../status-example.ts';
 describe('the status for systemd', () => {
   test('is the start of "e2d status" on one line', () => {
     const { words, serves } = serviceStatusOf(degraded, 0);
-    const [headline, outlook] = renderHealth(degraded, { colour: false }).split('\n');
-    expect(words).toBe(`${headline}. ${outlook}`);
+    const [headline, nextStep] = renderHealth(degraded, { colour: false }).split('\n');
+    expect(words).toBe(`${headline}. ${nextStep}`);
     expect(serves).toBe(true);
   });
 
@@ -22,7 +22,7 @@ describe('the status for systemd', () => {
     expect(serviceStatusOf(wait, 60_000)).toEqual({
       serves: false,
       words: 'It waits for?a disk.',
-      isDeaf: false,
+      isStalled: false,
     });
   });
 
@@ -35,16 +35,16 @@ describe('the status for systemd', () => {
     ['stopped', 3_600_000, false],
   ])(
     'checks for a stuck chart when etcd is %s and no step ran for %d ms',
-    (state, quietMs, isDeaf) => {
+    (state, quietMs, isStalled) => {
       const report = { ...degraded, etcd: { ...degraded.etcd, state } };
-      expect(serviceStatusOf(report, quietMs).isDeaf).toBe(isDeaf);
+      expect(serviceStatusOf(report, quietMs).isStalled).toBe(isStalled);
     },
   );
 });
 
 describe('systemd is sent', () => {
   const lastSent: LastNotification = { isReady: true, words: 'well', atMs: 10_000 };
-  const now: ServiceStatus = { serves: true, words: 'well', isDeaf: false };
+  const now: ServiceStatus = { serves: true, words: 'well', isStalled: false };
   const at = (nowMs: number) => ({ nowMs, everyMs: 60_000 });
 
   test.each<
@@ -69,7 +69,7 @@ describe('systemd is sent', () => {
       20_000,
       [],
     ],
-    ['no watchdog ping for an unresponsive node', {}, { isDeaf: true }, 70_000, ['STATUS=well']],
+    ['no watchdog ping for an unresponsive node', {}, { isStalled: true }, 70_000, ['STATUS=well']],
   ])('%s', (_, before, change, nowMs, expected) => {
     expect(nextNotification({ ...lastSent, ...before }, { ...now, ...change }, at(nowMs))).toEqual(
       expected,

@@ -23,7 +23,7 @@ describe('the release to download', () => {
     expect(chooseRelease(pin, x64)?.sha256).toBe(releaseChecksums.amd64['3.5.20']);
     expect(chooseRelease(pin, { env: {}, processorArch: 'arm64' })).toMatchObject({
       sha256: releaseChecksums.arm64['3.5.20'],
-      folder: 'etcd-v3.5.20-linux-arm64',
+      directory: 'etcd-v3.5.20-linux-arm64',
     });
   });
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import {
-  EtcdFault,
+  EtcdError,
   isCertificateError,
   plainErrorOf,
-  toEtcdFault,
+  toEtcdError,
 } from '../../../../src/etcd/client/etcd-error.ts';
 
 describe('the classification of an etcd error', () => {
@@ -51,11 +51,11 @@ describe('the classification of an etcd error', () => {
     expect(plainErrorOf(new Error(grpcMessage)).message).toBe(`no connection (${refused})`);
   });
 
-  test('does not wrap an EtcdFault again, and keeps the cause', () => {
-    const error = new EtcdFault('lock-lost', 'gone');
-    expect(toEtcdFault(error)).toBe(error);
+  test('does not wrap an EtcdError again, and keeps the cause', () => {
+    const error = new EtcdError('lock-lost', 'gone');
+    expect(toEtcdError(error)).toBe(error);
     const cause = new Error('4 DEADLINE_EXCEEDED: late');
-    expect(toEtcdFault(cause).cause).toBe(cause);
+    expect(toEtcdError(cause).cause).toBe(cause);
   });
 });
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createEtcdEndpoint } from '../../../../src/etcd/client/create-endpoint.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { withFailover } from '../../../../src/etcd/client/with-failover.ts';
 import { freePort } from '../../../support/free-port.ts';
 
@@ -13,7 +13,7 @@ function failingOver(first) {
 }
 
 function failingWith(code, message) {
-  return { url: 'http://a:2379', transact: () => Promise.reject(new EtcdFault(code, message)) };
+  return { url: 'http://a:2379', transact: () => Promise.reject(new EtcdError(code, message)) };
 }
 
 test('a write to a stopped member goes to another one, and so do later requests', async () => {

@@ -74,20 +74,20 @@ describe('expiry of moved-aside data', () => {
   beforeEach(() => {
     for (const name of [old, week, hours, fresh, ...others])
       mkdirSync(join(dir, name, 'snap'), { recursive: true });
-    // The ledger as earlier checks would have left it.
+    // The file of ages as earlier checks would have left it.
     const ages = [old, week, hours, fresh].map((name) => [
       name,
       now.getTime() - (movedAsideAt(name)?.getTime() ?? 0),
     ]);
-    const ledger = { seenAtMs: now.getTime(), agesMs: Object.fromEntries(ages) };
-    writeFileSync(join(dir, 'ledger'), JSON.stringify(ledger));
+    const agesFile = { seenAtMs: now.getTime(), agesMs: Object.fromEntries(ages) };
+    writeFileSync(join(dir, 'ages'), JSON.stringify(agesFile));
   });
 
   async function expire(overrides: Partial<ExpiryOptions>): Promise<readonly string[]> {
     const removed = await expireMovedAside(dir, {
       policy: defaultExpiryPolicy,
       now,
-      ledger: join(dir, 'ledger'),
+      agesFile: join(dir, 'ages'),
       freeShare: async () => 0.5,
       ...overrides,
     });
@@ -110,7 +110,7 @@ describe('expiry of moved-aside data', () => {
   });
 
   test('data that was never checked has no age yet, even on a full disk', async () => {
-    rmSync(join(dir, 'ledger'));
+    rmSync(join(dir, 'ages'));
     expect(await expire({ freeShare: async () => 0 })).toEqual([]);
     const later = (minutes: number) => new Date(now.getTime() + minutes * 60_000);
     expect(await expire({ now: later(30), freeShare: async () => 0 })).toEqual([]);
@@ -123,20 +123,20 @@ describe('expiry of moved-aside data', () => {
     expect(removed).toEqual([`${old} age`, `${week} disk-space`]);
   });
 
-  test('continues when the disk is too full to write the ledger', async () => {
+  test('continues when the disk is too full to write the file of ages', async () => {
     // The name is too long for a temporary file, so the write fails as it would on a full disk.
-    const ledger = join(dir, 'l'.repeat(255));
-    renameSync(join(dir, 'ledger'), ledger);
-    const removed = await expire({ ledger, freeShare: async () => 0 });
+    const agesFile = join(dir, 'l'.repeat(255));
+    renameSync(join(dir, 'ages'), agesFile);
+    const removed = await expire({ agesFile, freeShare: async () => 0 });
     expect(removed).toContain(`${week} disk-space`);
   });
 
-  test('data still ages when the ledger cannot be written', async () => {
-    const ledger = join(dir, 'm'.repeat(255));
+  test('data still ages when the file of ages cannot be written', async () => {
+    const agesFile = join(dir, 'm'.repeat(255));
     const goneAfter = async (minutes: number) => {
       for (let minute = 0; minute <= minutes; minute += 5) {
         const later = new Date(now.getTime() + minute * 60_000);
-        await expire({ ledger, now: later, freeShare: async () => 0 });
+        await expire({ agesFile, now: later, freeShare: async () => 0 });
       }
       return !existsSync(join(dir, fresh));
     };
@@ -155,7 +155,7 @@ describe('expiry of moved-aside data', () => {
     const removed = await expireMovedAside(dir, {
       policy,
       now,
-      ledger: join(dir, 'ledger'),
+      agesFile: join(dir, 'ages'),
     });
     expect(removed.map(({ because }) => because)).toEqual(['age']);
   });

@@ -3,7 +3,7 @@ import type { ClusterDesiredState } from '../../../../machines/desired-state.ts'
 import type { MemberList, RaftProgress } from '../../../../machines/facts.ts';
 import type { MembershipChange } from '../../../../machines/membership/evidence.ts';
 import type { EtcdEndpoint, Operation } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault, type EtcdFaultCode } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError, type EtcdErrorCode } from '../../../../src/etcd/client/etcd-error.ts';
 import {
   changeMembership,
   replaceMember,
@@ -37,7 +37,7 @@ interface Script {
   /** The sizes in the cluster record. If absent, there is no record. */
   readonly size?: ClusterDesiredState;
   /** The error that etcd returns for every membership change. */
-  readonly fault?: EtcdFault;
+  readonly fault?: EtcdError;
   /** The leader's view of each member's log, or null if the leader cannot be queried. */
   readonly progress?: RaftProgress | null;
   readonly memberList?: EtcdEndpoint['memberList'];
@@ -298,7 +298,7 @@ describe('a membership change', () => {
   });
 
   test('changes nothing if the lease has expired by the time the lock is held', async () => {
-    const renewLease = () => Promise.reject(new EtcdFault('not-found', 'the lease has ended'));
+    const renewLease = () => Promise.reject(new EtcdError('not-found', 'the lease has ended'));
     const { deps, asked } = cluster({ renewLease });
     expect(await changeMembership(removalOfGone, deps)).toMatchObject({
       kind: 'failed',
@@ -386,8 +386,8 @@ describe('the cap on removals (S14)', () => {
   ])(
     '%s does not count if etcd refused it, but does if the outcome is unknown',
     async (_, change, list) => {
-      const revokedAfter = async (code: EtcdFaultCode) => {
-        const fault = new EtcdFault(code, 'etcdserver: no');
+      const revokedAfter = async (code: EtcdErrorCode) => {
+        const fault = new EtcdError(code, 'etcdserver: no');
         const { deps, revoked } = cluster({ lists: [list], fault });
         expect(await changeMembership(change, deps)).toMatchObject({ kind: 'failed' });
         return revoked;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { blockerToCopy } from '../../../../src/etcd/membership/client-lockout.ts';
 import { status } from '../../../support/builders.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
@@ -11,7 +11,7 @@ test.each<[string, EtcdEndpoint['usersMark'], string, string | null]>([
   ['authentication is on', async () => '5 on', 'corrupt', 'authentication is enabled'],
   [
     'etcd lets only root ask',
-    () => Promise.reject(new EtcdFault('permission', 'permission denied')),
+    () => Promise.reject(new EtcdError('permission', 'permission denied')),
     'corrupt',
     'authentication is enabled',
   ],

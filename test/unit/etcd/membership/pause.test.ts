@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { acquireLock } from '../../../../src/etcd/membership/membership-lock.ts';
 import { desiredStateReader, endPause, parsePause } from '../../../../src/etcd/membership/pause.ts';
 import { scriptedEndpoint } from '../scripted-endpoint.ts';
@@ -32,7 +32,7 @@ test.each([
   ['takes the lock', async () => '1'],
   [
     'cannot take the free lock because the database is full',
-    () => Promise.reject(new EtcdFault('no-space', 'database space exceeded')),
+    () => Promise.reject(new EtcdError('no-space', 'database space exceeded')),
   ],
 ])('S14: a node that %s sees the pause', async (_, grantLease) => {
   const etcd = scriptedEndpoint('http://a:1', {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../../../src/clock/clock.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import {
   handOver,
   probeCluster,
@@ -43,7 +43,7 @@ test('a transfer is complete once a majority follows the new leader', async () =
 
 test('a transfer ends when the leader abandons it and stays leader', async () => {
   const outcome = await transferToB(() => {
-    throw new EtcdFault('deadline', 'leader transfer took too long');
+    throw new EtcdError('deadline', 'leader transfer took too long');
   });
   expect(outcome).toMatchObject({ leaderId: 'ma', fault: { code: 'deadline' } });
 });

@@ -2,7 +2,7 @@ import { type RunHelpers, TestScheduler } from 'rxjs/testing';
 import { describe, expect, test } from 'vitest';
 import type { ClusterAnswer } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import {
   type ClusterProbeParts,
   type ClusterProbeTarget,
@@ -83,7 +83,7 @@ describe('one survey', () => {
     expect(await surveyCluster([], depsWith(), bounds)).toEqual(silent);
     const untrusted = scriptedEndpoint('https://b:1', {
       memberList: async () => {
-        throw new EtcdFault('unavailable', 'its certificate is of nobody we know');
+        throw new EtcdError('unavailable', 'its certificate is of nobody we know');
       },
     });
     const answer = await surveyCluster(
@@ -171,7 +171,7 @@ describe('one survey', () => {
     const parent = { lineage: 'l1', snapshotId: 's1', revision: 9, replaces: 'l1' };
     const record = { lineage: 'l2', requiredSize: 3, parent };
     const pair = { value: JSON.stringify(record), createRevision: '1', modRevision: '1' };
-    const lost = async () => Promise.reject(new EtcdFault('no-leader', 'no leader'));
+    const lost = async () => Promise.reject(new EtcdError('no-leader', 'no leader'));
     const heir = scriptedEndpoint('http://c2:1', {
       memberList: (options) =>
         options?.linearizable === false

@@ -1,13 +1,13 @@
 import { asyncScheduler, firstValueFrom, NEVER, of, take, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
 import type { MemberList } from '../../../../machines/facts.ts';
-import { EtcdFault } from '../../../../src/etcd/client/etcd-error.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import { probeOwn$ } from '../../../../src/etcd/probes/probe-local-etcd.ts';
 import { firstAvailableLister, probeMembers$ } from '../../../../src/etcd/probes/probe-members.ts';
 import { scriptedEndpoint, scriptedPool } from '../scripted-endpoint.ts';
 
 const timing = { timeoutMs: 100, scheduler: asyncScheduler, now: () => 42 };
-const noQuorum = () => Promise.reject(new EtcdFault('no-leader', 'no leader'));
+const noQuorum = () => Promise.reject(new EtcdError('no-leader', 'no leader'));
 
 test('one failed check does not hide the results of the others', async () => {
   const endpoint = scriptedEndpoint('http://a:1', {
@@ -27,7 +27,7 @@ test('one failed check does not hide the results of the others', async () => {
 });
 
 test('a read that etcd denies for lack of permission still shows quorum', async () => {
-  const transact = () => Promise.reject(new EtcdFault('permission', 'permission denied'));
+  const transact = () => Promise.reject(new EtcdError('permission', 'permission denied'));
   const endpoint = scriptedEndpoint('http://a:1', { transact });
   const { probe } = await firstValueFrom(probeOwn$(endpoint, { ...timing, intervalMs: 1_000 }));
   expect(probe).toMatchObject({ linearizable: 'ok' });

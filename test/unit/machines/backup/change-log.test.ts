@@ -165,8 +165,8 @@ describe('continuous backup', () => {
         settings: daily,
         observedAtMs: hours * hourMs,
       };
-      const proofs = { latest: null, ageMs: hoursSinceTest * hourMs, newestId: 's1' };
-      expect(recordRestoreTests(now, proofs)).toMatchObject({ backup: { toProve } });
+      const restoreTestStatus = { latest: null, ageMs: hoursSinceTest * hourMs, newestId: 's1' };
+      expect(recordRestoreTests(now, restoreTestStatus)).toMatchObject({ backup: { toProve } });
     },
   );
 

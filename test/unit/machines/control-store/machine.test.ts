@@ -30,7 +30,7 @@ function read(files: Partial<ControlFiles> = {}): NodeEvent {
   return { type: 'control.read', atMs: 0, reading };
 }
 
-test('the steward reads the control files only if the feature is enabled', () => {
+test('the managing node reads the control files only if the feature is enabled', () => {
   expect(leader().running).toContain('observeControl');
   expect(leader(settings('a', { snapshots: store })).running).not.toContain('observeControl');
   const idle = leader().send(observed(2_000, { members, statuses: {} }));

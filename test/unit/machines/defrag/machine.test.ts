@@ -39,7 +39,7 @@ function fragmented(
     .send(observed(1_000, { members: of, statuses }));
 }
 
-test('the steward measures free space and then defragments', () => {
+test('the managing node measures free space and then defragments', () => {
   const run = fragmented().done('weighDefragmentation', [database]);
   expect(run.input('defragment')).toMatchObject({ memberIds: ['mb'], maxStallMs: 30_000 });
   expect(run.input('defragment').reason.rule).toBe('S14');

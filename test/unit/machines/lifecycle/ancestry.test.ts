@@ -5,7 +5,7 @@ import {
   ancestorsOf,
   areRelatedLineages,
   descentOf,
-  mayContend,
+  mayConflict,
 } from '../../../../machines/lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../../../../machines/lifecycle/decide-restore.ts';
 import type { LineageParent } from '../../../../machines/lineage-facts.ts';
@@ -90,13 +90,13 @@ describe('S15: two clusters that replaced the same cluster', () => {
     expect(seesAsSuccessor(two, 'l5', one)).toBe(true);
     const [a, b] = [descentOf(one), descentOf(two)];
     expect(areRelatedLineages(a, b)).toBe(false);
-    expect(mayContend(a, b)).toBe(true);
+    expect(mayConflict(a, b)).toBe(true);
   });
 
   test('are not rivals if both are manually restored copies', () => {
     const copies = ['l2', 'l5'].map((name) => restored(name, { from: first, isByHand: true }));
     const [a, b] = copies.map(descentOf);
-    expect(a && b && mayContend(a, b)).toBe(false);
+    expect(a && b && mayConflict(a, b)).toBe(false);
   });
 
   test('do not include a just-restored cluster that still has the old record', () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
 import {
   type ClusterAffiliation,
-  isStranger,
+  isForeignNode,
 } from '../../../../machines/lifecycle/foreign-nodes.ts';
 import { peer } from '../../../support/builders.ts';
 
@@ -24,10 +24,10 @@ const rows: readonly [string, Partial<Peer>, boolean][] = [
 
 describe('S22: peers that are ignored as belonging to another cluster', () => {
   test.each(rows)('a peer %s', (_, changes, expected) => {
-    expect(isStranger(peer('x', changes), ours)).toBe(expected);
+    expect(isForeignNode(peer('x', changes), ours)).toBe(expected);
   });
 
   test('a node that does not know its own cluster ignores no peer', () => {
-    expect(isStranger(peer('x', settled), { clusterId: null, lineage: null })).toBe(false);
+    expect(isForeignNode(peer('x', settled), { clusterId: null, lineage: null })).toBe(false);
   });
 });

@@ -48,7 +48,7 @@ function voterWithSuccessor(): ChartRun {
 
 function reportOf(run: ChartRun) {
   const clock = { nowMs: () => 0, wallTime: () => new Date(0) };
-  const ages = { stateSinceMs: 0, quorumSinceMs: 0, faultAgeMs: 0 };
+  const ages = { stateSinceMs: 0, quorumSinceMs: 0, lastErrorAgeMs: 0 };
   const inputs = {
     processId: 1,
     warnings: [],

@@ -123,7 +123,7 @@ describe('S25: a request to change the membership', () => {
     });
   });
 
-  test('is marked complete by the steward once the size is reached', () => {
+  test('is marked complete by the managing node once the size is reached', () => {
     const run = leaderOf(names, { requiredSize: 5, wantedSize: 3 });
     expect(run.input('concludeSize')).toMatchObject({ size: 3 });
     run.done('concludeSize', null);

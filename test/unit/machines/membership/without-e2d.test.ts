@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { ClusterEvidence } from '../../../../machines/membership/evidence.ts';
+import { isManagingNode } from '../../../../machines/membership/managing-node.ts';
 import { refuseChange } from '../../../../machines/membership/refuse-change.ts';
 import { refuseRestart } from '../../../../machines/membership/refuse-restart.ts';
-import { isSteward } from '../../../../machines/membership/steward.ts';
 import { updateSuspicions } from '../../../../machines/membership/suspicions.ts';
 import { nextSettings } from '../../../../machines/rolling-restart/next-settings.ts';
 import {
@@ -63,10 +63,10 @@ describe('while most members have no e2d', () => {
     expect(refuseRestart(evidence(alone))?.rule).toBe('S10');
   });
 
-  test('the only e2d is the steward, whichever member is the leader', () => {
+  test('the only e2d is the managing node, whichever member is the leader', () => {
     const members = ['a', 'b', 'c'].map((name) => member(name));
     const own = { name: 'a', memberId: 'ma' };
-    expect(isSteward({ own, leaderId: 'mc', members, peers: [] })).toBe(true);
+    expect(isManagingNode({ own, leaderId: 'mc', members, peers: [] })).toBe(true);
   });
 });
 

@@ -68,7 +68,9 @@ describe('the best recovery source', () => {
     const ranked = rank([], [since, left]);
     expect(namesOf(ranked)).toEqual(['since', 'left']);
     expect(ranked.best?.lost).toBeNull();
-    expect(ranked.sources[1]?.unfit).toBe('the cluster was rolled back after it was taken');
+    expect(ranked.sources[1]?.excludedBecause).toBe(
+      'the cluster was rolled back after it was taken',
+    );
   });
 
   test('reports as lost the revisions that only a missing snapshot had', () => {
@@ -162,10 +164,10 @@ describe('the best recovery source', () => {
     const ranked = rankSources({ survivors: joining, snapshots: [older], ...known });
     expect(namesOf(ranked)).toEqual(['s', 'a', 'b']);
     expect(ranked.best?.source).toMatchObject({ snapshot: { id: 's' } });
-    expect(ranked.sources[1]?.unfit).toBe('it has no data yet');
-    expect(ranked.sources[2]?.unfit).toContain('it is a learner');
+    expect(ranked.sources[1]?.excludedBecause).toBe('it has no data yet');
+    expect(ranked.sources[2]?.excludedBecause).toContain('it is a learner');
     const withVoter = rankSources({ survivors: [survivor('c')], snapshots: [older], ...known });
-    expect(withVoter.sources[1]?.unfit, 'a voter has it all').toBe(
+    expect(withVoter.sources[1]?.excludedBecause, 'a voter has it all').toBe(
       'this snapshot is from lineage l1',
     );
     const own = snapshot('own', { lineage: 'l2', revision: 3 });
@@ -186,7 +188,11 @@ describe('the best recovery source', () => {
     );
     expect(ranked.best?.source).toMatchObject({ snapshot: { id: 'unproven' } });
     expect(ranked.highest).toBe(850);
-    expect(ranked.sources.slice(1).map(({ source, unfit }) => [nameOf(source), unfit])).toEqual([
+    expect(
+      ranked.sources
+        .slice(1)
+        .map(({ source, excludedBecause }) => [nameOf(source), excludedBecause]),
+    ).toEqual([
       ['b', 'it belongs to cluster c9'],
       ['c', 'no answer (deadline)'],
       ['other', 'this snapshot is from lineage l9'],
@@ -197,16 +203,20 @@ describe('the best recovery source', () => {
   });
 
   test('is null if nothing is left', () => {
-    expect(rank([withoutData('a')], [])).toMatchObject({ best: null, highest: 0, unfathomed: [] });
+    expect(rank([withoutData('a')], [])).toMatchObject({
+      best: null,
+      highest: 0,
+      withUnknownRevision: [],
+    });
   });
 
   test.each([
     ['does not answer', unreachable('b')],
     ['is unreachable, and its cluster is unknown', { ...unreachable('b'), clusterId: null }],
     ['reports no revision', survivor('b', { revision: null })],
-  ])('S1: is not known while a survivor with data %s', (_, unfathomed) => {
-    const ranked = rank([survivor('a'), unfathomed], [snapshot('s')]);
-    expect(ranked).toMatchObject({ best: null, unfathomed: [unfathomed] });
+  ])('S1: is not known while a survivor with data %s', (_, withUnknownRevision) => {
+    const ranked = rank([survivor('a'), withUnknownRevision], [snapshot('s')]);
+    expect(ranked).toMatchObject({ best: null, withUnknownRevision: [withUnknownRevision] });
     const ofAnother = { ...unreachable('b'), clusterId: 'c9' };
     expect(rank([survivor('a'), ofAnother], []).best?.revision).toBe(900);
   });

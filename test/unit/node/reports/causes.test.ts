@@ -26,7 +26,7 @@ function reportOf(run: ChartRun, nowMs = 0, memberMetrics: readonly MemberMetric
     processId: 1,
     stateSinceMs: 0,
     quorumSinceMs: 0,
-    faultAgeMs: 0,
+    lastErrorAgeMs: 0,
     warnings: [],
     certificates: [],
     search: null,

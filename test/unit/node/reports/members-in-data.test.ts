@@ -7,7 +7,7 @@ test('status lists the members from the data only while etcd lists none', async 
   const node = machineAt(world, 0);
   // The simulated disk does not report its members.
   const reported = () => {
-    const snapshot = node.life?.node.driver.snapshot;
+    const snapshot = node.e2dProcess?.node.driver.snapshot;
     assert(snapshot?.context.data.kind === 'readable');
     const members = [{ id: 'm1', name: 'n1', peerUrls: ['http://n1:2380'] }];
     const context = { ...snapshot.context, data: { ...snapshot.context.data, members } };

@@ -7,7 +7,7 @@ const inputs = {
   processId: 1,
   stateSinceMs: 0,
   quorumSinceMs: 0,
-  faultAgeMs: 90_000,
+  lastErrorAgeMs: 90_000,
   warnings: [],
   certificates: [],
   search: null,

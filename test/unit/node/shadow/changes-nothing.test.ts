@@ -12,20 +12,20 @@ import type { ObservedEtcd } from '../../../../src/node/shadow/observed-etcd.ts'
 import { ShadowHost, type ShadowResources } from '../../../../src/node/shadow/shadow-host.ts';
 import { identity, member, settings, status } from '../../../support/builders.ts';
 
-let folder = '';
+let directory = '';
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'e2d-shadow-'));
-  mkdirSync(join(folder, 'data/member/wal'), { recursive: true });
-  writeFileSync(join(folder, 'data/member/wal/0.wal'), 'log');
+  directory = mkdtempSync(join(tmpdir(), 'e2d-shadow-'));
+  mkdirSync(join(directory, 'data/member/wal'), { recursive: true });
+  writeFileSync(join(directory, 'data/member/wal/0.wal'), 'log');
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Lists all files and their content, except for the shadow's state directory. */
 function files(): readonly string[] {
-  const all = readdirSync(folder, { recursive: true, withFileTypes: true });
+  const all = readdirSync(directory, { recursive: true, withFileTypes: true });
   return all
     .map((entry) => join(entry.parentPath, entry.name))
-    .filter((path) => !path.startsWith(join(folder, 'state')))
+    .filter((path) => !path.startsWith(join(directory, 'state')))
     .map((path) => `${path} ${path.endsWith('.wal') ? readFileSync(path, 'utf8') : ''}`)
     .sort();
 }
@@ -98,7 +98,7 @@ test.each([
     const calls = new Set<string>();
     const etcd = recordingEtcd(calls);
     const urls = { peerAdvertise: 'http://a:2380', clientAdvertise: 'http://a:2379' };
-    const [dataDir, stateDir] = [join(folder, 'data'), join(folder, 'state')];
+    const [dataDir, stateDir] = [join(directory, 'data'), join(directory, 'state')];
     const config = { dataDir, stateDir, urls, name: 'a', requiredSize: 1, host: 'a' } as never;
     const before = files();
     const resources = {
@@ -112,7 +112,7 @@ test.each([
       gossip: null,
       meetPeers: async () => null,
       etcd: null,
-      unheard: new Map(),
+      ungossipedEtcds: new Map(),
       voters: [],
       belonging: { clusterId: 'c1', lineage: null },
     } as unknown as ShadowResources;

@@ -15,9 +15,9 @@ const answers: ObservedEtcd = {
 };
 
 function tempDirIn(parent: string): string {
-  const folder = mkdtempSync(join(parent, 'e2d-place-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
+  const directory = mkdtempSync(join(parent, 'e2d-place-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  return directory;
 }
 
 /** Returns a shadow next to a responding etcd, after it has recorded where the data is. */
@@ -51,11 +51,11 @@ test('S1: a disk that is mounted late does not count as lost data', async () => 
 
   rmSync(dataDir, { recursive: true });
   neighbour$.next({ kind: 'gone' });
-  expect((await host.surveyData()).data).toEqual({ kind: 'none' });
+  expect((await host.inspectData()).data).toEqual({ kind: 'none' });
   // This is the state after a reboot, before the other manager has mounted the disk.
   writeFileSync(notes, JSON.stringify({ ...noted(), mountPoint: dataDir }));
   const problem = expect.stringContaining('nothing is mounted there now');
-  expect((await host.surveyData()).data).toMatchObject({ kind: 'unknown', problem });
+  expect((await host.inspectData()).data).toMatchObject({ kind: 'unknown', problem });
 });
 
 test('S1: data that another manager keeps elsewhere does not count as lost', async () => {
@@ -66,5 +66,5 @@ test('S1: data that another manager keeps elsewhere does not count as lost', asy
   expect(said).toEqual([expect.stringContaining(sentence)]);
   expect(host.warnings()).toEqual([expect.stringContaining(sentence)]);
   neighbour$.next({ kind: 'gone' });
-  expect((await host.surveyData()).data).toMatchObject({ kind: 'unknown' });
+  expect((await host.inspectData()).data).toMatchObject({ kind: 'unknown' });
 });

@@ -8,7 +8,7 @@ const inputs = {
   processId: 1,
   stateSinceMs: 0,
   quorumSinceMs: 0,
-  faultAgeMs: 0,
+  lastErrorAgeMs: 0,
   warnings: [],
   certificates: [],
   search: null,

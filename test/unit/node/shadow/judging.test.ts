@@ -47,10 +47,10 @@ describe('a membership change', () => {
   test.each([
     ['removed', { kind: 'remove', memberId: 'mb', ground: gone }, [member('a')], 'done'],
     ['not removed', { kind: 'remove', memberId: 'mb', ground: gone }, [member('b')], null],
-    ['caught up', { kind: 'remove', memberId: 'mb', ground: stale }, [member('b')], 'moot'],
+    ['caught up', { kind: 'remove', memberId: 'mb', ground: stale }, [member('b')], 'obsolete'],
     ['still a learner', promotion, [learner], null],
     ['now a voter', promotion, [member('b')], 'done'],
-    ['removed instead of promoted', promotion, [member('a')], 'moot'],
+    ['removed instead of promoted', promotion, [member('a')], 'obsolete'],
     ['listed elsewhere', move, [member('b', { peerUrls: ['http://d:2380'] })], 'done'],
     ['listed as before', move, [member('b')], null],
   ] as const)('is detected: %s', (_, change, members, expected) => {

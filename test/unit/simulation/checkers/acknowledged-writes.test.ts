@@ -84,7 +84,7 @@ describe('after a restore', () => {
   async function restoredWithWrites() {
     const checker = new AcknowledgedWrites();
     const { run } = await backedUpWorld();
-    checker.look(run.world);
+    checker.check(run.world);
     const { world } = run;
     return { run, world, checker };
   }

@@ -11,7 +11,7 @@ async function checkedWorld() {
   const world = await continuousBackupWorld();
   const { run, write, state, stored } = world;
   await write(4);
-  state.look(run.world);
+  state.check(run.world);
   const store = storeOf(run.world);
   const snapshotId = store.snapshots[0]?.id ?? '';
   const data = store.objects.get(dataKey(snapshotId));

@@ -15,7 +15,7 @@ const move: StepEffect = { kind: 'start', id: 'move', src: 'moveDataAside', inpu
 
 /** Returns the violations that result when the first machine starts this effect. */
 function violationsFor({ world }: WorldRun, effect: StepEffect): readonly string[] {
-  const e2dProcess = machineAt(world, 0).lives.at(-1);
+  const e2dProcess = machineAt(world, 0).processes.at(-1);
   const entry = e2dProcess?.entries.at(-1);
   if (e2dProcess === undefined || entry === undefined) throw new Error('n1 never ran');
   const checker = new DataKeptChecker();

@@ -13,8 +13,9 @@ afterEach(() => vi.restoreAllMocks());
 
 /** Makes every chart claim that it is healthy and `contested`, and that it asks an operator. */
 function claimContested({ machines }: World): void {
-  for (const { life } of machines) {
-    if (life !== null) vi.spyOn(life.node.driver.snapshot, 'matches').mockReturnValue(true);
+  for (const { e2dProcess } of machines) {
+    if (e2dProcess !== null)
+      vi.spyOn(e2dProcess.node.driver.snapshot, 'matches').mockReturnValue(true);
   }
   const wait = { rule: 'S15', sentence: 'two clusters serve', command: 'choose one' } as const;
   vi.spyOn(waiting, 'waitingFor').mockReturnValue(wait);
@@ -44,7 +45,7 @@ async function rebuilt({ dropsGossip = false } = {}) {
   const { world } = run;
   const checkers = [new SingleLineageChecker(), new LivenessChecker()];
   const runCheckers = () => {
-    for (const checker of checkers) checker.look(world);
+    for (const checker of checkers) checker.check(world);
     world.time.setTimeout(runCheckers, 250);
   };
   runCheckers();
@@ -163,7 +164,7 @@ describe('although every chart claims to be healthy and `contested`', () => {
 test('old certificates excuse only a node that was not a member during the rotation', async () => {
   const { world } = await settledWorld();
   const machine = machineAt(world, 0);
-  world.authorityPhase = 'done';
+  world.rotationPhase = 'done';
   expect(isExpected(world, machine)).toBe(true);
   world.absentFromRotation.add(machine);
   expect(isExpected(world, machine)).toBe(false);

@@ -22,7 +22,7 @@ async function checkedWorld(draft: Partial<ClusterSettings> = {}) {
   );
   const run = await settledWorld([checker], draft);
   const runChecker = () => {
-    checker.look(run.world);
+    checker.check(run.world);
     run.world.time.setTimeout(runChecker, 250);
   };
   runChecker();

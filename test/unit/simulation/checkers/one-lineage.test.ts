@@ -51,7 +51,7 @@ describe('after disks were lost', () => {
   const checkedWorld = async (draft: Parameters<typeof settledWorld>[1]) => {
     const { run } = await backedUpWorld([], draft);
     const checker = new SingleLineageChecker();
-    checker.look(run.world);
+    checker.check(run.world);
     const said = () => checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
     return { run, checker, said };
   };
@@ -90,7 +90,7 @@ describe('after disks were lost', () => {
       machine.identity = known;
     }
     await run.pass(1_000);
-    checker.look(run.world);
+    checker.check(run.world);
     checker.finish(run.world);
     expect(said()).toEqual([
       expect.stringMatching(

@@ -18,10 +18,10 @@ describe('presence', () => {
 
   async function advanceAndTrack(ms: number) {
     for (let passed = 0; passed < ms; passed += 250) {
-      presence.value.look(world);
+      presence.value.check(world);
       await run.pass(250);
     }
-    presence.value.look(world);
+    presence.value.check(world);
   }
 
   const absentMs = (observer: string, observed: string, graceMs = 0) =>

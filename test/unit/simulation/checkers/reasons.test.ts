@@ -12,7 +12,7 @@ let entry: DriverEntry;
 
 beforeAll(async () => {
   const { world } = await settledWorld();
-  const { life: alive } = machineAt(world, 0);
+  const { e2dProcess: alive } = machineAt(world, 0);
   const last = alive?.entries.at(-1);
   if (alive === null || last === undefined) throw new Error('n1 is not running');
   [e2dProcess, entry] = [alive, last];

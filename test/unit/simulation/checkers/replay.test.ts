@@ -14,11 +14,11 @@ describe('replay of the recorded steps', () => {
     ({ world } = await settledWorld());
     machineAt(world, 0).killE2d();
     await world.time.runUntil(20_000);
-    recorded = [...(machineAt(world, 1).life?.entries ?? [])];
+    recorded = [...(machineAt(world, 1).e2dProcess?.entries ?? [])];
   });
 
   beforeEach(() => {
-    machineAt(world, 1).life?.entries.splice(0, Number.POSITIVE_INFINITY, ...recorded);
+    machineAt(world, 1).e2dProcess?.entries.splice(0, Number.POSITIVE_INFINITY, ...recorded);
   });
 
   function replayViolations(): readonly string[] {
@@ -33,7 +33,7 @@ describe('replay of the recorded steps', () => {
     matches: (entry: DriverEntry) => boolean,
     change: (entry: DriverEntry) => DriverEntry,
   ): number {
-    const entries = machineAt(world, 1).life?.entries ?? [];
+    const entries = machineAt(world, 1).e2dProcess?.entries ?? [];
     const at = entries.findIndex(matches);
     const entry = entries[at];
     if (entry === undefined) throw new Error('there is no such entry');
@@ -46,12 +46,12 @@ describe('replay of the recorded steps', () => {
   const later = (entry: DriverEntry) => entry.seq > 3;
 
   test('accepts an unmodified recording of every run of every node', () => {
-    expect(machineAt(world, 0).lives).toHaveLength(2);
+    expect(machineAt(world, 0).processes).toHaveLength(2);
     expect(replayViolations()).toEqual([]);
   });
 
   test('reports a different state, with the number of its entry', () => {
-    const stale = machineAt(world, 1).life?.entries[0]?.snapshot;
+    const stale = machineAt(world, 1).e2dProcess?.entries[0]?.snapshot;
     const seq = editEntry(
       (entry) => entry.snapshot.value !== stale?.value && later(entry) && startsEffect(entry),
       (entry) => ({ ...entry, snapshot: stale ?? entry.snapshot }),
@@ -90,7 +90,7 @@ describe('replay of the recorded steps', () => {
   });
 
   test('reports a missing event', () => {
-    const { entries } = machineAt(world, 1).life ?? { entries: [] };
+    const { entries } = machineAt(world, 1).e2dProcess ?? { entries: [] };
     const at = entries.findIndex(({ event }) => event.type === 'xstate.done.actor.prepare');
     expect(at).toBeGreaterThan(-1);
     entries.splice(at, 1);
@@ -100,7 +100,7 @@ describe('replay of the recorded steps', () => {
   });
 
   test('detects a changed event payload in the final context at the latest', () => {
-    const entries = machineAt(world, 1).life?.entries ?? [];
+    const entries = machineAt(world, 1).e2dProcess?.entries ?? [];
     const at = entries.findLastIndex(isFirstProbe);
     const entry = entries[at];
     if (entry === undefined) throw new Error('etcd was never probed');
@@ -110,7 +110,7 @@ describe('replay of the recorded steps', () => {
   });
 
   test('reports values that are not plain data, because a recording cannot hold them', () => {
-    const entries = machineAt(world, 1).life?.entries ?? [];
+    const entries = machineAt(world, 1).e2dProcess?.entries ?? [];
     const at = entries.findLastIndex(isFirstProbe);
     const entry = entries[at];
     if (entry === undefined) throw new Error('etcd was never probed');

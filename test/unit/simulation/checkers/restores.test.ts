@@ -39,7 +39,7 @@ function makeReady(run: WorldRun, plan: BootstrapPlan): void {
 
 /** Acts as if the first machine acknowledged a plan after last reading `fact` from the store. */
 function pin(run: WorldRun, checker: RestoreChecker, plan: BootstrapPlan, fact: Fact | null): void {
-  const e2dProcess = machineAt(run.world, 0).lives.at(-1);
+  const e2dProcess = machineAt(run.world, 0).processes.at(-1);
   const entry = e2dProcess?.entries.at(-1);
   if (e2dProcess === undefined || entry === undefined) throw new Error('n1 never ran');
   const { identity } = e2dProcess.machine;
@@ -122,7 +122,7 @@ describe('the restored data', () => {
     second.disk.moveAside('test');
     const empty = data.log.slice(1);
     second.disk.format({ ...data, log: empty });
-    checker.look(run.world);
+    checker.check(run.world);
     expect(said()).toEqual([
       `S4 n2 restored nothing, but plan ${plan.id} specifies different content`,
     ]);
@@ -178,16 +178,16 @@ describe('agreeing to a plan', () => {
 describe('data on a disk', () => {
   test('violates S3 if it disappears, unless moved aside or lost with the disk', async () => {
     const { run, checker, said } = await checkedWorld();
-    checker.look(run.world);
+    checker.check(run.world);
     const [moved, lost, gone] = run.world.machines;
     moved?.disk.moveAside('test');
     lost?.disk.wipe();
-    checker.look(run.world);
+    checker.check(run.world);
     expect(said()).toEqual([]);
     const oldData = gone?.disk.data;
     if (oldData === undefined || oldData === null) throw new Error('n3 has no data');
     gone?.disk.format({ ...oldData });
-    checker.look(run.world);
+    checker.check(run.world);
     expect(said()).toEqual([`S3 the data of member ${oldData.memberId} is gone from n3`]);
   });
 });
@@ -203,7 +203,7 @@ test('a cluster that is restored from its backup store violates no rule', async 
   world = run.world;
   await loseAllDisks(run);
   await run.pass(40_000);
-  checker.look(run.world);
+  checker.check(run.world);
   expect(run.world.machines.map(({ disk }) => disk.data?.log[0]?.command.kind)).toEqual([
     'restored',
     'restored',

@@ -26,7 +26,10 @@ import {
   writeUnderLock,
 } from '../../../../src/etcd/membership/membership-lock.ts';
 import { beginPause, endPause } from '../../../../src/etcd/membership/pause.ts';
-import { takeTurn, yieldTurn } from '../../../../src/rolling-restart/restart-lock.ts';
+import {
+  acquireRestartLock,
+  releaseRestartLock,
+} from '../../../../src/rolling-restart/restart-lock.ts';
 import type { ConfigChangeEvent } from '../../../../src/simulation/etcd/events.ts';
 import { peer, policy } from '../../../support/builders.ts';
 import { peerUrlOf, TestCluster } from './etcd-world.ts';
@@ -400,7 +403,7 @@ describe('e2d’s cluster changes', () => {
     const [one, other] = cluster.followers.map(({ name }) => name);
     const requestRestartLock = (by = one, refused: string | null = null) =>
       cluster.ask(
-        takeTurn({
+        acquireRestartLock({
           ...deps(
             cluster,
             by!,
@@ -434,9 +437,9 @@ describe('e2d’s cluster changes', () => {
     cluster.start(one!, cluster.launch('abc', existing));
     await cluster.clock.run(3_000);
     const { signal } = new AbortController();
-    expect(await cluster.ask(yieldTurn(cluster.node(one!).endpoint, leaseId, signal))).toBe(
-      undefined,
-    );
+    expect(
+      await cluster.ask(releaseRestartLock(cluster.node(one!).endpoint, leaseId, signal)),
+    ).toBe(undefined);
     expect(await requestRestartLock(other)).toMatchObject({ kind: 'granted' });
   });
 });

@@ -2,12 +2,12 @@ import type { Member, MemberId, Peer } from '../facts.ts';
 import { isNodeOfMember, runsWithQuorum, votersOf } from '../quorum.ts';
 
 /**
- * Tells whether this node is the steward, which manages the member list, the snapshots and other
- * cluster-wide duties. The steward is the leader's node if its e2d is alive, or else the running
- * node with the smallest name. A learner is never the steward. Two stewards at once are noisy but
- * harmless (S6, S10).
+ * Tells whether this node is the managing node, which handles the member list, the snapshots and
+ * other cluster-wide tasks. It is the leader's node if its e2d is alive, or else the running node
+ * with the smallest name. A learner is never the managing node. Two such nodes at once are noisy
+ * but harmless (S6, S10).
  */
-export function isSteward(facts: {
+export function isManagingNode(facts: {
   readonly own: { readonly name: string; readonly memberId: MemberId };
   readonly leaderId: MemberId | null;
   readonly members: readonly Member[];

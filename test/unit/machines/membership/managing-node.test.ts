@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
+import { isManagingNode } from '../../../../machines/membership/managing-node.ts';
 import { membersWithoutE2d } from '../../../../machines/membership/members-without-e2d.ts';
-import { isSteward } from '../../../../machines/membership/steward.ts';
 import { member, peer } from '../../../support/builders.ts';
 import { degraded } from '../../cli/status-example.ts';
 
-describe('the steward', () => {
+describe('the managing node', () => {
   const members = [member('a'), member('b'), member('c')];
   const running = (name: string) => peer(name, { status: 'running' });
   const own = (name: string) => ({ name, memberId: `m${name}` });
 
-  test.each<[string, boolean, Parameters<typeof isSteward>[0]]>([
+  test.each<[string, boolean, Parameters<typeof isManagingNode>[0]]>([
     [
       'the leader',
       true,
@@ -51,7 +51,7 @@ describe('the steward', () => {
       },
     ],
   ])('is %s', (_, expected, seen) => {
-    expect(isSteward(seen)).toBe(expected);
+    expect(isManagingNode(seen)).toBe(expected);
   });
 
   test.each(['ma', 'mb', null])(
@@ -60,11 +60,11 @@ describe('the steward', () => {
       const listed = ['a', 'b', 'c'].map((name) =>
         member(name, { peerUrls: [`http://${name}.example:2380`] }),
       );
-      const stewards = ['a', 'b', 'c'].filter((name) => {
+      const managingNodes = ['a', 'b', 'c'].filter((name) => {
         const peers = ['a', 'b', 'c'].filter((other) => other !== name).map(running);
-        return isSteward({ own: own(name), leaderId, members: listed, peers });
+        return isManagingNode({ own: own(name), leaderId, members: listed, peers });
       });
-      expect(stewards).toHaveLength(1);
+      expect(managingNodes).toHaveLength(1);
     },
   );
 });

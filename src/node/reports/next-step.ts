@@ -17,9 +17,9 @@ import { credentialsWarning } from './causes.ts';
 import { checkWarning, type HealthInputs, nothingToDo, verdictOf } from './health.ts';
 import { unremovedMemberWarning } from './unremoved-member-warning.ts';
 
-/** The rest of the report, which the outlook must not contradict. */
-export interface OutlookInputs extends HealthInputs, Pick<StatusReport, 'snapshots' | 'warnings'> {
-  readonly untended: readonly MemberReport[];
+/** The rest of the report, which the next step must not contradict. */
+export interface NextStepInputs extends HealthInputs, Pick<StatusReport, 'snapshots' | 'warnings'> {
+  readonly withoutE2d: readonly MemberReport[];
   /** The latest step of an etcd installation in progress, or null. */
   readonly installing: string | null;
   readonly timers: readonly PendingTimer[];
@@ -29,28 +29,28 @@ export interface OutlookInputs extends HealthInputs, Pick<StatusReport, 'snapsho
  * Returns what happens next, and who does it, for the most serious problem that this node knows of
  * in the cluster. It says that all is well only if there is no problem.
  */
-export function outlookOf(snapshot: NodeSnapshot, reported: OutlookInputs): string {
+export function describeNextStep(snapshot: NodeSnapshot, reported: NextStepInputs): string {
   return (
-    shutdownOutlook(snapshot) ??
-    waitOutlook(reported) ??
-    credentialsOutlook(snapshot) ??
-    startupOutlook(snapshot, reported) ??
-    fullDatabaseOutlook(snapshot) ??
-    pauseOutlook(snapshot) ??
-    membershipOutlook(snapshot, reported) ??
-    stuckPeersOutlook(snapshot) ??
-    missingE2dOutlook(reported) ??
-    unreachableMembersOutlook(snapshot, reported) ??
-    missingMembersOutlook(snapshot, reported) ??
-    pendingRestartsOutlook(snapshot) ??
-    warningOutlook(reported) ??
-    firstProbeOutlook(snapshot) ??
-    (verdictOf(reported) === 'well' ? nothingToDo : unconfirmedOutlook(reported))
+    shutdownStep(snapshot) ??
+    waitStep(reported) ??
+    credentialsStep(snapshot) ??
+    startupStep(snapshot, reported) ??
+    fullDatabaseStep(snapshot) ??
+    pauseStep(snapshot) ??
+    membershipStep(snapshot, reported) ??
+    stuckPeersStep(snapshot) ??
+    missingE2dStep(reported) ??
+    unreachableMembersStep(snapshot, reported) ??
+    missingMembersStep(snapshot, reported) ??
+    pendingRestartsStep(snapshot) ??
+    warningStep(reported) ??
+    firstProbeStep(snapshot) ??
+    (verdictOf(reported) === 'well' ? nothingToDo : unconfirmedStep(reported))
   );
 }
 
 /** Covers every remaining reason why `healthOf` does not call the cluster healthy. */
-function unconfirmedOutlook({ members }: OutlookInputs): string {
+function unconfirmedStep({ members }: NextStepInputs): string {
   const awaited = members.filter(({ health, learner }) => learner || health !== 'healthy');
   return awaited.length === 0
     ? 'check the members again: the last check did not confirm that the cluster is healthy'
@@ -58,7 +58,7 @@ function unconfirmedOutlook({ members }: OutlookInputs): string {
 }
 
 /** Reports a shutdown in progress first, so that no operator waits for an etcd that is stopping. */
-function shutdownOutlook(snapshot: NodeSnapshot): string | null {
+function shutdownStep(snapshot: NodeSnapshot): string | null {
   if (snapshot.matches({ active: 'yielding' })) {
     if (takeoverOf(snapshot.context) !== null) {
       return 'stop etcd on this node, because new machines took over its cluster (rule S29)';
@@ -83,21 +83,21 @@ function shutdownOutlook(snapshot: NodeSnapshot): string | null {
     : 'stop etcd and then e2d, as requested (rule S16)';
 }
 
-function waitOutlook({ waitingFor }: OutlookInputs): string | null {
+function waitStep({ waitingFor }: NextStepInputs): string | null {
   if (waitingFor === null) return null;
   const { rule, sentence } = waitingFor;
   return `wait: ${sentence}${rule === null ? '' : ` (rule ${rule})`}`;
 }
 
 /** Without credentials, whatever else e2d sees or plans is unreliable. */
-function credentialsOutlook({ context }: NodeSnapshot): string | null {
+function credentialsStep({ context }: NodeSnapshot): string | null {
   const warning = credentialsWarning(context);
   return warning === null ? null : `an operator must act: ${warning}`;
 }
 
-function startupOutlook(snapshot: NodeSnapshot, { installing }: OutlookInputs): string | null {
+function startupStep(snapshot: NodeSnapshot, { installing }: NextStepInputs): string | null {
   if (snapshot.hasTag('serving')) return null;
-  const restoring = restoreOutlook(snapshot);
+  const restoring = restoreStep(snapshot);
   if (restoring !== null) return restoring;
   return installing === null
     ? 'bring etcd into service'
@@ -105,7 +105,7 @@ function startupOutlook(snapshot: NodeSnapshot, { installing }: OutlookInputs): 
 }
 
 /** Describes the progress of a restore that this node takes part in. */
-function restoreOutlook(snapshot: NodeSnapshot): string | null {
+function restoreStep(snapshot: NodeSnapshot): string | null {
   if (!snapshot.matches({ active: 'restoringFromSnapshot' })) return null;
   const state = statePath(snapshot.value).replace(/^active\./, '');
   const [step = 'Waiting for the nodes to agree.'] = describeRestoreSteps([state]);
@@ -118,7 +118,7 @@ function restoreOutlook(snapshot: NodeSnapshot): string | null {
  * Describes what happens about a full database. A peer that needs an operator may be the one that
  * tried to free space and found nothing to free.
  */
-function fullDatabaseOutlook(snapshot: NodeSnapshot): string | null {
+function fullDatabaseStep(snapshot: NodeSnapshot): string | null {
   const { space } = snapshot.context;
   if (!writesAreRefused(snapshot.context)) return null;
   const postponed =
@@ -131,14 +131,14 @@ function fullDatabaseOutlook(snapshot: NodeSnapshot): string | null {
 }
 
 /** S14: while the cluster is paused, e2d leaves all member problems to the operator. */
-function pauseOutlook({ context }: NodeSnapshot): string | null {
+function pauseStep({ context }: NodeSnapshot): string | null {
   return observedPause(context)
     ? 'nothing while the cluster is paused. Run "e2d cluster resume" to end the pause'
     : null;
 }
 
 /** Describes what happens to a suspected member. A missing member takes priority over a learner. */
-function membershipOutlook({ context }: NodeSnapshot, { members }: OutlookInputs): string | null {
+function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs): string | null {
   const { suspicions, settings } = context;
   const suspicion = suspicions.find(({ ground }) => ground === 'gone') ?? suspicions[0];
   if (suspicion === undefined) return null;
@@ -156,7 +156,7 @@ function membershipOutlook({ context }: NodeSnapshot, { members }: OutlookInputs
         'e2d then promotes it (rule S13)';
 }
 
-function stuckPeersOutlook({ context }: NodeSnapshot): string | null {
+function stuckPeersStep({ context }: NodeSnapshot): string | null {
   const stuck = context.peers.filter(isStuck);
   if (stuck.length === 0) return null;
   return `an operator is needed on ${namesOf(stuck)}. Run "e2d status" there for details`;
@@ -166,15 +166,15 @@ export function isStuck({ liveness, needsOperator }: Peer): boolean {
   return liveness === 'alive' && needsOperator === true;
 }
 
-function missingE2dOutlook({ untended }: OutlookInputs): string | null {
-  return untended.length === 0
+function missingE2dStep({ withoutE2d }: NextStepInputs): string | null {
+  return withoutE2d.length === 0
     ? null
-    : `an operator must start e2d on ${namesOf(untended)}, or give it this node's gossip key`;
+    : `an operator must start e2d on ${namesOf(withoutE2d)}, or give it this node's gossip key`;
 }
 
-function unreachableMembersOutlook(
+function unreachableMembersStep(
   { context }: NodeSnapshot,
-  { members, etcd }: OutlookInputs,
+  { members, etcd }: NextStepInputs,
 ): string | null {
   const unreachable = members.filter(
     ({ id, health }) => id !== etcd.memberId && health !== 'healthy',
@@ -190,10 +190,7 @@ function unreachableMembersOutlook(
 }
 
 /** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */
-function missingMembersOutlook(
-  { context }: NodeSnapshot,
-  { members }: OutlookInputs,
-): string | null {
+function missingMembersStep({ context }: NodeSnapshot, { members }: NextStepInputs): string | null {
   const desiredSize = desiredSizeOf(context.identity);
   if (context.identity.wantedSize !== undefined && members.length > desiredSize) {
     return (
@@ -218,7 +215,7 @@ function missingMembersOutlook(
 }
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */
-function pendingRestartsOutlook({ context }: NodeSnapshot): string | null {
+function pendingRestartsStep({ context }: NodeSnapshot): string | null {
   const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
     return (
@@ -234,13 +231,13 @@ function pendingRestartsOutlook({ context }: NodeSnapshot): string | null {
 }
 
 /** An e2d that has just adopted a running etcd knows nothing about the other members yet. */
-function firstProbeOutlook({ context }: NodeSnapshot): string | null {
+function firstProbeStep({ context }: NodeSnapshot): string | null {
   return context.observation === null
     ? 'wait a few seconds for the first health check of the members'
     : null;
 }
 
-function warningOutlook({ warnings, snapshots, timers }: OutlookInputs): string | null {
+function warningStep({ warnings, snapshots, timers }: NextStepInputs): string | null {
   const [mostSerious] = warnings;
   if (mostSerious === undefined) return null;
   const isSnapshotWarning = mostSerious === snapshotWarnings(snapshots)[0];

@@ -9,7 +9,7 @@ const inputs = {
   processId: 1,
   stateSinceMs: 0,
   quorumSinceMs: 0,
-  faultAgeMs: 0,
+  lastErrorAgeMs: 0,
   warnings: [],
   certificates: [],
   search: null,
@@ -258,8 +258,8 @@ describe('the next action in the status', () => {
 
 describe('a node that waits for peers', () => {
   const waiting = () => new ChartRun().done('prepare', prepared());
-  const warningsWith = (run: ChartRun, silent: readonly string[], seeksNobody = false) => {
-    const search = { own: 'a:7980', silent, seeksNobody };
+  const warningsWith = (run: ChartRun, silent: readonly string[], hasNoOtherSeeds = false) => {
+    const search = { own: 'a:7980', silent, hasNoOtherSeeds };
     return statusReport(run.snapshot, { ...inputs, search }).warnings;
   };
 
@@ -270,7 +270,7 @@ describe('a node that waits for peers', () => {
   });
 
   test('reports its gossip address if it has one', () => {
-    const search = { own: 'a:7980', silent: [], seeksNobody: false };
+    const search = { own: 'a:7980', silent: [], hasNoOtherSeeds: false };
     const { snapshot } = waiting();
     expect(statusReport(snapshot, { ...inputs, search }).node.address).toBe('a:7980');
     expect(statusReport(snapshot, inputs).node).not.toHaveProperty('address');
