@@ -54,7 +54,7 @@ export interface ControlledCluster {
   /** The version that its members run. Empty while it is unknown. */
   readonly version: string;
   /** Returns why a restore cannot be carried out now, or null if it can. */
-  readonly refuse: (order: OperatorRestoreRequest) => string | null;
+  readonly refuse: (request: OperatorRestoreRequest) => string | null;
 }
 
 export const nothingToDo: ControlVerdict = { step: null, problem: null };
@@ -124,9 +124,11 @@ function stepForCommand(
       `"e2d ctl --lineage ${shellQuote(lineage)} restore-backup ${shellQuote(backup)}"`;
     return { kind: 'refuse', command, why };
   }
-  const order = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;
-  const why = refuse(order);
-  return why === null ? { kind: 'restore', command, order } : { kind: 'refuse', command, why };
+  const request = { kind: 'goBack', snapshotId: backup, lineage: command.lineage } as const;
+  const why = refuse(request);
+  return why === null
+    ? { kind: 'restore', command, order: request }
+    : { kind: 'refuse', command, why };
 }
 
 const fields = ['memberCount', 'etcdVersion'] as const;

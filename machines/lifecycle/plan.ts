@@ -343,8 +343,8 @@ function stepAsParticipant(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
       reason: `the coordinator of plan ${plan.id} has restarted with a new identity`,
     };
   }
-  const witnesses = coordinator === undefined ? facts.peers : [coordinator];
-  const other = witnesses.find((peer) => isOtherCluster(peer, plan));
+  const peersToAsk = coordinator === undefined ? facts.peers : [coordinator];
+  const other = peersToAsk.find((peer) => isOtherCluster(peer, plan));
   if (other !== undefined) {
     return {
       kind: 'release',

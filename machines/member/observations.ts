@@ -50,13 +50,13 @@ function withoutForeignAnswers(
 ): OwnProbe {
   const { status } = probe;
   if (!('memberId' in status) || clusterId === null || status.clusterId === clusterId) return probe;
-  const fault = {
+  const error = {
     code: foreignClusterCode,
     message:
       `the etcd at this node's address belongs to cluster ${status.clusterId}, but this node ` +
       `belongs to cluster ${clusterId}`,
   };
-  return { status: fault, linearizable: fault, serializable: fault, alarms: [] };
+  return { status: error, linearizable: error, serializable: error, alarms: [] };
 }
 
 export function recordProbe(context: MemberContext, seen: OwnProbe): MemberUpdate {

@@ -85,8 +85,8 @@ export function unreachableForAll(
   { peers, statuses }: Pick<ClusterEvidence, 'peers' | 'statuses'>,
 ): boolean {
   if (statuses[member.id]) return false;
-  const witnesses = peers.filter(runsWithQuorum);
-  return witnesses.every((peer) => peer.unreachable.includes(member.id));
+  const peersWithQuorum = peers.filter(runsWithQuorum);
+  return peersWithQuorum.every((peer) => peer.unreachable.includes(member.id));
 }
 
 /** Tells whether the first two kinds of evidence both say that a member is gone. */

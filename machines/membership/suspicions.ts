@@ -34,12 +34,14 @@ export function updateSuspicions(
   facts: SuspicionFacts,
 ): readonly Suspicion[] {
   return facts.members.flatMap((member) => {
-    const ground = suspicionReason(member, facts);
-    if (ground === null) return [];
-    const before = previous.find((one) => one.memberId === member.id && one.ground === ground);
+    const removalReason = suspicionReason(member, facts);
+    if (removalReason === null) return [];
+    const before = previous.find(
+      (one) => one.memberId === member.id && one.ground === removalReason,
+    );
     const isContinuous = before !== undefined && facts.atMs - before.lastMs <= facts.maxGapMs;
     const sinceMs = isContinuous ? before.sinceMs : facts.atMs;
-    return [{ memberId: member.id, ground, sinceMs, lastMs: facts.atMs }];
+    return [{ memberId: member.id, ground: removalReason, sinceMs, lastMs: facts.atMs }];
   });
 }
 

@@ -30,8 +30,8 @@ export function takeTurn(context: RestartContext, outcome: RestartLockOutcome): 
     };
   }
   const { leaseId, untilMs } = outcome;
-  const turn = { leaseId, untilMs, isUsed: false };
-  return withRestart(context, { turn, lastTurn: outcome, deniedRestarts: 0 });
+  const lock = { leaseId, untilMs, isUsed: false };
+  return withRestart(context, { turn: lock, lastTurn: outcome, deniedRestarts: 0 });
 }
 
 /** Keeps only what is needed to release the lock, so that the member does not restart etcd. */

@@ -77,8 +77,8 @@ async function findCertificateRejection(
     refusedBy === 'this'
       ? `this node rejects the certificate of ${id} at ${url}`
       : `${id} at ${url} rejects this node's certificate`;
-  const sentence =
+  const text =
     `${message} (${problem}). If the CA was rotated while this node was down, install the current ` +
     'CA and certificates signed by it';
-  return { sentence, peers };
+  return { sentence: text, peers };
 }

@@ -127,8 +127,8 @@ async function readMarkerAt(
   { dataDir }: MarkerLocation,
 ): Promise<MachineMarker | null> {
   if (path === null) return null;
-  const mark = parseMarker(await readSmallFile(path));
-  if (mark !== null) return mark;
+  const marker = parseMarker(await readSmallFile(path));
+  if (marker !== null) return marker;
   if (await exists(join(dataDir, 'member'))) return null;
   throw new E2dError(`The marker file ${path} is damaged.`, {
     code: 'E2D_MARK_DAMAGED',
@@ -193,8 +193,8 @@ function editionOf({ mark }: FoundMarker): number {
 }
 
 /** Checks whether a marker belongs to the node at this peer URL, or does not name a node. */
-function matchesPort(mark: MachineMarker | null, peerUrl: string | undefined): boolean {
-  return !mark?.peerUrl || peerUrl === undefined || portOf(mark.peerUrl) === portOf(peerUrl);
+function matchesPort(marker: MachineMarker | null, peerUrl: string | undefined): boolean {
+  return !marker?.peerUrl || peerUrl === undefined || portOf(marker.peerUrl) === portOf(peerUrl);
 }
 
 const probeTimeoutMs = 1_000;
@@ -205,14 +205,14 @@ const probeTimeoutMs = 1_000;
  * because this node may have changed its port and its disk may be unmounted (S1).
  */
 async function belongsToOtherNode(
-  mark: MachineMarker | null,
+  marker: MachineMarker | null,
   { dataDir, peerUrl }: MarkerLocation,
 ): Promise<boolean> {
-  if (!mark?.peerUrl || peerUrl === undefined) return false;
+  if (!marker?.peerUrl || peerUrl === undefined) return false;
   const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
-  if (owner !== null && mark.reach !== null) return !isSameMember(mark.reach, owner);
+  if (owner !== null && marker.reach !== null) return !isSameMember(marker.reach, owner);
   const probeUrl = new URL(peerUrl);
-  probeUrl.port = portOf(mark.peerUrl);
+  probeUrl.port = portOf(marker.peerUrl);
   return (await respondsAt(probeUrl.href, probeTimeoutMs)) === true;
 }
 
@@ -268,9 +268,9 @@ function mayBeSameNode(before: string, now: string): boolean {
   return a === b || !(a.startsWith('127.') || b.startsWith('127.'));
 }
 
-export interface FoundMarker<Mark = MachineMarker | null> {
+export interface FoundMarker<Marker = MachineMarker | null> {
   readonly path: string;
-  readonly mark: Mark;
+  readonly mark: Marker;
 }
 
 /** Reads all readable markers on this machine. */
@@ -290,8 +290,8 @@ async function readMarkersIn(directory: string): Promise<readonly FoundMarker<Ma
     .filter((name) => /^mark-[0-9a-f]+\.json$/.test(name))
     .map(async (name) => {
       const path = join(directory, name);
-      const mark = parseMarker(await readSmallFile(path).catch(() => ''));
-      return mark === null ? [] : [{ path, mark }];
+      const marker = parseMarker(await readSmallFile(path).catch(() => ''));
+      return marker === null ? [] : [{ path, mark: marker }];
     });
   return (await Promise.all(found)).flat();
 }
@@ -318,14 +318,15 @@ async function updateMarker(location: MarkerLocation, changes: Changes): Promise
   const previousPath = await markerPathOf(location);
   const before = await readMarkerAt(previousPath, location);
   const peerUrl = before?.peerUrl ?? location.peerUrl ?? null;
-  const mark: MachineMarker = { ...emptyMarker, ...before, peerUrl, ...changes, dataDir };
-  if (previousPath !== null && JSON.stringify(before) === JSON.stringify(mark)) return previousPath;
+  const marker: MachineMarker = { ...emptyMarker, ...before, peerUrl, ...changes, dataDir };
+  if (previousPath !== null && JSON.stringify(before) === JSON.stringify(marker))
+    return previousPath;
   const name = previousPath ? basename(previousPath) : await unusedName(location, dataDir);
   let firstError: unknown;
   for (const { directory, isApart } of await directoriesToWrite(location.env, dataDir)) {
     const path = join(directory, name);
-    const isOnOtherDisk = mark.isApart && (firstError === undefined || isApart);
-    const next = { ...mark, isApart: isOnOtherDisk, edition: mark.edition + 1 };
+    const isOnOtherDisk = marker.isApart && (firstError === undefined || isApart);
+    const next = { ...marker, isApart: isOnOtherDisk, edition: marker.edition + 1 };
     const text = `${JSON.stringify(next)}\n`;
     try {
       await mkdir(directory, { recursive: true, mode: 0o700 });

@@ -17,10 +17,10 @@ export async function recordCluster(
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
   const written = await writeClusterRecord(resources.own, record, { signal });
-  const standing = isOutdated(written, record)
+  const stored = isOutdated(written, record)
     ? written
     : await withdrawOwnDeparture(resources, written, signal);
-  const records = { remembered: record, standing };
+  const records = { remembered: record, standing: stored };
   return settledRecord(records, resources.belonging, peersOf(resources));
 }
 
@@ -56,9 +56,8 @@ export async function keepRecord(
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
   const { own, clock } = resources;
-  const isWrong = (standing: ClusterRecord) =>
-    isOutdated(standing, record) ||
-    isForeignRecord(standing, resources.belonging, peersOf(resources));
+  const isWrong = (stored: ClusterRecord) =>
+    isOutdated(stored, record) || isForeignRecord(stored, resources.belonging, peersOf(resources));
   // If this fails, the lock expires with its lease.
   releaseAbandonedLock(resources, record, signal).catch(() => undefined);
   for (;;) {

@@ -76,8 +76,8 @@ export async function openConnections(
     user,
     cluster: () => knownMembers(config, snapshot()),
   });
-  const witnesses = () => peersReportingQuorum(snapshot().context);
-  const distrust = watchCertificateRejection({ ...parts, tls, witnesses });
+  const peersWithQuorum = () => peersReportingQuorum(snapshot().context);
+  const distrust = watchCertificateRejection({ ...parts, tls, witnesses: peersWithQuorum });
   return {
     endpoints,
     watch,

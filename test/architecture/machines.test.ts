@@ -61,7 +61,7 @@ const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly str
 
   'awaits every outcome of what it invokes': findUnhandledOutcomes,
 
-  'leaves every state by itself: time, a fact or an outcome leads out of it': findStuckStates,
+  'leaves every state automatically, on a timer, a fact or an outcome': findStuckStates,
 
   'is small enough to read': (machine) => {
     const count = statesOf(machine).length - 1;
@@ -143,7 +143,7 @@ describe('each of these checks', () => {
     ['is small enough to read', machineOfSize('duty', 56)],
     ['cites rules that exist', createMachine({ on: { go: { meta: { rule: 'S99' } } } })],
     [
-      'leaves every state by itself: time, a fact or an outcome leads out of it',
+      'leaves every state automatically, on a timer, a fact or an outcome',
       createMachine({
         initial: 'stuck',
         states: { stuck: { on: { 'operator.asked': 'over' } }, over: { type: 'final' } },

@@ -70,8 +70,8 @@ export const corpusGuards: readonly Guard[] = [
     guard: 'a missing cluster record is written again',
     prevents: 'Snapshots and rollbacks stop working after an operator deletes all keys.',
     file: 'src/etcd/membership/cluster-record.ts',
-    find: 'standing !== null && !isWrong(standing)',
-    without: 'standing === null || !isWrong(standing)',
+    find: 'stored !== null && !isWrong(stored)',
+    without: 'stored === null || !isWrong(stored)',
     caughtBy: inCorpus('An operator deleted all keys'),
   },
   {

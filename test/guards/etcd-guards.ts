@@ -77,7 +77,7 @@ export const etcdGuards: readonly Guard[] = [
     file: expire,
     find: '!tooOld && (await freeShare(dataDir)) >= policy.minFreeShare',
     without: 'false',
-    caughtBy: inData('goes by age while there is room'),
+    caughtBy: inData('expires by age while there is disk space'),
   },
   {
     id: 'S7-one-record',

@@ -25,7 +25,7 @@ export const gateGuards: readonly Guard[] = [
     without: 'true',
     caughtBy: {
       file: 'test/unit/etcd/users/e2d-users.test.ts',
-      test: 'nobody is believed to be the e2d of a member but by the word of its server',
+      test: 'a user counts as the e2d of a member only if its server confirms it',
     },
   },
   {
@@ -51,7 +51,7 @@ export const gateGuards: readonly Guard[] = [
     without: '',
     caughtBy: {
       file: 'test/unit/node/reports/status-age.test.ts',
-      test: 'S24: nothing is known of members once nobody watches them',
+      test: 'S24: members are reported as unknown once they are no longer probed',
     },
   },
 ];

@@ -149,8 +149,8 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'every witness reports the member as unreachable',
     prevents: 'A member is removed although some nodes can reach it.',
     file: 'machines/membership/liveness.ts',
-    find: 'witnesses.every(',
-    without: 'witnesses.some(',
+    find: 'peersWithQuorum.every(',
+    without: 'peersWithQuorum.some(',
     caughtBy: caughtBy('is refused while one of several witnesses still reaches the member'),
   },
   {

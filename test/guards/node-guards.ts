@@ -348,7 +348,7 @@ export const nodeGuards: readonly Guard[] = [
     without: 'false',
     caughtBy: {
       file: 'test/unit/node/observe-loop.test.ts',
-      test: 'a loop that stood still is told, with how long',
+      test: 'a stalled event loop is reported with its duration',
     },
   },
   {

@@ -68,7 +68,7 @@ export const orderGuards: readonly Guard[] = [
     without: 'false',
     caughtBy: {
       file: 'test/unit/backup/restore/undo-restore.test.ts',
-      test: 'S2: what may have taken writes stays, and a person is told what to do',
+      test: 'S2: data that may have accepted writes is kept, and the operator gets a remedy',
     },
   },
   {

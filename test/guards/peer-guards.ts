@@ -177,7 +177,7 @@ export const peerGuards: readonly Guard[] = [
     without: 'if (remembered === null)',
     caughtBy: {
       file: 'test/unit/node/prepare.test.ts',
-      test: 'S7: a node that nobody counts on is new at every start: it may be a copy',
+      test: 'S7: a node that no peer depends on is new at every start: it may be a copy',
     },
   },
   {
@@ -288,7 +288,7 @@ export const peerGuards: readonly Guard[] = [
     without: 'return true;',
     caughtBy: {
       file: 'test/unit/etcd/process/last-etcd-exited.test.ts',
-      test: 'S22: nobody knows what became of an etcd of another machine',
+      test: 'S22: the fate of an etcd on another machine is unknown',
     },
   },
 ];

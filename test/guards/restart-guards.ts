@@ -56,7 +56,7 @@ export const restartGuards: readonly Guard[] = [
     file: 'machines/preflight/defragmentation.ts',
     find: 'refusePaused(evidence) ?? ',
     without: '',
-    caughtBy: inDefragmentation('while a person has the cluster paused'),
+    caughtBy: inDefragmentation('while an operator has paused the cluster'),
   },
   {
     id: 'S14-defragmentation-beside-a-copy',

@@ -63,7 +63,7 @@ export const secretGuards: readonly Guard[] = [
     without: "'w', 0o644",
     caughtBy: {
       file: 'test/unit/journal/journal.test.ts',
-      test: 'is for its owner only, and so is the folder',
+      test: 'is accessible only to its owner, and so is the directory',
     },
   },
   {

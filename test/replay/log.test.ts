@@ -57,7 +57,7 @@ test('a node that is cut off tells of the lost quorum once, and once of its retu
   expect(more).toEqual([expect.stringMatching(/^(n\d) warn \1 regained quorum after \d+s/)]);
 });
 
-test('a node that is gone is told of by its name, and so is the removal of its member', async () => {
+test('a lost node and the removal of its member are logged by name', async () => {
   const lines = await warningsOf('replacement');
   const unreachableWarning =
     / warn n\d at http:\S+ is unreachable: .*\. A new node can replace it once it has been down for \d+m?s \(--health-check-timeout\)\.$/;
@@ -67,7 +67,7 @@ test('a node that is gone is told of by its name, and so is the removal of its m
   expect(matching(removals, /this node removed it, because it was down for /)).toHaveLength(1);
 });
 
-test('a total loss is told on every node, and what was restored for it', async () => {
+test('every node logs a total loss, and what was restored', async () => {
   const lines = await warningsOf('total-loss');
   expect(matching(lines, / error No node has the cluster's data any more\. /)).toHaveLength(3);
   const restored =

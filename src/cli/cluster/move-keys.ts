@@ -44,16 +44,16 @@ export async function moveKeys({ from, to, why }: NoVersionPath, call: ClusterCa
   ];
   const { terminal } = invocation;
   terminal.out(`${lines.map(sanitize).join('\n')}\n`);
-  const order = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
+  const request = { kind: 'goBack', snapshotId: null, lineage, etcdVersion: to } as const;
   const copyBlocker = await blockerToCopy(etcd, bounds);
   if (copyBlocker !== null)
     throw versionRefused(`${why}, and the keys cannot be copied: ${copyBlocker}`);
-  await throwIfNodeWouldRefuse(order, invocation, session);
+  await throwIfNodeWouldRefuse(request, invocation, session);
   const launches = { steps: [{ flags: {}, version: to }], isCopy: true };
   const findings = [...(await checkNode(launches, call, terminal)), ...checkHazards(to)];
   enforcePreflight(findings, terminal.err);
   if (isOn('dry-run', invocation)) return;
   const message = `This discards the key history of lineage ${lineage}.`;
   await confirmLineage(lineage, invocation, session, message);
-  await executeRestore({ order, leftBehind: null }, invocation, session);
+  await executeRestore({ order: request, leftBehind: null }, invocation, session);
 }

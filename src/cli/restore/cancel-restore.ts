@@ -16,12 +16,12 @@ export async function callOff(invocation: Invocation, session: Session): Promise
   const bounds = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
   const { cluster, node } = await askStatus(address, bounds);
   const { lineage } = cluster;
-  const order = { kind: 'callOff', snapshotId: null, lineage } as const;
-  await throwIfNodeWouldRefuse(order, invocation, session);
+  const request = { kind: 'callOff', snapshotId: null, lineage } as const;
+  await throwIfNodeWouldRefuse(request, invocation, session);
   await (lineage === null
     ? confirmWithoutLineage(node.name, invocation, session)
     : confirmLineage(lineage, invocation, session, 'This cancels the rollback.'));
-  await askNode(controlAddressOf(address), { method: 'restore', order }, bounds);
+  await askNode(controlAddressOf(address), { method: 'restore', order: request }, bounds);
   const next = lineage === null ? 'checks its peers again' : `continues in lineage ${lineage}`;
   // The node must persist the cancellation first, which can fail. Only its status shows the result.
   invocation.terminal.out(

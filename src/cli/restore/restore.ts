@@ -73,7 +73,7 @@ export function planRequest(found: RestoreTarget, nowMs: number, { terminal }: I
   const view = { ...found, nowMs };
   terminal.out(previews[mode](view));
   const lineage = report.cluster.lineage ?? lineageOf(entry);
-  const order = { kind: mode, snapshotId: entry.id, lineage, ...rebuildFields(found) };
+  const request = { kind: mode, snapshotId: entry.id, lineage, ...rebuildFields(found) };
   const blocker = mode === 'approve' ? peerDataBlocker(report) : null;
   if (blocker !== null) {
     throw refused(
@@ -82,7 +82,7 @@ export function planRequest(found: RestoreTarget, nowMs: number, { terminal }: I
         '"e2d recover" on one of them.',
     );
   }
-  return { order, leftBehind: discardedRangeOf(view) };
+  return { order: request, leftBehind: discardedRangeOf(view) };
 }
 
 /** S15: a rebuild request names everything that it discards, as in `e2d recover`. */

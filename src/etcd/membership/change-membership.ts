@@ -66,8 +66,8 @@ export function replaceMember(
   deps: MembershipDeps,
 ): Promise<ChangeOutcome> {
   return underLock(`replace ${memberId} at ${peerUrl}`, deps, async (work) => {
-    const ground = { kind: 'sameAddress', peerUrl } as const;
-    const removed = await applyChange({ kind: 'remove', memberId, ground }, work);
+    const removalReason = { kind: 'sameAddress', peerUrl } as const;
+    const removed = await applyChange({ kind: 'remove', memberId, ground: removalReason }, work);
     if (removed.kind !== 'done') return removed;
     return applyChange({ kind: 'addLearner', peerUrl }, work);
   });

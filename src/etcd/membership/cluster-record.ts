@@ -110,12 +110,12 @@ export async function writeClusterRecord(
 export async function repairClusterRecord(
   endpoint: EtcdEndpoint,
   record: ClusterRecord,
-  isWrong: (standing: ClusterRecord) => boolean,
+  isWrong: (stored: ClusterRecord) => boolean,
   options?: CallOptions,
 ): Promise<ClusterRecord | null> {
   const pair = await endpoint.get(clusterRecordKey, options);
-  const standing = pair && parseClusterRecord(pair);
-  if (standing !== null && !isWrong(standing)) return null;
+  const stored = pair && parseClusterRecord(pair);
+  if (stored !== null && !isWrong(stored)) return null;
   const { succeeded } = await endpoint.transact(
     {
       conditions: [{ key: clusterRecordKey, modRevision: pair?.modRevision ?? '0' }],

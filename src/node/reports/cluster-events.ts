@@ -93,8 +93,8 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (isDefragmenting && context.identity.requiredSize === 1) return [];
       lostAtMs ??= atMs;
       if (reported === 'quorum.lost' || atMs - lostAtMs < electionMs) return [];
-      const witnesses = plausiblePeersWithQuorum(context).map(({ name }) => name);
-      if (witnesses.length === 0) {
+      const peersWithQuorum = plausiblePeersWithQuorum(context).map(({ name }) => name);
+      if (peersWithQuorum.length === 0) {
         reported = 'quorum.lost';
         return [
           { level: 'error', news: reported, rule: 'S10', sentence: quorumLossMessage(context) },
@@ -103,7 +103,11 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (reported !== null) return [];
       reported = 'etcd.silent';
       return [
-        { level: 'warn', news: reported, sentence: unresponsiveEtcdMessage(context, witnesses) },
+        {
+          level: 'warn',
+          news: reported,
+          sentence: unresponsiveEtcdMessage(context, peersWithQuorum),
+        },
       ];
     }
     // Between `lost` and `held` the state is unknown, so the problem lasts until quorum is back
@@ -128,11 +132,11 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
 }
 
 /** Describes an etcd that is hung or partitioned while the cluster continues without it. */
-function unresponsiveEtcdMessage(context: NodeContext, witnesses: readonly string[]): string {
+function unresponsiveEtcdMessage(context: NodeContext, peersWithQuorum: readonly string[]): string {
   const problem = ownStatus(context) === null ? 'is unresponsive' : 'is cut off from its peers';
   return (
     `etcd on ${context.identity.name} ${problem}. The cluster still has quorum, according to ` +
-    `${joinWithAnd(witnesses)}`
+    `${joinWithAnd(peersWithQuorum)}`
   );
 }
 

@@ -60,11 +60,11 @@ export function logSteps(
     // A fatal failure is logged only once, as the error that the node exits with.
     const isNew = isNewFailure(entry);
     if (event.type.startsWith('xstate.error.actor.') && !snapshot.matches('failed')) {
-      const fault = event['error'];
+      const error = event['error'];
       const isDiskError = snapshot.matches('awaitingDisk') && context.fault !== null;
-      const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(fault);
+      const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(error);
       const message = `Operation ${event.type.split('.').at(-1)} failed. ${format(what)}`;
-      log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault }, message);
+      log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault: error }, message);
     }
     if (event.type === 'xstate.done.actor.keepRecord') {
       const text = 'Rewrote the cluster record, which was missing or belonged to another cluster.';
@@ -173,9 +173,9 @@ function namesIn({ identity, peers, strangers }: NodeContext): readonly string[]
   return ['etcd', 'e2d', 'http', 'https', ...named.map(({ name }) => name)];
 }
 
-function messageOf(fault: unknown): string {
-  const hasMessage = typeof fault === 'object' && fault !== null && 'message' in fault;
-  return hasMessage ? String(fault.message) : 'the cause is unknown';
+function messageOf(error: unknown): string {
+  const hasMessage = typeof error === 'object' && error !== null && 'message' in error;
+  return hasMessage ? String(error.message) : 'the cause is unknown';
 }
 
 function changeIn(output: unknown): ChangeOutcome | null {

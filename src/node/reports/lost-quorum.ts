@@ -63,11 +63,11 @@ function movedAddressWait({ identity: { movedFrom }, peers }: NodeContext): Wait
 
 /** Explains a problem of the local etcd while the cluster has quorum and needs no recovery. */
 function localEtcdWithoutQuorum(context: NodeContext): WaitReport | null {
-  const witnesses = plausiblePeersWithQuorum(context);
-  if (witnesses.length === 0) return null;
+  const peersWithQuorum = plausiblePeersWithQuorum(context);
+  if (peersWithQuorum.length === 0) return null;
   const message =
     `${localEtcdProblem(context)}. ` +
-    `The cluster still has quorum, according to ${namesOf(witnesses)}`;
+    `The cluster still has quorum, according to ${namesOf(peersWithQuorum)}`;
   return { rule: null, sentence: message, command: null };
 }
 

@@ -166,8 +166,8 @@ function observedMemberEffects(
       }),
     replaceMember: (request, signal) => {
       const { memberId, peerUrl } = request;
-      const ground = { kind: 'sameAddress', peerUrl } as const;
-      return proposeChange({ kind: 'remove', memberId, ground }, request, {
+      const removalReason = { kind: 'sameAddress', peerUrl } as const;
+      return proposeChange({ kind: 'remove', memberId, ground: removalReason }, request, {
         probe: () => localMembership(resources, signal),
         reportProposal: () => onProposed('replaceMember', request),
         signal,

@@ -36,8 +36,12 @@ export class EffectReasonChecker implements Checker {
       if (observers.has(effect.src)) continue;
       const { sentence: message = '' } = ownReasonOf(effect) ?? {};
       if (message.length >= minReasonLength) continue;
-      const sentence = `${machine.name} started ${effect.id} without a reason`;
-      this.violations.push({ rule: 'reason', sentence, atMs: machine.world.time.nowMs() });
+      const description = `${machine.name} started ${effect.id} without a reason`;
+      this.violations.push({
+        rule: 'reason',
+        sentence: description,
+        atMs: machine.world.time.nowMs(),
+      });
     }
   }
 }

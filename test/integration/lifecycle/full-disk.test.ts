@@ -17,7 +17,7 @@ import { TestCluster } from '../../support/cluster.ts';
 const rootTest = process.getuid?.() === 0 ? test : test.skip;
 
 rootTest(
-  'a node that finds its disk full when it starts waits, says so, and goes on once there is room',
+  'a node that finds its disk full when it starts waits, reports it, and continues once there is space',
   async () => {
     const cluster = new TestCluster({ size: 1 });
     onTestFinished(() => cluster.destroy());

@@ -166,7 +166,7 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
   const rootTest = process.getuid?.() === 0 ? test : test.skip;
 
   rootTest(
-    'the disk is full while it is restored: e2d waits, says so, and goes on when there is room',
+    'the disk is full while it is restored: e2d waits, reports it, and continues once there is space',
     async () => {
       const { cluster, comesBack } = await prepare(1);
       const node = cluster.node(0);

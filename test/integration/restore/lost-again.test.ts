@@ -6,7 +6,7 @@ import { makeSnapshotLibrary } from '../../support/snapshot-library.ts';
 import { expectSameKeys, newLineage } from '../../support/total-loss.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-test('S2: a restored cluster that loses two of three disks before it serves is restored anew', async () => {
+test('S2: a restored cluster that loses two of three disks before it serves is restored again', async () => {
   const library = await makeSnapshotLibrary();
   onTestFinished(() => library.remove());
   const { shelf, remove } = library.copy();

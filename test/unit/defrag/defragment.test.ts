@@ -93,7 +93,7 @@ describe('S14: no member is defragmented', () => {
       },
     ],
     [
-      'while a person has the cluster paused',
+      'while an operator has paused the cluster',
       ({ run, pool }) => resultOf(run, clientIn(run, pool).put(pauseKey, '{}')),
       { kind: 'refused', refusal: { command: 'e2d cluster resume' } },
     ],

@@ -52,7 +52,7 @@ describe('unreadable packets', () => {
     expect(admitted).toBeLessThan(20);
   });
 
-  test('from strangers or from one member do not use up another member’s allowance', () => {
+  test('from non-members or from one member do not use up another member’s allowance', () => {
     const guard = new FloodGuard({ clock, problems });
     guard.markKnown(member);
     flood(guard, unknownSender, 5000);

@@ -91,7 +91,7 @@ test('files that are no segments are left alone', async () => {
   expect((await readdir(directory)).sort()).toEqual([...names].sort());
 });
 
-test('a failure is told once in a row, and harms nothing', async () => {
+test('a repeated failure is reported once, and does no harm', async () => {
   const directory = await temporaryDirectory();
   const name = await segment(directory, 1);
   const errors: unknown[] = [];

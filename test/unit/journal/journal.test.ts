@@ -35,7 +35,7 @@ describe('a segment', () => {
     });
   });
 
-  test('is for its owner only, and so is the folder', async () => {
+  test('is accessible only to its owner, and so is the directory', async () => {
     const recording = new Recording(join(await temporaryDirectory(), 'state', 'events'));
     const [file = ''] = await recording.files();
     expect((await stat(join(recording.directory, file))).mode & 0o777).toBe(0o600);
@@ -61,7 +61,7 @@ describe('a segment', () => {
     expect(entries[2].hash).toMatch(/^[0-9a-f]{16}$/);
   });
 
-  test('is followed by the next one once it is big, which replays by itself', async () => {
+  test('is followed, once it is large, by a segment that replays independently', async () => {
     const recording = new Recording(await temporaryDirectory(), small).begin().probes(40);
     await recording.journal.close();
     const files = await recording.files();

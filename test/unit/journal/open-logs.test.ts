@@ -40,7 +40,7 @@ async function seqsOf(run: { lines(): AsyncIterable<object> } | undefined) {
 
 const upTo = (last: number) => Array.from({ length: last }, (_, index) => index + 1);
 
-test('a folder is read as its runs, each in the order of its segments', async () => {
+test('a directory is read as its runs, each in the order of its segments', async () => {
   const { directory, last } = await recordedRun('one');
   const { notes, onNote } = collectNotes();
   const [run, ...others] = await openLogs([directory], { onNote });
@@ -74,7 +74,7 @@ test('runs come in the order in which they began', async () => {
   expect(runs.map(({ run }) => run)).toEqual(['early', 'late']);
 });
 
-describe('what is odd is told, and read all the same:', () => {
+describe('an anomaly is reported, and the log is still read:', () => {
   test('a segment that is not there', async () => {
     const { directory, last } = await recordedRun('one');
     const [{ segments } = { segments: [] }] = await openLogs([directory]);
@@ -154,7 +154,7 @@ describe('what holds no log is an error that names it:', () => {
     });
   });
 
-  test('a foreign file among the segments of a folder', async () => {
+  test('a foreign file among the segments of a directory', async () => {
     const { directory } = await recordedRun('one');
     await writeFile(join(directory, 'other.jsonl'), '{"level":30}\n');
     await expect(openLogs([directory])).rejects.toMatchObject({ code: 'E2D_LOG_FOREIGN' });

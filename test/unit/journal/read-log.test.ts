@@ -189,7 +189,7 @@ describe('no bytes whatever', () => {
     }
   };
 
-  test('make the reader fail otherwise than with a sentence', async () => {
+  test('make the reader fail without a clear message', async () => {
     await fc.assert(fc.asyncProperty(fc.uint8Array({ maxLength: 500 }), expectOnlyE2dErrors), {
       numRuns: 500,
     });

@@ -50,7 +50,7 @@ async function seqsIn(directory: string, notes: LogNote[] = []): Promise<readonl
 }
 
 describe('a disk that is full', () => {
-  test('costs no line that was whole; a new segment follows once there is room', async () => {
+  test('loses no complete line, and a new segment follows once there is space', async () => {
     const disk = new Disk();
     const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
     const [first = ''] = await recording.files();
@@ -136,7 +136,7 @@ describe('a disk that is full', () => {
   });
 });
 
-test('a folder that is removed is noticed within a second, and made again', async () => {
+test('a removed directory is noticed within a second, and recreated', async () => {
   const recording = new Recording(await temporaryDirectory()).begin();
   await rm(recording.directory, { recursive: true });
   recording.probe(900);
@@ -152,7 +152,7 @@ test.each([
   ['EACCES', 'permission denied'],
   ['EIO', 'disk I/O error (EIO)'],
   ['EXYZ', 'EXYZ: something'],
-])('%s from the first moment is told, and the run is recorded later', async (code, problem) => {
+])('%s from the start is reported, and the run is recorded later', async (code, problem) => {
   const disk = new Disk();
   disk.refuses = code;
   const recording = new Recording(await temporaryDirectory(), { calls: disk.calls }).begin();
@@ -166,7 +166,7 @@ test.each([
   expect(await seqsIn(recording.directory)).toEqual([6]);
 });
 
-test('a folder that is a file is told', async () => {
+test('a file in place of the directory is reported', async () => {
   const file = join(await temporaryDirectory(), 'events');
   await writeFile(file, 'mine');
   const recording = new Recording(file).begin();

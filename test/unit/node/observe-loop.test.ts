@@ -30,7 +30,7 @@ function observeStall(stallMs: number) {
 }
 
 describe('the event loop (S17)', () => {
-  test('a loop that stood still is told, with how long', () => {
+  test('a stalled event loop is reported with its duration', () => {
     expect(observeStall(4_000).events).toEqual([
       { type: 'loop.delayed', atMs: 10_000, delayMs: 4_000 },
     ]);

@@ -70,7 +70,7 @@ describe('a node’s identity', () => {
     expect(written).toEqual([prepared.identity]);
   });
 
-  test('S7: a node that nobody counts on is new at every start: it may be a copy', async () => {
+  test('S7: a node that no peer depends on is new at every start: it may be a copy', async () => {
     const copied = await savedIdentity({ nodeId: 'of-the-original', name: 'node-of-the' });
     const { prepared, written } = await prepare({ identity: copied });
     expect(prepared.identity).toMatchObject({ nodeId: '00000000000a', name: 'node-00000000' });

@@ -20,7 +20,7 @@ test('S2: restored data that has never had a leader is moved aside', async () =>
   expect(done).toContain('move aside: unfollowed');
 });
 
-test('S2: what may have taken writes stays, and a person is told what to do', async () => {
+test('S2: data that may have accepted writes is kept, and the operator gets a remedy', async () => {
   const { back, done } = await undoRestore({ term: 2, index: 5 });
   await expect(back).rejects.toMatchObject({ remedy: expect.stringContaining('restore') });
   expect(done).not.toContain('move aside: unfollowed');

@@ -96,7 +96,7 @@ describe('expiry of moved-aside data', () => {
     return removed.map(({ path, because }) => `${path.slice(dir.length + 1)} ${because}`);
   }
 
-  test('goes by age while there is room', async () => {
+  test('expires by age while there is disk space', async () => {
     expect(await expire({})).toEqual([`${old} age`]);
     expect(existsSync(join(dir, week))).toBe(true);
   });

@@ -38,7 +38,7 @@ test('S22: a running etcd has not exited', async () => {
   expect(await hasExitedWith({})).toBe(false);
 });
 
-test('S22: nobody knows what became of an etcd of another machine', async () => {
+test('S22: the fate of an etcd on another machine is unknown', async () => {
   expect(await hasExitedWith({ bootId: 'another', machineId: 'another' })).toBe(false);
   expect(await hasExitedWith({ bootId: 'another' })).toBe(false);
 });

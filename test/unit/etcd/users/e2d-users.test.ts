@@ -61,7 +61,7 @@ test('an entry is written only if the stored one differs', async () => {
   );
 });
 
-test('nobody is believed to be the e2d of a member but by the word of its server', async () => {
+test('a user counts as the e2d of a member only if its server confirms it', async () => {
   const ca = new CertificateAuthority();
   const [server, mallory] = [ca.issue('a', []).key, ca.issue('mallory', []).key];
   const written = async (user: string, serverKey: string) => {

@@ -54,7 +54,7 @@ describe('a log of this version', () => {
     expect([replay.same, replay.divergence]).toEqual([run.entries.length, null]);
   });
 
-  test('of a run whose middle was not recorded goes on from the checkpoint', () => {
+  test('of a run whose middle was not recorded continues from the checkpoint', () => {
     const run = removalRun().cut();
     run.after(10).send(probe());
     const replay = new RunReplay();

@@ -59,7 +59,7 @@ test('a longer one does not remove it when it was removed', () => {
   expect(difference?.instead.state).toContain('membership.suspecting');
 });
 
-test('it goes on across segments, and from a checkpoint alone', () => {
+test('it continues across segments, and from a checkpoint alone', () => {
   const run = settledRun();
   run.after(1_000).send(peersWithoutC(run.atMs));
   run.after(1_000).send(cUnreachable(run.atMs)).cut();
@@ -98,7 +98,7 @@ test('a longer delay does not run out when the recorded one did', () => {
   expect(difference?.instead.state).toBe('active.deciding.surveying');
 });
 
-test('the cluster size is the whole cluster’s, and follows in what the machine told', () => {
+test('the cluster size applies to the whole cluster, and to the recorded inputs', () => {
   const run = new RecordedRun().done('prepare', prepared());
   const difference = whatIf(run, (all) => ({ ...all, requiredSize: 1 }));
   expect(difference?.seq).toBe(2);

@@ -72,7 +72,7 @@ describe('defragmentation is not considered', () => {
     expect(begin().running).not.toContain('weighDefragmentation');
   });
 
-  test('while a person has the cluster paused', () => {
+  test('while an operator has paused the cluster', () => {
     const run = fragmented().fails('weighDefragmentation');
     run.send(probed({ pause: paused })).elapse('defragmentationPause');
     expect(run.running).not.toContain('weighDefragmentation');

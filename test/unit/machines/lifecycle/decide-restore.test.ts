@@ -233,12 +233,12 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
   ],
   // An operator has made a request (S2, S15).
   [
-    'told to go back',
+    'rollback requested',
     { data: readable, identity: known, order: rollbackRequest },
     `${restores} S2`,
   ],
   [
-    'told to go back, etcd runs',
+    'rollback requested, etcd runs',
     { data: readable, identity: known, order: rollbackRequest, adoptedPid: 7 },
     `${restores} S2`,
   ],
@@ -249,7 +249,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S9',
   ],
   [
-    'a peer was told to have our lineage go back, and our cluster says so too',
+    'a peer was asked to roll back our lineage, and our cluster confirms it',
     { data: readable, identity: known, ...rollbackProposed, vouchedPlan: rollbackPlan.id },
     `${restores} S2`,
   ],
@@ -617,7 +617,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'wait S1',
   ],
   [
-    'the same for a while: each has a folder of its own',
+    'the same for a while: each has its own directory',
     {
       peers: ['b', 'c'].map((name) => peer(name, { storeUrl: 'file:///s', storeContent: name })),
       store: 'snapshot',
@@ -693,7 +693,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'ask S2',
   ],
   [
-    'told to rebuild, and a cluster that was rebuilt from ours is there',
+    'rebuild requested, and a cluster that was rebuilt from ours exists',
     {
       identity: known,
       data: { kind: 'readable', member: null },

@@ -133,7 +133,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act restart-existing S2',
   ],
   [
-    'S22: data, and only a stranger’s cluster answers',
+    'S22: data, and only an unrelated cluster answers',
     { data: readable, identity: known, answer: clusterAnswer({ clusterId: 'c2' }) },
     'act restart-existing S9',
   ],
@@ -437,7 +437,7 @@ const rows: readonly [string, Partial<LifecycleFacts>, string][] = [
     'act join S13',
   ],
   [
-    'S25: the answering cluster has room, and told this member to leave',
+    'S25: the answering cluster has a free place, and asked this member to leave',
     {
       data: readable,
       identity: known,

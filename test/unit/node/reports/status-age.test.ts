@@ -73,7 +73,7 @@ test('S24: an earlier failure is reported with its age', () => {
   expect(reportOf(run).warnings).toEqual(['last failure, 1m30s ago: handOverLeadership failed']);
 });
 
-test('S24: nothing is known of members once nobody watches them', () => {
+test('S24: members are reported as unknown once they are no longer probed', () => {
   const run = healthyThree().send({ type: 'operator.stop.requested' });
   expect(reportOf(run)).toMatchObject({ members: [], membersAgeMs: null, leader: null });
 });
