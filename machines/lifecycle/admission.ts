@@ -185,8 +185,8 @@ function decideWithoutEntry(facts: LifecycleFacts, answer: ReachableAnswer): Dec
     path: 'join',
     rule: 'S13',
     reason:
-      `the cluster has ${answer.members.length} of ${desiredSize} members, and none at this node's ` +
-      'peer URL. Joining as a learner',
+      `the cluster has ${answer.members.length} of ${desiredSize} members, and this node is not ` +
+      'one of them. Joining as a learner',
     facts: cited,
   };
 }

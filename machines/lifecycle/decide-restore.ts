@@ -38,12 +38,12 @@ export function resumeRestore(facts: LifecycleFacts): Decision | null {
   const hasData = facts.data.kind === 'readable';
   if (hasData && isBoundByRollback(facts.identity) && !isCalledBack(facts)) return null;
   const { id } = plan.plan.snapshot;
-  const work = isOwnData(id) ? 'recover from its own data' : `restore snapshot ${id}`;
+  const work = isOwnData(id) ? "recover from this node's data" : `restore snapshot ${id}`;
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule: 'S4',
-    reason: `resuming plan ${plan.plan.id} to ${work}, which this node has already ${plan.stage}`,
+    reason: `continuing to ${work}. This node has already ${plan.stage} plan ${plan.plan.id}`,
     facts: cite(facts, { planId: plan.plan.id, snapshot: plan.plan.snapshot.id }),
   };
 }
@@ -68,14 +68,14 @@ export function followRestoreRequest(facts: LifecycleFacts): Decision | null {
 
 function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', request: string): Decision {
   const isOwn = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
-  const lost = isOwn ? "that are not in this node's data" : 'after the restore point';
+  const lost = isOwn ? 'that this node does not have' : 'after the restore point';
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule,
     reason:
-      `${request}. This discards the writes of lineage ` +
-      `${facts.order?.lineage ?? facts.identity.lineage} ${lost}`,
+      `${request}. Writes ${lost} will be discarded ` +
+      `(lineage ${facts.order?.lineage ?? facts.identity.lineage})`,
     facts: cite(facts, { lineage: facts.identity.lineage }),
   };
 }

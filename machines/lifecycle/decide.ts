@@ -1,4 +1,5 @@
 import type { ClusterSummary, Peer } from '../facts.ts';
+import { joinWithAnd } from '../join-with-and.ts';
 import { isToLeave, leftOnRequest } from '../membership/size.ts';
 import { quorumOf, runsWithQuorum } from '../quorum.ts';
 import { abandonBackup, advise, resetNodes, runCommand, takeAction } from '../remedy.ts';
@@ -189,9 +190,9 @@ function decideWithReachableCluster(facts: LifecycleFacts, answer: ReachableAnsw
   return {
     ...decision,
     reason:
-      `${decision.reason}. This node was last a member of cluster ${lost}. Cluster ` +
-      `${answer.clusterId} may not have all writes of that old cluster. To see the backups of ` +
-      'the old cluster, run "e2d snapshot list"',
+      `${decision.reason}. This node was last a member of cluster ${lost}, and now joins ` +
+      `cluster ${answer.clusterId}. Writes to the old cluster may be missing from the new one. ` +
+      'To see the backups of the old cluster, run "e2d snapshot list"',
   };
 }
 
@@ -240,7 +241,7 @@ function resumePlan(facts: LifecycleFacts): Decision | null {
     kind: 'act',
     path: 'bootstrap-new',
     rule: 'S7',
-    reason: `resuming bootstrap plan ${plan.plan.id}, which this node has already ${plan.stage}`,
+    reason: `continuing the bootstrap. This node has already ${plan.stage} plan ${plan.plan.id}`,
     facts: cite(facts, { planId: plan.plan.id }),
   };
 }
@@ -257,7 +258,8 @@ function waitForOthersData(facts: LifecycleFacts): Decision | null {
   if (holders.length === 0) return null;
   const damaged = decideOnDamage(facts, 'this node has no data');
   if (damaged !== null) return damaged;
-  const has = `${namesOf(holders)} ${holders.length === 1 ? 'has' : 'have'} data from a cluster`;
+  const names = joinWithAnd(holders.map(({ name }) => name));
+  const has = `${names} ${holders.length === 1 ? 'has' : 'have'} data from a cluster`;
   const wait = {
     kind: 'wait',
     rule: 'S2',

@@ -273,7 +273,7 @@ function stepAsCoordinator(facts: PlanFacts, plan: BootstrapPlan): PlanStep {
     ({ nodeId }) => facts.peers.find((peer) => peer.nodeId === nodeId)?.plan?.id !== plan.id,
   );
   return unacknowledged
-    ? { kind: 'wait', reason: `${unacknowledged.name} has not acknowledged plan ${plan.id} yet` }
+    ? { kind: 'wait', reason: `${unacknowledged.name} is not ready to start the new cluster yet` }
     : { kind: 'commit', plan };
 }
 

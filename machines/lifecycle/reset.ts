@@ -71,11 +71,13 @@ export function membershipOf({ identity, data, marked }: NodeRecords): Membershi
   const memberIds = distinct(owners.map((owner) => owner?.memberId));
   const voters = [...marked.flatMap(({ voters = [] }) => voters), ...(readable?.members ?? [])];
   const own = voters.find(({ id }) => memberIds.includes(id));
+  // The database may list a member without its name, which a marker still has.
+  const nameOf = (id: MemberId) => voters.find((one) => one.id === id && one.name)?.name ?? id;
   const members = [
     ...(identity?.plan?.plan.members ?? []),
     ...(identity?.memberId ? [identity] : []),
-    ...voters.flatMap(({ id, name, peerUrls }) =>
-      peerUrls.map((peerUrl) => ({ name: name || id, peerUrl })),
+    ...voters.flatMap(({ id, peerUrls }) =>
+      peerUrls.map((peerUrl) => ({ name: nameOf(id), peerUrl })),
     ),
   ];
   const byUrl = new Map(members.map(({ name, peerUrl }) => [peerUrl, { name, peerUrl }]));

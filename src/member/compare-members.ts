@@ -153,7 +153,10 @@ export function splitBrainMessages(views: readonly MemberView[]): readonly strin
 }
 
 export function differencesOf(views: readonly MemberView[]): readonly string[] {
-  const unresponsive = views.filter(({ revision }) => revision === null).map(({ name }) => name);
+  const unresponsive = views
+    .filter(({ revision }) => revision === null)
+    .map(({ name }) => name)
+    .toSorted();
   const responding = views.filter(({ revision }) => revision !== null);
   const differing = Object.entries(comparedFields).flatMap(([field, description]) => {
     const reported = responding

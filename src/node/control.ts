@@ -269,7 +269,9 @@ export function logAdminRequest(
   // The text log format would write a field named `caller` into the message.
   const facts = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
   // `e2d recover` uses the same method as `e2d restore`.
-  const request = method === 'restore' ? 'restore or recover' : method;
+  const { order } = parameters;
+  const isRecovery = order instanceof Object && 'kind' in order && order.kind === 'rebuild';
+  const request = method === 'restore' && isRecovery ? 'recover' : method;
   if (refusal !== null) log.warn(facts, `Refused a request from ${by}: ${refusal}.`);
   else if (isMutation) log.info(facts, `Received a request from ${by}: ${request}.`);
   else log.trace(facts, `Query from ${by}: ${method}.`);

@@ -60,7 +60,7 @@ test('a node that is cut off tells of the lost quorum once, and once of its retu
 test('a lost node and the removal of its member are logged by name', async () => {
   const lines = await warningsOf('replacement');
   const unreachableWarning =
-    / warn n\d at http:\S+ is unreachable: .*\. A new node can replace it once it has been down for \d+m?s \(--health-check-timeout\)\.$/;
+    / warn n\d at http:\S+ is unreachable: .*\. If the cluster keeps quorum, a new node can replace this member after \d+m?s \(--health-check-timeout\)\.$/;
   expect(matching(lines, unreachableWarning)).toHaveLength(2);
   const removals = matching(lines, / warn n\d \(member [0-9a-f]+\) was removed from the cluster/);
   expect(removals).toHaveLength(2);
@@ -78,5 +78,5 @@ test('every node logs a total loss, and what was restored', async () => {
 
 test('a name stays as it is at the start of a sentence', async () => {
   const lines = (await logOf('lost-disk')).map(({ line }) => line);
-  expect(matching(lines, / info n\d, n\d have data from a cluster/)).toHaveLength(1);
+  expect(matching(lines, / info n\d and n\d have data from a cluster/)).toHaveLength(1);
 });

@@ -75,8 +75,10 @@ function didYouMean(entries: readonly SnapshotEntry[]): string {
   if (entries.length === 0) return 'Run "e2d snapshot list" to see the snapshots.';
   const shown = entries.slice(0, MAX_SUGGESTIONS).map(({ id }) => id);
   const more =
-    entries.length > MAX_SUGGESTIONS ? ` (and ${entries.length - MAX_SUGGESTIONS} more)` : '';
-  return `Did you mean ${shown.join(', or ')}?${more}`;
+    entries.length > MAX_SUGGESTIONS
+      ? ` Run "e2d snapshot list" to see the other ${entries.length - MAX_SUGGESTIONS}.`
+      : '';
+  return `Did you mean ${shown.join(' or ')}?${more}`;
 }
 
 /**

@@ -40,7 +40,7 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly LogEvent[] {
 function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
   const { stored, fault } = snapshot.context.changes ?? {};
   if (event.type === 'xstate.done.actor.storeLastChanges' && stored !== undefined) {
-    const message = `changes are backed up to revision ${stored.revision}. Stopping now`;
+    const message = `the backup has all writes up to revision ${stored.revision}. Stopping now`;
     return { level: 'info', news: 'snapshot.last', rule: 'S6', sentence: message };
   }
   const hasFailed = event.type === 'xstate.error.actor.storeLastChanges';

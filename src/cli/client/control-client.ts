@@ -176,8 +176,8 @@ async function exitedError(
     code: 'E2D_NOT_RUNNING',
     // A start that fails on its configuration has no state directory to record the failure in.
     remedy:
-      `${first}Start it again with ${howToStart}. If a later start failed, the e2d log ` +
-      'shows why.',
+      `${first}Start it again with ${howToStart}. If you already tried that, see the e2d log ` +
+      'for the reason that it failed.',
     cause,
   });
 }

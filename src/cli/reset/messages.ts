@@ -33,14 +33,14 @@ export function previewLines(plan: ResetPlan): readonly string[] {
 const nextStart =
   'the node joins a running cluster if it finds one. Otherwise, if its backup store holds ' +
   'backups, it restores the latest one or waits for "e2d restore". To create an empty cluster, ' +
-  'reset every node, and use a backup store that has no backups, or no backup store.';
+  'reset every node, and change --snapshot-backup-url to an empty location or remove it.';
 
 export function warningsOf({ found, membership, cluster }: ResetPlan): readonly string[] {
   const names = [...new Set(membership.members.map(({ name }) => name))];
   const reason =
     names.length === 0
       ? 'This node has no member addresses to check'
-      : `No known member responds (${names.join(', ')})`;
+      : `No member responds (checked: ${names.join(', ')})`;
   const isOnlyMember = names.length === 1 && names[0] === membership.name;
   const mayExist = isOnlyMember
     ? 'This node knows no other member. The cluster may still exist if it has grown since.'
@@ -75,17 +75,17 @@ export function refusalOf(
   const ways =
     `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
     'discard the whole cluster, first stop e2d and etcd on every member.';
+  const leaveFirst = `To keep the cluster running without this node, first run ${leave}.`;
   switch (decision.blocker) {
     case 'e2d-running':
       return refused(
         `e2d is running with the state directory ${stateDir}`,
-        'Stop it first, for example with "systemctl stop e2d". If the cluster is to keep ' +
-          `running, run ${leave} before that.`,
+        `${leaveFirst} Stop e2d, for example with "systemctl stop e2d", and reset again.`,
       );
     case 'etcd-running':
       return refused(
         `etcd is running on ${dataDir}`,
-        `Stop that etcd first. If the cluster is to keep running, run ${leave} before that.`,
+        `${leaveFirst} Stop that etcd, and reset again.`,
       );
     case 'still-member': {
       const names = joinWithAnd([...new Set(decision.members.map((member) => member.name))]);

@@ -37,7 +37,7 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
     if (signal.aborted) {
       // If e2d has exited, only its next start shows whether it still has the request.
       throw isUnresponsive
-        ? unresponsiveError(unknownReason)
+        ? unresponsiveError(watch, unknownReason)
         : followInterruptedError(watch, signal.reason);
     }
     const report = await reportOrNull(options);
@@ -49,23 +49,25 @@ export async function followRestore(options: FollowOptions): Promise<InspectRepo
       );
     }
     if (report === null && sinceResponseMs >= stopFollowingAfterMs)
-      throw unresponsiveError(unknownReason);
+      throw unresponsiveError(watch, unknownReason);
     if (report !== null) {
       lastResponseMs = nowMs();
       isUnresponsive = false;
       const { lines, verdict } = watch.note(report);
       for (const line of lines) print(line);
       if (verdict.kind === 'done') return report;
-      if (verdict.kind === 'failed') throw failedError(verdict.message);
-      if (verdict.kind === 'blocked') throw blockedError(verdict.message, verdict.command);
+      if (verdict.kind === 'failed') throw failedError(watch, verdict.message);
+      if (verdict.kind === 'blocked') throw blockedError(watch, verdict.message, verdict.command);
       if (verdict.kind === 'superseded') throw supersededError(verdict.by);
       unknownReason = verdict.kind === 'outcomeUnknown' ? verdict.message : null;
       if (unknownReason === null) lastCertainMs = lastResponseMs;
       else if (lastResponseMs - lastCertainMs >= unknownOutcomeGraceMs)
-        throw unknownOutcomeError(unknownReason);
+        throw unknownOutcomeError(watch, unknownReason);
     }
     if (nowMs() >= endMs)
-      throw report === null ? unresponsiveError(unknownReason) : unfinishedError(watch, report);
+      throw report === null
+        ? unresponsiveError(watch, unknownReason)
+        : unfinishedError(watch, report);
     await pause().catch(() => undefined);
   }
 }
@@ -80,8 +82,8 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
   }
 }
 
-function failedError(message: string): E2dError {
-  return new E2dError(`The restore failed: ${message}.`, {
+function failedError({ noun }: RestoreWatch, message: string): E2dError {
+  return new E2dError(`The ${noun} failed: ${message}.`, {
     code: 'E2D_RESTORE_FAILED',
     remedy:
       'The existing data is unchanged. Run "e2d status", fix the cause, and try again. If the ' +
@@ -89,15 +91,15 @@ function failedError(message: string): E2dError {
   });
 }
 
-function blockedError(message: string, command: string): E2dError {
-  return new E2dError(`The restore cannot continue: ${message.replace(/\.$/, '')}.`, {
+function blockedError({ noun }: RestoreWatch, message: string, command: string): E2dError {
+  return new E2dError(`The ${noun} cannot continue: ${message.replace(/\.$/, '')}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: command,
   });
 }
 
-function unknownOutcomeError(message: string): E2dError {
-  return new E2dError(`The outcome of the restore is unknown: ${message}.`, {
+function unknownOutcomeError({ noun }: RestoreWatch, message: string): E2dError {
+  return new E2dError(`The outcome of the ${noun} is unknown: ${message}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: 'Do not repeat the request until "e2d status" on the other nodes shows the outcome.',
   });
@@ -121,23 +123,23 @@ function supersededError(by: readonly string[]): E2dError {
  * Returns the error for an interrupted command. The cluster already has the request, so repeating
  * it could restore the cluster twice.
  */
-function followInterruptedError({ kind }: RestoreWatch, cause: unknown): E2dError {
-  return new E2dError('This command was interrupted, but the restore continues in the cluster.', {
+function followInterruptedError({ kind, noun }: RestoreWatch, cause: unknown): E2dError {
+  return new E2dError(`This command was interrupted, but the ${noun} continues in the cluster.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy: `Do not repeat the request. Run "e2d status" to see the progress.${cancelHint(kind)}`,
     cause,
   });
 }
 
-function unresponsiveError(unknownReason: string | null): E2dError {
-  if (unknownReason !== null) return unknownOutcomeError(unknownReason);
+function unresponsiveError(watch: RestoreWatch, unknownReason: string | null): E2dError {
+  if (unknownReason !== null) return unknownOutcomeError(watch, unknownReason);
   return new E2dError(
-    'The restore has not finished: the e2d that accepted the request is not responding.',
+    `The ${watch.noun} has not finished: the e2d that accepted the request is not responding.`,
     {
       code: 'E2D_RESTORE_UNFINISHED',
       remedy:
         'If it has exited, start it again. Run "e2d status" on any node to see whether the ' +
-        'restore continues.',
+        `${watch.noun} continues.`,
     },
   );
 }
@@ -149,8 +151,8 @@ function cancelHint(kind: RestoreWatch['kind']): string {
     : '';
 }
 
-function unfinishedError({ kind }: RestoreWatch, { next }: InspectReport): E2dError {
-  return new E2dError(`The restore has not finished yet. Next: ${next}.`, {
+function unfinishedError({ kind, noun }: RestoreWatch, { next }: InspectReport): E2dError {
+  return new E2dError(`The ${noun} has not finished yet. Next: ${next}.`, {
     code: 'E2D_RESTORE_UNFINISHED',
     remedy:
       'It continues without this command. Run "e2d status" or "e2d inspect" to see the ' +

@@ -5,9 +5,12 @@ import { linesOf, type Row } from '../snapshot/render.ts';
 /** Formats a receipt. `path` is its file on the node that received the request. */
 export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   const { source, before, after, movedAside, node } = receipt;
-  const revisionNote = source.revision === null ? '' : ` (revision ${source.revision})`;
+  const kept =
+    source.revision === null
+      ? source.name
+      : `all writes up to revision ${source.revision} (source: ${source.name})`;
   const rows: readonly Row[] = [
-    ['kept', `${source.name}${revisionNote}`],
+    ['kept', kept],
     ['discarded', describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
     ['old lineage', before.lineage ?? 'unknown'],
@@ -27,7 +30,7 @@ function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): 
     return [`the discarded data is saved in snapshot ${freshSnapshot}`, rest];
   return kind === 'goBack'
     ? [`the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`, rest]
-    : ['no safety snapshot was taken'];
+    : ['no safety snapshot was taken, because the cluster had no quorum'];
 }
 
 /**
@@ -40,7 +43,7 @@ function describeDiscarded({ source, before, leftBehind, copy }: RestoreReceipt)
   const isOtherLineage = source.lineage !== null && source.lineage !== before.lineage;
   return isOtherLineage && before.lineage !== null
     ? `all data of lineage ${before.lineage}`
-    : 'any writes that are not in the kept data';
+    : 'any later writes (number unknown)';
 }
 
 /** Formats a range such as `revisions 891 to 900 (10 in total)`. */

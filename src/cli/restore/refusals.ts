@@ -19,8 +19,9 @@ export function restoreModeOf(report: StatusReport): RestoreMode {
   if (quorum.state === 'lost') {
     throw refused(
       'Cannot roll back the cluster: it has lost quorum.',
-      'Bring the other members back. If they are permanently lost, run "e2d recover" to see ' +
-        'the remaining data, or "e2d recover --source ID" to restore a snapshot without quorum.',
+      'Bring the other members back. If they are permanently lost, run "e2d recover" to rebuild ' +
+        'the cluster from the most complete source, or "e2d recover --source ID" to rebuild it ' +
+        'from a snapshot.',
     );
   }
   const why = waitingFor === null ? `its state is ${node.state}` : `${waitingFor.sentence}`;

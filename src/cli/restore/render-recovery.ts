@@ -52,7 +52,8 @@ export function renderRecoverySources(view: RecoveryView): string {
       ? []
       : [
           `Not compared: ${movedAside.join(', ')}`,
-          '  That data was moved aside earlier. It may be older or newer than the sources above.',
+          '  e2d moved this data aside earlier, and does not offer it as a source.',
+          '  It may have writes that the sources above lack.',
         ]),
     '',
     ...(unreachable.length === 0 ? [] : [...partitionWarning(unreachable), '']),
@@ -67,7 +68,7 @@ function describeRecommendation({ best, withUnknownRevision }: RankedSources): s
     return `Recommended: none. ${describeUnknownData(withUnknownRevision)}.`;
   return best === null
     ? 'Recommended: none. No usable source is left.'
-    : `Recommended: ${sourceName(best.source)}, the most complete known source.`;
+    : `Recommended: ${sourceName(best.source)}. No other known source is more complete.`;
 }
 
 /**
@@ -119,7 +120,7 @@ function partitionWarning(unreachable: readonly string[]): readonly string[] {
     `Warning: ${joinWithAnd(unreachable)} may still be serving clients behind a network partition.`,
     '  Recovery would then create a second writable cluster. First run "e2d status" on each ' +
       'machine.',
-    '  If a member can come back with its disk, bring it back instead: then nothing is lost.',
+    '  If enough members still have their disks, start them instead. Then no writes are lost.',
   ];
 }
 
@@ -129,7 +130,8 @@ function describeLoss(
 ): string {
   const { source, lost, excludedBecause } = ranked;
   if (excludedBecause !== null) {
-    return `${isFromOtherLineage(source, lineage) ? 'ALL current data' : '?'} (${excludedBecause})`;
+    const loss = isFromOtherLineage(source, lineage) ? 'possibly ALL current data' : '?';
+    return `${loss} (${excludedBecause})`;
   }
   if (isFromOtherLineage(source, lineage)) return `all data of lineage ${lineage}`;
   const isAnyDamaged = sources.some(
@@ -187,9 +189,9 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
       ? [one.survivor.name]
       : [],
   );
+  const from = `${source.kind === 'snapshot' ? 'snapshot' : 'the'} ${sourceName(source)}`;
   return [
-    `The cluster will be rebuilt from ${sourceName(source)}, with ${report.node.name} as its ` +
-      'first member.',
+    `The cluster will be rebuilt from ${from}, with ${report.node.name} as its first member.`,
     ...(chosen.revision === null
       ? []
       : [

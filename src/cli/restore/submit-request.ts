@@ -109,8 +109,6 @@ export async function executeRestore(
     { method: 'restore', order, leftBehind },
     { timeoutMs, signal },
   );
-  const what = invocation.command.words[0] === 'recover' ? 'recovery' : 'restore';
-  print(`The node accepted the request. The ${what} continues even if you stop this command.`);
   const watch = new RestoreWatch({
     kind: order.kind,
     isFromOwnData: order.kind === 'rebuild' && order.snapshotId === null,
@@ -119,7 +117,10 @@ export async function executeRestore(
     pid: before.node.pid,
     wait: before.waitingFor?.sentence ?? null,
   });
-  await followRestore({
+  print(
+    `The node accepted the request. The ${watch.noun} continues even if you stop this command.`,
+  );
+  const { cluster } = await followRestore({
     watch,
     ask: (since) => askInspection(node, { since, timeoutMs, signal }),
     pause: pauseUntilProgress(node, { longestMs: 300, signal }),
@@ -133,4 +134,10 @@ export async function executeRestore(
       ? '\nDone. The node wrote no receipt; see its log for the reason.\n'
       : `\nDone.\n${renderReceipt(written.receipt, written.path)}`,
   );
+  if (order.kind === 'rebuild' && cluster.requiredSize > 1) {
+    terminal.out(
+      `\nNext: the cluster needs ${cluster.requiredSize} members. Start a replacement for each ` +
+        'lost node, with the same options.\nReplacements and surviving nodes join automatically.\n',
+    );
+  }
 }

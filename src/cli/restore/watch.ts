@@ -84,6 +84,11 @@ export class RestoreWatch {
     return this.#request.kind;
   }
 
+  /** What messages call the request. */
+  get noun(): 'recovery' | 'restore' {
+    return this.#request.kind === 'rebuild' ? 'recovery' : 'restore';
+  }
+
   /** The number of the last step seen. The next report needs only later steps. */
   get seq(): number {
     return this.#seq;
@@ -231,7 +236,8 @@ function hasJoined({ path }: InspectReport['node']): boolean {
   return path === 'join' || path === 'remove-dead-then-rejoin';
 }
 
-const replacedMessage = 'This node received another restore request, which replaces this one.';
+const replacedMessage =
+  'This node received another restore or recovery request, which replaces this one.';
 
 function isRestoreRequest({ event }: InspectedStep): boolean {
   return event === 'operator.restore.requested';

@@ -41,7 +41,9 @@ export async function readKeySource(
   if (found === null) {
     throw new E2dError('The change log has no deletion of the selected keys.', {
       code: 'E2D_DELETION_UNKNOWN',
-      remedy: 'Check the selection with "e2d snapshot log", or choose a point in time with --at.',
+      remedy:
+        'Check the key names. "e2d snapshot log --deletions --since 1h" lists recent deletions. ' +
+        'To restore keys that were changed but not deleted, pass --at and --overwrite.',
     });
   }
   printWarnings(found.plan.warnings, invocation);

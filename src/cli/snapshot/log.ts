@@ -47,8 +47,13 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     if (isEmpty) {
       const when =
-        timeMs === null ? 'the newest snapshot. Use --since to look further back' : 'that time';
-      invocation.terminal.err(`No matching changes since ${when}.\n`);
+        timeMs === null
+          ? 'the newest snapshot. Use --since to look further back'
+          : new Date(timeMs).toISOString();
+      invocation.terminal.err(
+        `No matching changes in the backup since ${when}.\n` +
+          'A recent change appears only after it is backed up, normally within seconds.\n',
+      );
     }
     return 0;
   });
@@ -95,8 +100,8 @@ function restoreAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
   const to = parent === null ? '' : ` to revision ${parent.revision}`;
   return (
-    `${takenAt}  restored or rolled back${to}; the log continues from revision ${revision} of ` +
-    `lineage ${lineage}\n`
+    `${takenAt}  the cluster was restored or rolled back${to}; the log continues from ` +
+    `revision ${revision} of lineage ${lineage}\n`
   );
 }
 

@@ -46,13 +46,13 @@ function describeHealth(health: BackupHealthReport): string {
     // S24: the verdict is as old as this node's last read of the backup store.
     return ago === null
       ? `up to date (revision ${revision})`
-      : `was up to date ${ago} (revision ${revision}); this node has not checked newer writes yet`;
+      : `was up to date ${ago}, when this node last checked (revision ${revision})`;
   }
   const checked = ago === null ? '' : `, checked ${ago}`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
   const verdict = isUnhealthy ? 'UNHEALTHY, ' : '';
-  const limit = `the limit is ${formatAge(limitMs)}`;
+  const limit = `allowed lag ${formatAge(limitMs)}`;
   return `${verdict}${formatAge(behindMs)} behind (${reach}, ${limit}${checked})`;
 }
 

@@ -17,7 +17,7 @@ export function renderComparison(comparison: MemberComparison): string {
 export function renderVerdict({ members, differences, revision }: MemberComparison): string {
   return differences.length === 0
     ? `All ${members.length} members agree at revision ${revision}.\n`
-    : differences.map((message) => `Difference: ${sanitize(message)}.\n`).join('');
+    : differences.map((message) => `Problem: ${sanitize(message)}.\n`).join('');
 }
 
 const columns = [

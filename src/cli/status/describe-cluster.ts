@@ -3,8 +3,8 @@ import {
   describePauseAuthor,
   describePauseDuration,
 } from '../../../machines/membership/refuse-paused.ts';
-import { runsWithQuorum } from '../../../machines/quorum.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
+import { isSameAddress, runsWithQuorum } from '../../../machines/quorum.ts';
+import type { MemberReport, PeerReport, StatusReport } from '../../../machines/status-report.ts';
 import { type HealthInputs, healthOf } from '../../node/reports/health.ts';
 import { countOf, formatAge } from '../output/amounts.ts';
 
@@ -54,17 +54,33 @@ export function describeCluster({ cluster, peers }: ClusterView): string {
     return `cluster ${joinWithAnd(ids)} is running, but this node is not a member yet`;
   const withData = peers.filter(({ data, clusterId }) => data === 'readable' && clusterId !== null);
   return withData.length === 0
-    ? `no cluster yet (size ${cluster.requiredSize})`
+    ? `no cluster yet (${countOf(cluster.requiredSize, 'node')} required)`
     : `the cluster of ${joinWithAnd(withData.map(({ name }) => name))} has no quorum, and this node has no data`;
 }
 
 /** `degraded (2 of 3 voters healthy; n3 unreachable for 4m)` */
 function describeStatus(report: ClusterView & HealthInputs): string {
-  const unreachable = report.members.flatMap(({ name, peerUrl, silentMs }) =>
-    silentMs === null ? [] : [`${name || peerUrl} unreachable for ${formatAge(silentMs)}`],
-  );
+  const unreachable = report.members.flatMap((member) => {
+    if (member.silentMs === null) return [];
+    const starting = nodeOfStartingLearner(member, report.peers);
+    const what = starting
+      ? `learner ${starting.name} starting`
+      : `${member.name || member.peerUrl} unreachable`;
+    return [`${what} for ${formatAge(member.silentMs)}`];
+  });
   const { verdict, count } = clusterHealth(report);
   return `${verdict} (${[count, ...unreachable].join('; ')})`;
+}
+
+/** A new learner's etcd does not respond until it has started, which is not a failure. */
+export function nodeOfStartingLearner(
+  { learner, peerUrl }: MemberReport,
+  peers: readonly PeerReport[],
+): PeerReport | undefined {
+  if (!learner) return undefined;
+  return peers
+    .filter(({ liveness, status }) => liveness === 'alive' && status === 'starting')
+    .find((peer) => isSameAddress(peer.peerUrl, peerUrl));
 }
 
 interface ClusterHealth {

@@ -106,7 +106,7 @@ function describeRestoreTime({ restoreTime }: SnapshotReport): string | null {
   const { estimateMs, targetMs, isCalibrated } = restoreTime;
   const notes = [
     ...(targetMs === null ? [] : [`target ${formatAge(targetMs)}`]),
-    ...(isCalibrated ? [] : ['not calibrated by a restore test']),
+    ...(isCalibrated ? [] : ['based on default speeds instead of a restore test']),
   ];
   const estimate = formatAge(Math.ceil(estimateMs / 1_000) * 1_000);
   return notes.length === 0 ? estimate : `${estimate} (${notes.join(', ')})`;

@@ -7,7 +7,7 @@ import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
-import { headline } from './describe-cluster.ts';
+import { headline, nodeOfStartingLearner } from './describe-cluster.ts';
 import { detailLines, factLines, withRule } from './facts.ts';
 
 /** Renders one screen: the verdict, the members, labelled facts, and what needs attention. */
@@ -101,12 +101,15 @@ function nextLines({ next, warnings }: StatusReport): string[] {
 export function memberLines({
   members,
   membersAgeMs = null,
-}: Pick<InspectReport, 'members' | 'membersAgeMs'>): string[] {
+  peers,
+}: Pick<InspectReport, 'members' | 'membersAgeMs' | 'peers'>): string[] {
   const hasZones = members.some(({ zone }) => zone !== undefined);
   const rows = members.map((member) => [
     member.name === '' ? `(not started, ${member.id})` : member.name,
     member.leader ? 'leader' : member.learner ? 'learner' : 'follower',
-    member.health,
+    member.health === 'unhealthy' && nodeOfStartingLearner(member, peers)
+      ? 'starting'
+      : member.health,
     ...(hasZones ? [member.zone ?? '-'] : []),
     formatOrUnknown(member.lagEntries, String),
     formatOrUnknown(member.revision, String),
@@ -129,7 +132,8 @@ export function memberLines({
 export function peerLines(peers: readonly PeerReport[]): string[] {
   const rows = peers.map(({ name, liveness, status, data, peerUrl }) => {
     const isReachable = liveness === 'alive' || liveness === 'suspect';
-    const reported = [status, data].map((word) => (isReachable ? word : `was ${word}`));
+    const activity = status === 'surveying' ? 'checking' : status;
+    const reported = [activity, data].map((word) => (isReachable ? word : `was ${word}`));
     return [name, liveness, ...reported, peerUrl];
   });
   const header = ['PEER', 'GOSSIP', 'STATUS', 'DATA', 'ADDRESS'];

@@ -183,8 +183,8 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
         const timeout = formatDuration(settings.policy.healthCheckTimeoutMs);
         const nextStep =
           isMember && mayReplace(members, peers)
-            ? `. A new node can replace it once it has been down for ${timeout} ` +
-              '(--health-check-timeout)'
+            ? '. If the cluster keeps quorum, a new node can replace this member after ' +
+              `${timeout} (--health-check-timeout)`
             : '';
         const message =
           `${name} at ${peerUrl} is unreachable: its machine, its e2d or the network is ` +

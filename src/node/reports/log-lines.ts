@@ -1,4 +1,5 @@
 import type { NodeContext } from '../../../machines/context.ts';
+import type { Member } from '../../../machines/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
@@ -215,7 +216,7 @@ function changeOutcomeMessage(
   }
   switch (outcome.kind) {
     case 'done':
-      return `The members are now ${outcome.members.map(memberName).toSorted().join(', ')}.`;
+      return `Membership change completed. ${describeMembers(outcome.members)}`;
     case 'refused':
       return `Membership change refused: ${outcome.refusal.sentence}.`;
     case 'busy':
@@ -223,4 +224,15 @@ function changeOutcomeMessage(
     case 'failed':
       return `Membership change failed, and will be retried: ${outcome.fault.message}.`;
   }
+}
+
+/** A member has no name until its etcd has started, so its peer URL is shown instead. */
+function describeMembers(members: readonly Member[]): string {
+  const names = (learner: boolean) =>
+    members
+      .filter((member) => member.learner === learner)
+      .map((member) => member.name || `new member at ${memberName(member)}`)
+      .toSorted()
+      .join(', ');
+  return `Voters: ${names(false)}. Learners: ${names(true) || 'none'}.`;
 }

@@ -152,8 +152,8 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
   return ground === 'gone'
     ? `wait for ${name} to return. If it is still down in ${left(healthCheckTimeoutMs)}, ` +
         'a new node can replace it (rule S11)'
-    : `wait for the learner ${name} to catch up (at most ${left(learnerTimeoutMs)} more). ` +
-        'e2d then promotes it (rule S13)';
+    : `wait for the learner ${name} to catch up, then promote it. The attempt times out in ` +
+        `${left(learnerTimeoutMs)} (rule S13)`;
 }
 
 function stuckPeersStep({ context }: NodeSnapshot): string | null {
@@ -186,7 +186,7 @@ function unreachableMembersStep(
   );
   return supervised.length === 0
     ? `wait for ${namesOf(unreachable)}, where etcd and e2d are both unreachable. Start e2d there`
-    : `wait for etcd on ${namesOf(supervised)} to respond. e2d there restarts it if needed`;
+    : `wait for etcd on ${namesOf(supervised)} to respond. If it crashed or hangs, e2d restarts it`;
 }
 
 /** Describes how the cluster reaches its desired size. Any eligible node joins automatically. */

@@ -406,7 +406,7 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     ? { safe: true, reason: `${healthy} of ${voters} voters are healthy` }
     : {
         safe: false,
-        reason: `${healthy} of ${voters} voters are healthy, so quorum needs each of those`,
+        reason: `quorum would be lost: ${healthy} of ${voters} voters are healthy now`,
       };
 }
 

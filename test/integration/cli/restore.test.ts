@@ -189,7 +189,9 @@ describe('e2d restore', () => {
     expect(node.orders).toEqual([{ kind: 'goBack', snapshotId: record.id, lineage: 'l-1' }]);
     expect(node.leftBehind).toEqual({ from: 4651, to: 4752 });
     expect(result.out).toContain('CLUSTER NOW');
-    expect(result.out).toContain(`kept         ${record.id} (revision 4650)`);
+    expect(result.out).toContain(
+      `kept         all writes up to revision 4650 (source: ${record.id})`,
+    );
     expect(result.out).toContain('receipt      /state/receipts/l-2.json on m1');
     expect(result.err).toContain('The node accepted the request');
   });
@@ -359,7 +361,7 @@ describe('e2d recover', () => {
     expect(result).toMatchObject({ exit: 0 });
     const order = { kind: 'rebuild', snapshotId: record.id, lineage: 'l-1', ownRevision: 0 };
     expect(node.orders).toEqual([order]);
-    expect(result.out).toContain(`The cluster will be rebuilt from ${record.id}, with m1`);
+    expect(result.out).toContain(`The cluster will be rebuilt from snapshot ${record.id}, with m1`);
   });
 
   test('lists sources without a backup store, and refuses local data that it cannot check', async () => {

@@ -231,7 +231,7 @@ describe.skipIf(partitionBlocker() !== null)(
         ],
         join(projectDir, 'docs/deploy'),
       );
-      expect(output).toMatch(/^kept +data of /m);
+      expect(output).toMatch(/^kept .*data of /m);
     });
 
     test('the runbooks restore a cluster that lost all disks', async () => {

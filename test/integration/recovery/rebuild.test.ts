@@ -174,7 +174,7 @@ test('S15: a survivor whose etcd hangs is not mistaken for one without data', as
   ];
   const from = survivor.log.length;
   const recovered = runE2d('recover', '--yes', '--lineage', past.lineage, ...targetFlags);
-  await survivor.hasLogged(/Received a request from a local user: restore/, 30_000, from);
+  await survivor.hasLogged(/Received a request from a local user: recover/, 30_000, from);
   signal(etcdPid, 'SIGCONT');
   const { code, stdout, stderr } = await recovered;
   expect(code, stdout + stderr).toBe(0);

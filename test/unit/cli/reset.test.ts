@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { membershipOf } from '../../../machines/lifecycle/reset.ts';
 import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { moveAside } from '../../../src/etcd/data-dir/move-aside.ts';
@@ -59,6 +60,16 @@ function etcdOf(clusterId: string, id: string): RequestListener {
   return (_, response) =>
     response.setHeader('X-Etcd-Cluster-ID', clusterId).end(`[{"id":${BigInt(`0x${id}`)}}]`);
 }
+
+test('a member that the database lists without a name gets its name from the marker', () => {
+  const member = { id: 'b2', name: 'n2', peerUrls: ['http://n2:2380'] };
+  const { members } = membershipOf({
+    identity: null,
+    data: { kind: 'readable', member: null, members: [{ ...member, name: '' }] },
+    marked: [{ memberId, clusterId: 'c1', lineage: 'old', index: 9, voters: [member] }],
+  });
+  expect(members).toEqual([{ name: 'n2', peerUrl: 'http://n2:2380' }]);
+});
 
 test('a reset forgets which etcd binaries served the old member', async () => {
   const { reset, stateDir } = await stoppedNode();

@@ -96,7 +96,9 @@ test('commands report why a node exited, until it is started again', async () =>
   await expect(ask()).rejects.toMatchObject({
     message: expect.stringMatching(/: it was stopped on request \ds ago\.$/),
     // A later start may have failed before it locked the state directory.
-    remedy: expect.stringMatching(/ If a later start failed, the e2d log shows why\./),
+    remedy: expect.stringMatching(
+      / If you already tried that, see the e2d log for the reason that it failed\./,
+    ),
   });
   await writeFile(join(directory, 'last-end.json'), '{"at":');
   await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);

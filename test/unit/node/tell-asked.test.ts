@@ -2,8 +2,11 @@ import { expect, test } from 'vitest';
 import { createLog } from '../../../src/log/create-log.ts';
 import { logAdminRequest } from '../../../src/node/control.ts';
 
-test('logs who made a request, in both log formats', async () => {
-  const order = { kind: 'approve', snapshotId: null, lineage: null } as const;
+test.each([
+  ['approve', 'restore'],
+  ['rebuild', 'recover'],
+])('logs who made a request to %s, in both log formats', async (kind, command) => {
+  const order = { kind, snapshotId: null, lineage: null } as const;
   const caller = {
     ...({ kind: 'remote', name: 'olga', role: 'operator' } as const),
     address: '10.0.0.9',
@@ -16,7 +19,7 @@ test('logs who made a request, in both log formats', async () => {
     const log = await createLog({ level: 'info', format, destination });
     logAdminRequest({ ...request, caller }, log);
     const output = lines.join('');
-    expect(output).toContain('request from olga (operator, 10.0.0.9): restore or recover.');
+    expect(output).toContain(`request from olga (operator, 10.0.0.9): ${command}.`);
     expect(output).toMatch(/askedBy\W+kind\W+remote/);
     expect(output).not.toContain('[object');
   }

@@ -65,7 +65,7 @@ describe('a snapshot is not found', () => {
     [
       '2026-11',
       '2 snapshot IDs start with "2026-11".',
-      `Did you mean ${newest.id}, or ${before.id}?`,
+      `Did you mean ${newest.id} or ${before.id}?`,
     ],
     ['aaaaaa', 'Snapshot "aaaaaa" was not found.', `Did you mean ${before.id}?`],
     [
@@ -87,7 +87,9 @@ describe('a snapshot is not found', () => {
 
   test('by an ambiguous prefix, and only some matches are listed', () => {
     const many = [0, 1, 2, 3, 4].map((n) => buildEntry({ takenAtMs: NOW_MS + n * 1000 }));
-    expect(errorOf('2026', many).remedy).toMatch(/^Did you mean 2026.*\? \(and 2 more\)$/);
+    expect(errorOf('2026', many).remedy).toMatch(
+      /^Did you mean 2026.*\? Run "e2d snapshot list" to see the other 2\.$/,
+    );
   });
 
   test('in an empty store', () => {

@@ -89,7 +89,7 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
   expect(at(130, 905)).toBe(120);
   expect(snapshotWarnings(shown())).toEqual([expect.stringContaining('the backup is 2m behind')]);
   expect(describeBackup({ snapshots: shown() })).toBe(
-    'UNHEALTHY, 2m behind (restorable up to revision 900, the limit is 40s)',
+    'UNHEALTHY, 2m behind (restorable up to revision 900, allowed lag 40s)',
   );
   const messageOf = (restorableRevision: number | null, checkedAgoMs: number) => {
     const [report, health] = [shown(), { behindMs: 300, limitMs: 40_000 }];
@@ -97,7 +97,7 @@ test('R7: a hanging upload and its recovery appear in the status and the log', (
       snapshots: report && { ...report, health: { ...health, restorableRevision, checkedAgoMs } },
     });
   };
-  expect(messageOf(12, 56_000)).toMatch(/^was up to date 56s ago \(revision 12\)/);
+  expect(messageOf(12, 56_000)).toMatch(/^was up to date 56s ago, .* \(revision 12\)/);
   expect(messageOf(null, 0)).toBe('waiting for the first snapshot');
   run.done('storeChanges', { snapshotId: 's1', revision: 905, atMs: 130_000 });
   expect(at(131, 905)).toBe(0);
@@ -144,7 +144,7 @@ test('S24: a follower does not call the backup up to date after writes that it h
   expect(describeBackup({ snapshots: shown() })).toBe('up to date (revision 900)');
   at(50, 924);
   expect(describeBackup({ snapshots: shown() })).toBe(
-    'was up to date 50s ago (revision 900); this node has not checked newer writes yet',
+    'was up to date 50s ago, when this node last checked (revision 900)',
   );
 });
 

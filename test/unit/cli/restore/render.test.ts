@@ -192,18 +192,18 @@ describe('the recovery sources of a cluster without quorum', () => {
   test('are listed with what each choice would lose', () => {
     expect(renderRecoverySources(view)).toBe(
       `Cluster cdf818194e3a8c32 (lineage l-1) has no quorum, as seen from this node.
-Recommended: data of m1 (this node), the most complete known source.
+Recommended: data of m1 (this node). No other known source is more complete.
 
 SOURCE                                    TERM  INDEX  REVISION  SIZE      AGE  TESTED  WOULD LOSE
 data of m1 (this node)                    4     5100   4711      25.0 MiB  now  -       no known writes
 data of m2                                4     5100   4700      25.0 MiB  now  -       revisions 4701 to 4711 (11 in total)
 2026-11-21T07:00:00Z-000000004650-a1b2c3  3     5000   4650      7 B       3h   passed  revisions 4651 to 4711 (61 in total)
-other                                     3     5000   4650      7 B       3h   never   ALL current data (this snapshot is from lineage l-9)
+other                                     3     5000   4650      7 B       3h   never   possibly ALL current data (this snapshot is from lineage l-9)
 and 4 more snapshots in the backup store
 
 Warning: m3 may still be serving clients behind a network partition.
   Recovery would then create a second writable cluster. First run "e2d status" on each machine.
-  If a member can come back with its disk, bring it back instead: then nothing is lost.
+  If enough members still have their disks, start them instead. Then no writes are lost.
 
 `,
     );
@@ -279,7 +279,7 @@ Warning: m3 may still be serving clients behind a network partition.
     const [first, second] = ranked.sources;
     if (first === undefined || second === undefined) throw new Error('there are sources');
     const text = renderIntent(first, view);
-    expect(text).toContain('rebuilt from data of m1 (this node), with m1 as its first member');
+    expect(text).toContain('rebuilt from the data of m1 (this node), with m1 as its first member');
     expect(text).toContain('all writes up to revision 4711, copied into the new cluster.');
     expect(text).toContain('Will be discarded: any writes that reached only m3 (number unknown).');
     const emptied = {
@@ -326,7 +326,7 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
     movedAside: ['/data/member.20261121T100000Z.restored'],
   };
   const text = renderReceipt(receipt, '/state/receipts/l1.json');
-  expect(text).toContain('kept         s-1 (revision 800)\n');
+  expect(text).toContain('kept         all writes up to revision 800 (source: s-1)\n');
   expect(text).toContain('discarded    revisions 801 to 900 (100 in total)\n');
   expect(text).toContain('saved in snapshot s-9\n');
   expect(text).toContain('any writes after that snapshot are only in the data that was moved');
@@ -335,7 +335,7 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   expect(text).toContain('receipt      /state/receipts/l1.json on m1\n');
   const bare = { ...receipt, leftBehind: null, freshSnapshot: null, movedAside: [] };
   expect(renderReceipt({ ...bare, kind: 'approve' }, 'x')).toMatch(
-    /any writes that are not in the kept data\n.*no safety snapshot was taken/,
+    /any later writes \(number unknown\)\n.*no safety snapshot was taken/,
   );
   expect(renderReceipt(bare, 'x')).toContain("in the old lineage's newest snapshot");
   const foreign = { ...bare, source: { ...bare.source, lineage: 'l7' } };

@@ -393,7 +393,9 @@ describe('other restore requests', () => {
     });
     const run = new InspectedRun(undefined, singleNode).done('prepare', prepare);
     const watch = watchOf(run, 'approve');
-    const notice = expect.stringContaining('another restore request, which replaces this one');
+    const notice = expect.stringContaining(
+      'another restore or recovery request, which replaces this one',
+    );
     expect(poll(requestRestore(run, 'approve'), watch).lines).not.toContainEqual(notice);
     expect(poll(requestRestore(run, 'approve'), watch).lines).toContainEqual(notice);
   });
@@ -482,7 +484,10 @@ describe('following a restore', () => {
 
   test('reports an unknown outcome after the peers have had time to respond', async () => {
     const verdict = { kind: 'outcomeUnknown', message: 'a runs as before' } as const;
-    const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
+    const watch = {
+      noun: 'restore',
+      note: () => ({ lines: [], verdict }),
+    } as unknown as RestoreWatch;
     let nowMs = 0;
     const following = { ...options(running()), watch, waitMs: 3_600_000 };
     const tick = () => {
@@ -501,7 +506,10 @@ describe('following a restore', () => {
       kind: 'outcomeUnknown',
       message: 'e2d has exited (the disk is full)',
     } as const;
-    const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
+    const watch = {
+      noun: 'restore',
+      note: () => ({ lines: [], verdict }),
+    } as unknown as RestoreWatch;
     const run = running();
     let nowMs = 0;
     const ask = async () => {
@@ -519,11 +527,20 @@ describe('following a restore', () => {
   test('names the node whose rebuild request ran instead of this one', async () => {
     const run = running();
     const verdict = { kind: 'superseded', by: ['b'] } as const;
-    const watch = { note: () => ({ lines: [], verdict }) } as unknown as RestoreWatch;
+    const watch = {
+      noun: 'restore',
+      note: () => ({ lines: [], verdict }),
+    } as unknown as RestoreWatch;
     await expect(followRestore({ ...options(run), watch })).rejects.toMatchObject({
       code: 'E2D_RESTORE_FAILED',
       message: expect.stringContaining('a request to b rebuilt the cluster first'),
     });
+  });
+
+  test('calls a rebuild a recovery in its errors', async () => {
+    const run = running();
+    const following = { ...options(run), watch: watchOf(run, 'rebuild'), waitMs: 0 };
+    await expect(followRestore(following)).rejects.toThrow('The recovery has not finished yet.');
   });
 
   test('fails when the restore fails', async () => {

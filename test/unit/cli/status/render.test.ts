@@ -36,7 +36,7 @@ Warning: etcd 3.4 is past its end of life.
   });
 
   test('of a node that waits alone', () => {
-    expect(renderStatus(surveying)).toBe(`No cluster yet (size 3)
+    expect(renderStatus(surveying)).toBe(`No cluster yet (3 nodes required)
 
 Quorum: unknown (no known leader)
 Backup: none. No backup store is configured (--snapshot-backup-url).
@@ -99,6 +99,20 @@ Waiting: this node lost its disk, and no peer answers (rule S8)
     const quorum = { state: 'unknown', sinceMs: null, witnesses: ['m2'] } as const;
     const text = renderStatus({ ...degraded, members: [], quorum });
     expect(text).toContain('— has quorum (member list unavailable), 1 warning\n');
+  });
+
+  test.each([
+    ['alive', 'learner m3 starting for 4s', 'starting'],
+    ['failed', 'http://m3:2380 unreachable for 4s', 'unhealthy'],
+  ] as const)('of a starting learner whose node is %s', (liveness, verdict, health) => {
+    const members = degraded.members.map((one) =>
+      one.learner ? { ...one, health: 'unhealthy' as const, silentMs: 4_000 } : one,
+    );
+    const node = { name: 'm3', peerUrl: 'http://m3:2380', status: 'starting', liveness } as const;
+    const peers = degraded.peers.slice(0, 1).map((peer) => ({ ...peer, ...node }));
+    const text = renderStatus({ ...degraded, members, peers });
+    expect(text).toContain(`(2 of 3 required voters; ${verdict})`);
+    expect(text).toMatch(new RegExp(`learner +${health} `));
   });
 
   test('distinguishes leaderless members from unreachable ones', () => {

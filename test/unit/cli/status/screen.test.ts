@@ -65,7 +65,7 @@ const oneDown: StatusReport = {
   next: 'wait for n3 to return. If it is still down in 1m, a new node can replace it (rule S11)',
   safeToStopOne: {
     safe: false,
-    reason: '2 of 3 voters are healthy, so quorum needs each of those',
+    reason: 'quorum would be lost: 2 of 3 voters are healthy now',
   },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };
@@ -105,7 +105,7 @@ test.each([
 test('a restore time from default speeds is marked as not calibrated', () => {
   const rough = { ...restoreTime, targetMs: null, isCalibrated: false };
   expect(render({ ...healthy, snapshots: { ...snapshots, restoreTime: rough } })).toContain(
-    'Estimated restore time: 42s (not calibrated by a restore test)\n',
+    'Estimated restore time: 42s (based on default speeds instead of a restore test)\n',
   );
 });
 

@@ -44,6 +44,6 @@ test('the watch continues through an election and an etcd outage, and exits on a
   onTestFinished(() => server.close());
   const flags = ['--cluster', '--check', '--watch', '--state-dir', directory];
   const { exit, out } = await callE2d('status', ...flags);
-  expect([exit, out]).toEqual([1, `Difference: ${difference}.\n`]);
+  expect([exit, out]).toEqual([1, `Problem: ${difference}.\n`]);
   expect(requests).toEqual(polls.map(() => true));
 });

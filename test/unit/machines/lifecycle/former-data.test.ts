@@ -104,7 +104,7 @@ test('a machine last used in another cluster joins, and warns about what may be 
     decide(lifecycleFacts({ answer, data: { kind: 'none', lost: { memberId: 'ma2', clusterId } } }))
       .reason;
   expect(joinReason('c2')).toMatch(
-    /was last a member of cluster c2\. Cluster \w+ may not have all writes of that old cluster/,
+    /was last a member of cluster c2, .* Writes to the old cluster may be missing/,
   );
   expect(joinReason('c1')).not.toContain('was last a member');
 });

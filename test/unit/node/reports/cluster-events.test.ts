@@ -70,7 +70,7 @@ test('says that a new node can replace a dead one only while the cluster has quo
     return eventsOf(run.send({ type: 'gossip.changed', atMs: 0, peers }))[0]?.sentence;
   };
   expect(messageWithDead('b')).toMatch(
-    /^b at .*\. A new node can replace it once it has been down for .* \(--health-check-timeout\)$/,
+    /^b at .* keeps quorum, a new node can replace this member after .* \(--health-check-timeout\)$/,
   );
   expect(messageWithDead('b', 'c')).toMatch(/^c at .* or the network is down$/);
 });

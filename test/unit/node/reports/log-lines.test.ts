@@ -36,6 +36,16 @@ test.each([
   expect(lines.at(-1)).toBe(sentence);
 });
 
+test('a completed membership change lists the voters and the learners', () => {
+  const { lines, note } = captureLog();
+  const members = [member('b'), member('a'), { ...member('c'), name: '', learner: true }];
+  const event = { type: 'xstate.done.actor.remove', output: { kind: 'done', members } };
+  note({ snapshot: settledVoter().snapshot, events: [event] });
+  expect(lines.at(-1)).toBe(
+    'info Membership change completed. Voters: a, b. Learners: new member at http://c:2380.',
+  );
+});
+
 test('a postponed attempt to free database space is not logged as a membership change', () => {
   const { lines, note } = captureLog();
   const run = settledVoter()

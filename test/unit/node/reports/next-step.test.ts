@@ -66,7 +66,7 @@ describe('the next action in the status', () => {
     [
       'an unreachable member, by its address if it has no name',
       { members: [member('a'), member('b'), member('c', { name: '' })], answering: ['a', 'b'] },
-      /wait for etcd on http:\/\/c:2380 to respond\. e2d there restarts it if needed/,
+      /wait for etcd on http:\/\/c:2380 to respond\. If it crashed or hangs, e2d restarts it/,
     ],
     [
       'a member that is down',
@@ -76,7 +76,7 @@ describe('the next action in the status', () => {
     [
       'a new member',
       { members: [member('a'), member('b'), member('c', { learner: true })] },
-      /wait for the learner c to catch up \(at most 2m more\)\. e2d then promotes it/,
+      /wait for the learner c to catch up, then promote it\. The attempt times out in 2m/,
     ],
     [
       'a missing member',
