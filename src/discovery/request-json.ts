@@ -3,7 +3,7 @@ import { request as requestSecure } from 'node:https';
 import type { z } from 'zod';
 import { systemClock } from '../clock/clock.ts';
 import { deadline } from '../clock/deadline.ts';
-import { E2dError } from '../errors/e2d-error.ts';
+import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
 import { RateLimit } from './rate-limit.ts';
 
@@ -91,7 +91,12 @@ async function sendWithinRateLimit(
     throw discoveryError(`${options.service} asked e2d to pause its requests (Retry-After).`);
   }
   if (options.intervalMs !== undefined) await limit.pace(options.intervalMs, options.signal);
-  const response = await send(url, options);
+  const response = await send(url, options).catch((cause: unknown) => {
+    if (options.signal.aborted) throw cause;
+    const isTimeout = cause instanceof Error && cause.name === 'AbortError';
+    const reason = isTimeout ? `no response within ${timeoutMs / 1_000}s` : textOf(cause);
+    throw discoveryError(`${options.service} at ${origin} is unavailable: ${reason}.`, { cause });
+  });
   if (response.status >= 400) limit.backOff(response.headers);
   return response;
 }

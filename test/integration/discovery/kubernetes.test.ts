@@ -76,6 +76,16 @@ test('finds pods by label from inside a pod, including unready and terminating o
   });
 });
 
+test('names the API server if the connection fails', async () => {
+  const port = await serve({});
+  const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(port) };
+  const place = { env, accountDir: accountDir('a-token') };
+  writeFileSync(join(place.accountDir, 'ca.crt'), new CertificateAuthority('other').certificate);
+  await expect(byPodLabels('app=etcd', place)(timeoutSignal())).rejects.toThrow(
+    `The Kubernetes API at https://127.0.0.1:${port} is unavailable: unable to verify`,
+  );
+});
+
 test('finds the endpoints of a Service through a kubeconfig', async () => {
   const slice = {
     addressType: 'IPv4',
