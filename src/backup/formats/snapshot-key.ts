@@ -125,7 +125,8 @@ async function readStart(path: string): Promise<Buffer> {
 function invalidKeyError(message: string, cause?: unknown): E2dError {
   return new E2dError(message, {
     code: 'E2D_SNAPSHOT_KEY',
-    remedy: 'Use a CA key in PEM format, or create a key file with "openssl rand -out FILE 32".',
+    remedy:
+      'Use a CA key in PEM format, or create a key with "(umask 077; openssl rand -out FILE 32)".',
     cause,
   });
 }

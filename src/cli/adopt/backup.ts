@@ -29,8 +29,8 @@ export function describeBackup({ config: { snapshots }, file }: BackupPlan): str
   if (snapshots.encryptionKeyFile === null) {
     return (
       `Warning: backups are not encrypted. Anyone who can read ${place} can read all values, ` +
-      'including Kubernetes Secrets. Create a key with "openssl rand -out FILE 32", set ' +
-      `snapshot-encryption-key-file ${apply} ${keep}.`
+      'including Kubernetes Secrets. Create a key with "(umask 077; openssl rand -out FILE 32)", ' +
+      `set snapshot-encryption-key-file ${apply} ${keep}.`
     );
   }
   return (
