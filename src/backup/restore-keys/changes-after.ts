@@ -18,7 +18,8 @@ export type SearchContext = ReadContext & { readonly seeker: RestoreRequester };
 export interface ChangesAfter {
   /** The changes after `gap`, in order. */
   readonly changes: readonly KeyChange[];
-  readonly hasIgnoredDeletion: boolean;
+  /** The last routine deletion that is not among `changes`. */
+  readonly ignored: KeyChange | undefined;
   /** The last gap in the change log. `endMs` is the latest time at which it can have ended. */
   readonly gap: (Gap & { readonly endMs: number }) | undefined;
   /** The changes with their values. Undefined after a gap, or if they are too large to keep. */
@@ -43,7 +44,7 @@ export async function readChangesAfter(
   countsRoutine: boolean,
 ): Promise<ChangesAfter> {
   let changes: KeyChange[] = [];
-  let hasIgnoredDeletion = false;
+  let ignored: KeyChange | undefined;
   let revisions: StoredRevision[] | undefined = [];
   let gap: Gap | undefined;
   let keptBytes = 0;
@@ -63,13 +64,14 @@ export async function readChangesAfter(
       if (!selector.matches(key) || isReserved(key)) continue;
       if (event.kind === 'put') hasLease.set(key, event.leaseId !== undefined);
       const isRoutine = isManaged(key, selector) || (hasLease.get(key) ?? (await hadLease(key)));
-      if (isRoutine && !countsRoutine) hasIgnoredDeletion ||= event.kind === 'delete';
-      else changes.push({ key, revision, seenMs: seen.toMs, kind: await kindOf(event) });
+      const change = { key, revision, seenMs: seen.toMs };
+      if (!isRoutine || countsRoutine) changes.push({ ...change, kind: await kindOf(event) });
+      else if (event.kind === 'delete') ignored = { ...change, kind: 'delete' };
     }
     if (keptBytes > maxKeptBytes) revisions = undefined;
   }
   const endMs = await gapEndMs(gap, history, context);
-  return { changes, hasIgnoredDeletion, revisions, gap: gap && { ...gap, endMs } };
+  return { changes, ignored, revisions, gap: gap && { ...gap, endMs } };
 }
 
 /** Tells whether controllers delete this key during normal operation. */

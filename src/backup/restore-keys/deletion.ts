@@ -24,6 +24,7 @@ export function isDeleting({ kind }: Pick<KeyChange, 'kind'>): boolean {
 export class Deletion {
   /** The first change that is known to belong to it. */
   start: KeyChange;
+  readonly end: KeyChange;
   /** The latest deletion before `start` that does not belong to it, if one was seen. */
   previous: Deletion | undefined;
   readonly keys = new Set<string>();
@@ -36,6 +37,7 @@ export class Deletion {
 
   constructor(last: KeyChange, namespaceKey: string | null) {
     this.start = last;
+    this.end = last;
     this.#namespaceKey = namespaceKey;
     // Objects can be deleted long after their namespace was marked.
     if (namespaceKey !== null) this.openKeys.add(namespaceKey);

@@ -5,7 +5,7 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { type E2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
-import { namespaceKey } from '../../kubernetes/storage-key.ts';
+import { namespaceKey, parseObjectKey } from '../../kubernetes/storage-key.ts';
 import { type Query, runWithPlan } from '../snapshots/follow-plan.ts';
 import {
   type ChangesAfter,
@@ -13,12 +13,14 @@ import {
   type SearchContext,
   type Span,
 } from './changes-after.ts';
-import { Deletion, isDeleting } from './deletion.ts';
+import { Deletion, isDeleting, type KeyChange } from './deletion.ts';
 import { printableKey, type Selector } from './selector.ts';
 import { readStoredValues, type StoredValues } from './stored-values.ts';
 
 export interface BeforeDeletion extends StoredValues {
   readonly deletion: Deletion;
+  /** The most recent routine deletion that the search ignored. */
+  readonly ignored?: KeyChange | undefined;
 }
 
 /**
@@ -61,14 +63,14 @@ async function searchHistory(
   const { namespace, root } = selector;
   const ownKey = namespace === null ? null : namespaceKey(namespace, root);
   let deletion: Deletion | undefined;
-  let hasRoutine = false;
+  let ignored: KeyChange | undefined;
   let markedRevision = Infinity;
   for (const [index, snapshot] of history.snapshots.entries()) {
     const until = history.snapshots[index - 1]?.record.revision;
     const hadLease = readsLeases ? leasesIn(snapshot, selector, context) : async () => false;
     const span = { snapshot, until, history, hadLease };
     const after = await readChangesAfter(span, selector, context, countsRoutine);
-    hasRoutine ||= after.hasIgnoredDeletion;
+    ignored ??= after.ignored;
     for (const change of after.changes.toReversed()) {
       if (deletion !== undefined) deletion.addEarlier(change);
       else if (isDeleting(change)) deletion = new Deletion(change, ownKey);
@@ -88,7 +90,7 @@ async function searchHistory(
       return searchHistory(history, selector, context, { countsRoutine, readsLeases: true });
     }
     const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
-    if (marked === undefined) return requireReadable(found);
+    if (marked === undefined) return { ...requireReadable(found, root), ignored };
     markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
     if (isLast) {
       throw unknownStartError(
@@ -97,7 +99,7 @@ async function searchHistory(
       );
     }
   }
-  return hasRoutine;
+  return ignored !== undefined;
 }
 
 /** Returns a function that tells whether a key has a lease. It reads the snapshot only once. */
@@ -141,16 +143,22 @@ function readBefore(
 }
 
 /** Any write of an encrypted object, except the first, may be the one that marked it. */
-function requireReadable(found: BeforeDeletion): BeforeDeletion {
+function requireReadable(found: BeforeDeletion, root: string): BeforeDeletion {
   const { deletion, values } = found;
   for (const key of deletion.decidingKeys()) {
     const stored = values.get(key);
     if (stored?.encryptionKey === undefined || stored.version === 1) continue;
+    // A namespace always has a finalizer, so its last version is always marked, and empty.
+    const remedy =
+      parseObjectKey(key, root)?.resource === 'namespaces'
+        ? `Run "e2d snapshot log --since 24h --key ${printableKey(key)}". Deleting a namespace ` +
+          'writes it several times. Pass --at with the revision before the first of those writes.'
+        : `If the object had no finalizers, pass --at ${found.revision}. Otherwise, find the ` +
+          'write that began the deletion with "e2d snapshot log", and pass the revision before it.';
     throw unknownStartError(
       `the API server encrypted ${printableKey(key)}, so e2d cannot see whether its last write, ` +
         `at revision ${stored.modRevision}, marked it for deletion`,
-      `If the object had no finalizers, pass --at ${found.revision}. Otherwise, find the write ` +
-        'that began the deletion with "e2d snapshot log", and pass the revision before it.',
+      remedy,
     );
   }
   return found;

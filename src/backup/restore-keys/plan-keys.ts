@@ -1,8 +1,9 @@
 import type { RawKeys } from '../../etcd/client/raw-keys.ts';
 import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
+import { parseObjectKey } from '../../kubernetes/storage-key.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 import { checkConflicts } from './check-conflicts.ts';
-import type { PlannedKey, RestoreOptions, Verdict } from './key-plan.ts';
+import { isWritten, type PlannedKey, type RestoreOptions, type Verdict } from './key-plan.ts';
 import { groupByOwner } from './owners.ts';
 import { isRecreated } from './recreated.ts';
 import { isReserved } from './selector.ts';
@@ -42,6 +43,25 @@ export async function planKeys(
   return groupByOwner([...planned.values()], options);
 }
 
+/**
+ * Refuses the keys that have a new conflict since they were planned. A write is conditional only on
+ * its own key, so it would not notice that another Service has taken a port.
+ */
+export async function refuseNewConflicts(
+  keys: readonly PlannedKey[],
+  cluster: LiveKeys,
+  options: RestoreOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const values = new Map(keys.map(({ key, stored }) => [key, stored]));
+  const groups = await planKeys(values, cluster, options, signal);
+  const verdicts = new Map(groups.flat().map(({ key, verdict }) => [key, verdict]));
+  for (const planned of keys.filter(isWritten)) {
+    const verdict = verdicts.get(planned.key);
+    if (verdict?.action === 'refuse') planned.verdict = verdict;
+  }
+}
+
 async function existingLeases(ids: readonly string[], cluster: LiveKeys, signal: AbortSignal) {
   const exists = await inParallel(ids, (id) => cluster.hasLease(id), { atMost: 16, signal });
   return new Set(ids.filter((_, index) => exists[index]));
@@ -59,7 +79,10 @@ function verdictOf(
   if (live?.value.equals(stored.value)) return { action: 'skip', reason: 'unchanged' };
   if (live !== undefined && !overwrite) {
     if (!isMarkedForDeletion(live)) return { action: 'skip', reason: 'exists' };
-    const message = 'Kubernetes is still deleting it. Wait until it is gone, or pass --overwrite.';
+    // Overwriting a namespace does not stop its deletion.
+    const isNamespace = parseObjectKey(key, selector.root)?.resource === 'namespaces';
+    const alternative = isNamespace ? '' : ', or pass --overwrite';
+    const message = `Kubernetes is still deleting it. Wait until it is gone${alternative}.`;
     return { action: 'refuse', reason: 'terminating', message };
   }
   if (stored.leaseId !== leaseId && !includeExpired)

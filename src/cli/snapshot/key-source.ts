@@ -1,7 +1,15 @@
+import {
+  type History,
+  historiesOfLineage,
+  historyIndexAt,
+} from '../../../machines/backup/histories.ts';
 import { historiesOf } from '../../../machines/backup/planner/plan-restore.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
 import { awaitBackupOfDeletions } from '../../backup/restore-keys/await-backup.ts';
-import type { Deletion } from '../../backup/restore-keys/deletion.ts';
-import { readBeforeDeletion } from '../../backup/restore-keys/find-deletion.ts';
+import {
+  type BeforeDeletion,
+  readBeforeDeletion,
+} from '../../backup/restore-keys/find-deletion.ts';
 import type { Selector } from '../../backup/restore-keys/selector.ts';
 import { readStoredValues, type StoredValues } from '../../backup/restore-keys/stored-values.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
@@ -18,11 +26,10 @@ import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
 import { printWarnings } from './session.ts';
 
-/** The values that `restore-keys` writes back. */
-export interface KeySource extends StoredValues {
-  /** The deletion that decided the revision. Absent with `--at`. */
-  readonly deletion?: Deletion;
-  readonly isOfLatestHistory: boolean;
+/** The values that `restore-keys` writes back. With `--at`, it has no `deletion`. */
+export interface KeySource extends StoredValues, Partial<Omit<BeforeDeletion, keyof StoredValues>> {
+  /** The flags that select the same restore point again. Empty if there are none. */
+  readonly pinFlags: readonly string[];
 }
 
 /** Reads the selected keys at `--at`, or else from before their most recent deletion. */
@@ -54,7 +61,21 @@ export async function readKeySource(
     const warning = 'This deletion is from before the cluster was restored or rolled back.';
     printWarnings([warning], invocation);
   }
-  return { ...found, isOfLatestHistory };
+  const pinFlags = isOfLatestHistory ? [`--at ${found.revision}`] : pinOlder(found, history);
+  return { ...found, pinFlags };
+}
+
+/** After a rollback, a later history can have a revision with the same number. */
+function pinOlder({ revision, plan: { entry } }: StoredValues, history: BackupHistory): string[] {
+  const resolvesIn = (lived: readonly History[]) => {
+    const resolved = lived[historyIndexAt({ kind: 'revision', revision }, lived)];
+    return resolved?.snapshots.some(({ id }) => id === entry.id);
+  };
+  if (resolvesIn(history.lived)) return [`--at ${revision}`];
+  if (entry.kind !== 'e2d') return [];
+  const { lineage } = entry.record;
+  if (!resolvesIn(historiesOfLineage(history.backup.listing.entries, lineage))) return [];
+  return [`--at ${revision}`, `--lineage ${shellQuote(lineage)}`];
 }
 
 /** Warns if the backup is of another cluster. Without `--at`, it waits for recent deletions. */

@@ -14,6 +14,10 @@ export async function readSelector(
 ): Promise<Selector | null> {
   // An invalid selector must not be taken for an absent one.
   refuseBadFlags(invocation);
+  for (const flag of ['namespace', 'keys-from']) {
+    if (invocation.flags.given.filter(({ option }) => option === flag).length > 1)
+      throw usageError(`Pass --${flag} only once. Run one command for each value.`, invocation);
+  }
   const listOf = (flag: string) => (ownFlag(flag, invocation) as string[] | undefined) ?? [];
   const names = [...given, ...listOf('key'), ...(await readKeyList(invocation))];
   const prefixes = listOf('prefix');

@@ -1,4 +1,4 @@
-import type { KeyChange } from '../../backup/restore-keys/deletion.ts';
+import { type KeyChange, maxPauseMs } from '../../backup/restore-keys/deletion.ts';
 import type { PlannedKey, SkipReason, Verdict } from '../../backup/restore-keys/key-plan.ts';
 import { printableKey } from '../../backup/restore-keys/selector.ts';
 import { sanitize } from '../../errors/sanitize.ts';
@@ -53,22 +53,38 @@ export function renderRefusals(rows: readonly KeyRow[], label: string): string {
   return [...refused].map(([text, keys]) => section(label, `. ${text}`, keys, Infinity)).join('');
 }
 
-function renderSource({ revision, plan: { entry }, deletion }: KeySource): string {
+/** Returns the deletions before and after the one that the restore undoes. */
+function otherDeletions({ deletion, ignored, values }: KeySource) {
+  const { previous, end } = deletion ?? {};
+  const isUndone = [...(previous?.keys ?? [])].every((key) => values.has(key));
+  const isLater = end && ignored && ignored.seenMs - end.seenMs > maxPauseMs;
+  return { earlier: isUndone ? undefined : previous?.start, later: isLater ? ignored : undefined };
+}
+
+function renderSource(source: KeySource): string {
+  const { revision, deletion } = source;
+  const { entry } = source.plan;
   const lineage = entry.kind === 'e2d' ? ` of lineage ${entry.record.lineage}` : '';
   const point = `revision ${revision}${lineage}`;
   if (deletion === undefined) return line('restore point', point);
   const { start } = deletion;
-  const earlier = deletion.previous?.start;
+  const { earlier, later } = otherDeletions(source);
   const describe = ({ seenMs, revision, key }: KeyChange) =>
     `${new Date(seenMs).toISOString()} (revision ${revision}, ${printableKey(key)})`;
   return [
-    line('restore point', `${point}, just before the most recent deletion`),
+    line('restore point', `${point}, just before the ${later ? '' : 'most recent '}deletion`),
     line('deletion began', describe(start)),
     earlier === undefined
       ? ''
       : line(
           'deleted earlier',
           `${describe(earlier)}; to also undo that deletion, pass --at ${earlier.revision - 1}`,
+        ),
+    later === undefined
+      ? ''
+      : line(
+          'deleted later',
+          `${describe(later)}; ignored as routine. To undo it instead, select only that key`,
         ),
   ].join('');
 }
@@ -97,20 +113,31 @@ function line(label: string, text: string): string {
 }
 
 /** As in `log` and `diff`, `key` is in base64, because keys can be arbitrary bytes. */
-export function keysAsJson(
-  { revision, plan: { entry }, deletion }: KeySource,
-  rows: readonly KeyRow[],
-  dryRun: boolean,
-) {
-  const keys = rows.map(({ key, verdict, warnings }) => {
-    const bytes = Buffer.from(key, 'latin1');
-    return { key: bytes.toString('base64'), name: bytes.toString(), ...verdict, warnings };
-  });
+export function keysAsJson(source: KeySource, rows: readonly KeyRow[], dryRun: boolean) {
+  const { revision, deletion } = source;
+  const { entry } = source.plan;
+  const { earlier, later } = otherDeletions(source);
+  const keys = rows.map(({ key, verdict, warnings }) => ({
+    ...keyAsJson(key),
+    ...verdict,
+    warnings,
+  }));
   return {
     revision,
     lineage: entry.kind === 'e2d' ? entry.record.lineage : null,
     deletionBeganAt: deletion === undefined ? null : new Date(deletion.start.seenMs).toISOString(),
+    deletedEarlier: earlier === undefined ? null : changeAsJson(earlier),
+    deletedLater: later === undefined ? null : changeAsJson(later),
     dryRun,
     keys,
   };
+}
+
+function changeAsJson({ key, revision, seenMs }: KeyChange) {
+  return { ...keyAsJson(key), revision, time: new Date(seenMs).toISOString() };
+}
+
+function keyAsJson(key: string) {
+  const bytes = Buffer.from(key, 'latin1');
+  return { key: bytes.toString('base64'), name: bytes.toString() };
 }

@@ -1,10 +1,15 @@
-import { isWritten, type PlannedKey } from '../../backup/restore-keys/key-plan.ts';
-import { planKeys } from '../../backup/restore-keys/plan-keys.ts';
+import {
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+} from '../../backup/restore-keys/key-plan.ts';
+import { planKeys, refuseNewConflicts } from '../../backup/restore-keys/plan-keys.ts';
 import type { Selector } from '../../backup/restore-keys/selector.ts';
 import { writeKeys } from '../../backup/restore-keys/write-keys.ts';
 import { latin1Of } from '../../backup/snapshots/key-selection.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { RawKeys } from '../../etcd/client/raw-keys.ts';
+import { isInNamespace, namespaceKey } from '../../kubernetes/storage-key.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
 import { countOf } from '../output/amounts.ts';
@@ -50,13 +55,13 @@ async function restore(context: Restore): Promise<number> {
     force: isOn('force', invocation),
   };
   const groups = await planKeys(source.values, cluster, options, history.signal);
-  const rows = [...groups.flat(), ...missingNames(selector, source)];
+  const rows = [...groups.flat(), ...unmatchedSelectors(selector, source)];
   const [isDryRun, isJson] = [isOn('dry-run', invocation), isOn('json', invocation)];
   const preview = renderPreview(source, rows, { listsAll: isDryRun || isVerbose(invocation) });
   if (!isDryRun) terminal.err(preview);
   else if (!isJson) terminal.out(`${preview}Dry run: nothing was changed.\n`);
   const planned = rows.filter(isWritten);
-  if (!isDryRun && planned.length > 0) await confirmAndWrite(groups, source, context);
+  if (!isDryRun && planned.length > 0) await confirmAndWrite(groups, source, options, context);
   const refused = rows.filter(({ verdict }) => verdict.action === 'refuse');
   if (isJson) {
     terminal.out(`${JSON.stringify(keysAsJson(source, rows, isDryRun), null, 2)}\n`);
@@ -71,22 +76,43 @@ async function restore(context: Restore): Promise<number> {
     );
   }
   if (refused.length === 0) return 0;
+  // --force also overrides other conflicts, so it is suggested only if there are none.
+  const needsForce = refused.every(
+    ({ verdict }) => 'reason' in verdict && verdict.reason === 'encryption-key-unknown',
+  );
+  const [step, flags] = needsForce
+    ? ['Check that the EncryptionConfiguration of every API server has that key', ['--force']]
+    : ['Resolve the problems above', []];
   throw new E2dError(`${countOf(refused.length, 'key')} cannot be restored.`, {
     code: 'E2D_KEYS_INCOMPLETE',
-    remedy: `Resolve the problems above, then run: ${pinnedCommand(source, context)}`,
+    remedy: `${step}, then run: ${pinnedCommand(source, context, flags)}`,
   });
 }
 
-function missingNames({ selection }: Selector, { values }: KeySource): KeyRow[] {
-  const message = 'It did not exist at the restore point. Choose another one with --at.';
-  const verdict = { action: 'refuse', reason: 'not-found', message } as const;
-  const missing = [...new Set(selection.names.map(latin1Of))].filter((key) => !values.has(key));
-  return missing.map((key) => ({ key, verdict, warnings: [] }));
+/** A mistyped selector must not go unnoticed because another one matches. */
+function unmatchedSelectors(
+  { selection, namespace, root }: Selector,
+  { values }: KeySource,
+): KeyRow[] {
+  const keys = [...values.keys()];
+  const names = selection.names.map(latin1Of).filter((name) => !values.has(name));
+  if (namespace !== null && !keys.some((key) => isInNamespace(key, namespace, root)))
+    names.push(namespaceKey(namespace, root));
+  const prefixes = selection.prefixes
+    .map(latin1Of)
+    .filter((prefix) => !keys.some((key) => key.startsWith(prefix)));
+  const rowsOf = (missing: readonly string[], problem: string) => {
+    const message = `${problem} at the restore point. Check the spelling, or pass another --at.`;
+    const verdict = { action: 'refuse', reason: 'not-found', message } as const;
+    return [...new Set(missing)].map((key) => ({ key, verdict, warnings: [] }));
+  };
+  return [...rowsOf(names, 'It did not exist'), ...rowsOf(prefixes, 'No key had this prefix')];
 }
 
 async function confirmAndWrite(
   groups: readonly (readonly PlannedKey[])[],
   source: KeySource,
+  options: RestoreOptions,
   context: Restore,
 ): Promise<void> {
   const { invocation, history, cluster } = context;
@@ -102,6 +128,7 @@ async function confirmAndWrite(
       terminal: invocation.terminal,
       signal,
     });
+    await refuseNewConflicts(groups.flat(), cluster, options, signal);
   }
   await writeKeys(groups, cluster).catch((cause: unknown) => {
     const what = signal.aborted ? 'was interrupted' : `failed: ${textOf(cause).replace(/\.$/, '')}`;
@@ -115,11 +142,9 @@ async function confirmAndWrite(
 
 /** Returns the command with its revision, because an age or a later deletion would change it. */
 function pinnedCommand(
-  { revision, isOfLatestHistory }: KeySource,
+  { pinFlags }: KeySource,
   { invocation }: Restore,
   flags: readonly string[] = [],
 ): string {
-  // After a rollback, the number of an older history's revision can mean another state.
-  const at = isOfLatestHistory ? [`--at ${revision}`] : [];
-  return commandLineWith([...at, ...flags].join(' '), invocation).trimEnd();
+  return commandLineWith([...pinFlags, ...flags].join(' '), invocation).trimEnd();
 }

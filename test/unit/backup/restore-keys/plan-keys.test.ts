@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { RestoreOptions } from '../../../../src/backup/restore-keys/key-plan.ts';
-import { planKeys } from '../../../../src/backup/restore-keys/plan-keys.ts';
+import { planKeys, refuseNewConflicts } from '../../../../src/backup/restore-keys/plan-keys.ts';
 import { selectorOf } from '../../../../src/backup/restore-keys/selector.ts';
 import type { StoredValue } from '../../../../src/backup/restore-keys/stored-values.ts';
 import { writeKeys } from '../../../../src/backup/restore-keys/write-keys.ts';
@@ -64,13 +64,15 @@ async function plan(stored: Objects, live: Objects = {}, overrides: Partial<Rest
   }
   const selector = selectorOf({ namespace: 'shop' });
   const options = { selector, overwrite: false, includeExpired: false, force: false, ...overrides };
-  const groups = await planKeys(values, cluster, options, new AbortController().signal);
+  const { signal } = new AbortController();
+  const groups = await planKeys(values, cluster, options, signal);
   const find = (key: string) => groups.flat().find((one) => one.key === `/registry/${key}`);
   const outcome = (key: string) => {
     const verdict = find(key)?.verdict;
     return verdict && 'reason' in verdict ? verdict.reason : verdict?.action;
   };
-  return { cluster, find, outcome, write: () => writeKeys(groups, cluster) };
+  const recheck = () => refuseNewConflicts(groups.flat(), cluster, options, signal);
+  return { cluster, find, outcome, recheck, write: () => writeKeys(groups, cluster) };
 }
 
 const ownedBy = (uid: string) => ({
@@ -227,4 +229,23 @@ test('a concurrent change is kept and reported, and the other keys are written',
     expect(String(cluster.values.get(`/registry/${key}`)?.value)).toBe('concurrent');
   }
   expect(cluster.transactions.flat()).toHaveLength(19);
+});
+
+test('a second check refuses a new conflict, and writes nothing that was not planned', async () => {
+  const service = { spec: { ports: [{ nodePort: 30_001 }] } };
+  const stored = { 'services/specs/shop/a': service, ...configMaps(2) };
+  const { cluster, outcome, recheck, write } = await plan(stored, { 'configmaps/shop/1': 'other' });
+  cluster.set({ 'services/specs/other/b': service });
+  cluster.values.delete('/registry/configmaps/shop/1');
+  await recheck();
+  await write();
+  expect(outcome('services/specs/shop/a')).toBe('address-in-use');
+  expect(cluster.transactions.flat()).toEqual(['namespaces/shop', 'configmaps/shop/0']);
+});
+
+test('--overwrite is not suggested for a namespace that is being deleted', async () => {
+  const live = { 'namespaces/shop': { metadata: { deletionTimestamp: 'then' } } };
+  const { find } = await plan({}, live);
+  const message = expect.stringMatching(/Wait until it is gone\.$/);
+  expect(find('namespaces/shop')?.verdict).toMatchObject({ action: 'refuse', message });
 });

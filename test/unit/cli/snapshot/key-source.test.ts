@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { withSnapshotFile } from '../../../../src/backup/snapshots/keys-at.ts';
 import { withOwnEtcd } from '../../../../src/cli/etcd/own-cluster.ts';
+import { confirm } from '../../../../src/cli/output/confirm.ts';
 import { withRawKeys } from '../../../../src/cli/snapshot/live-keys.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import type { RawKeys } from '../../../../src/etcd/client/raw-keys.ts';
@@ -11,6 +12,7 @@ import { del, type StoredHistory, storeOf, taken } from './stored-history.ts';
 
 vi.mock('../../../../src/backup/snapshots/keys-at.ts', { spy: true });
 vi.mock('../../../../src/cli/etcd/own-cluster.ts', { spy: true });
+vi.mock('../../../../src/cli/output/confirm.ts', { spy: true });
 vi.mock('../../../../src/cli/snapshot/live-keys.ts', { spy: true });
 
 const first = taken(0, 'oak', 10);
@@ -41,6 +43,10 @@ beforeEach(() => {
   }));
 });
 
+function useEmptySnapshot(): void {
+  vi.mocked(withSnapshotFile).mockResolvedValue({ revision: first.revision, versions: new Map() });
+}
+
 async function commandsFor(...histories: readonly StoredHistory[]) {
   const store = await storeOf(...histories);
   onTestFinished(() => rm(store, { recursive: true }));
@@ -70,6 +76,70 @@ test('the preview names the revision that undoes all of an earlier deletion', as
   const changes = { 1: putOf('/c', ''), 2: del('/app/a'), 3: del('/app/b'), 100: del('/c') };
   const { preview } = await commandsFor([first, changes]);
   expect((await preview()).out).toMatch(/\(revision 12, \/app\/a\); .* --at 11\n/);
+  expect(JSON.parse((await preview('--json')).out)).toMatchObject({
+    deletedEarlier: { name: '/app/a', revision: 12 },
+    deletedLater: null,
+  });
+});
+
+test('the preview leaves out an earlier deletion whose keys are back', async () => {
+  const changes = { 1: del('/app/a'), 50: putOf('/app/a', ''), 100: del('/app/b') };
+  const { preview } = await commandsFor([first, changes]);
+  expect(JSON.parse((await preview('--json')).out)).toMatchObject({ deletedEarlier: null });
+});
+
+test('the preview names a later deletion that it ignored as routine', async () => {
+  const { preview } = await commandsFor([first, { 1: del('/app/a'), 100: del('/app/worker-1') }]);
+  const { out } = await preview();
+  expect(out).toMatch(/^deleted later .*\(revision 12, \/app\/worker-1\)/m);
+  expect(out).not.toContain('most recent');
+  expect(JSON.parse((await preview('--json')).out).deletedLater).toMatchObject({ revision: 12 });
+});
+
+test('reports each selector that matches nothing, and refuses a second namespace', async () => {
+  const { preview } = await commandsFor([first, { 1: del('/app/a') }]);
+  const { exit, out } = await preview('--prefix', '/typo/', '--namespace', 'shpo');
+  expect(exit).toBe(1);
+  expect(out).toMatch(/No key had this prefix.*\n {2}\/typo\/\n/);
+  expect(out).toMatch(/did not exist.*\n {2}\/registry\/namespaces\/shpo\n/);
+  const twice = await preview('--namespace', 'a', '--namespace', 'b');
+  expect(twice).toMatchObject({ exit: 2, err: expect.stringContaining('only once') });
+});
+
+test.each([
+  [1_000_000_011, / --at 10 --yes$/m],
+  [10, / --at 10 --lineage oak --yes$/m],
+])('pins a restore point from before a rollback to revision %i', async (revision, command) => {
+  const parent = { lineage: 'oak', snapshotId: first.id, revision: 10, replaces: 'oak' };
+  const heir = taken(30, 'elm', revision, { parent });
+  const { call } = await commandsFor([first, { 1: del('/app/a') }], [heir, {}]);
+  expect((await call('restore-keys', '/app/a')).err).toMatch(command);
+});
+
+test('checks for conflicts again after the confirmation', async () => {
+  useEmptySnapshot();
+  const key = '/registry/secrets/shop/db';
+  const object = JSON.stringify({ apiVersion: 'v1', kind: 'Secret', metadata: {} });
+  const { call } = await commandsFor([first, { 1: putOf(key, object) }]);
+  const live = new Map([['/registry/namespaces/shop', { value: Buffer.from(object) }]]);
+  const keys = { read: async () => live } as unknown as RawKeys;
+  vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys));
+  vi.mocked(confirm).mockImplementationOnce(async () => live.clear());
+  const { exit, err } = await call('restore-keys', key, '--at', '11');
+  expect(exit).toBe(1);
+  expect(err).toMatch(/^not restored .*The namespace shop does not exist/m);
+});
+
+test('the remedies for an encrypted namespace do not restore it empty or fail again', async () => {
+  useEmptySnapshot();
+  const key = '/registry/namespaces/shop';
+  const put = (version: number) => ({ ...putOf(key, 'k8s:enc:aescbc:v1:old:data'), version });
+  const { call } = await commandsFor([first, { 1: put(1), 2: put(2), 3: del(key) }]);
+  const restore = (...flags: string[]) => call('restore-keys', key, '--yes', ...flags);
+  const { err } = await restore();
+  expect(err).toContain('before the first of those writes');
+  expect(err).not.toContain('--at 12');
+  expect((await restore('--at', '11')).err).toMatch(/EncryptionConfiguration.* --at 11 --force$/m);
 });
 
 test('S26: waits for the latest deletion even if it included the cluster record', async () => {
