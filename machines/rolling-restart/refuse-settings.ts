@@ -28,9 +28,12 @@ const minimums: EtcdSettings['flags'] = {
  * itself can tell whether it knows a flag.
  */
 export function refuseSettings(flags: EtcdSettings['flags']): string | null {
-  const own = perMachineFlags.find((flag) => flag in flags);
-  if (own !== undefined) {
-    return `etcd's --${own} is specific to each machine. Set it with --etcd-extra-args on each node`;
+  const perMachineFlag = perMachineFlags.find((flag) => flag in flags);
+  if (perMachineFlag !== undefined) {
+    return (
+      `etcd's --${perMachineFlag} is specific to each machine. Set it with --etcd-extra-args on ` +
+      'each node'
+    );
   }
   const limited = Object.keys(minimums).filter((flag) => flag in flags);
   const malformed = limited.find((flag) => Number.isNaN(Number(flags[flag])));

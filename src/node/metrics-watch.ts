@@ -15,7 +15,7 @@ const pollEveryMs = { degraded: 5_000, healthy: 60_000 };
 /** Some of etcd's gauges wait for a backend commit, which is slow when it matters most. */
 const timeoutMs = 5_000;
 
-interface Parts {
+interface MetricsWatchDeps {
   readonly endpoints: { at(url: string): Pick<EtcdEndpoint, 'metrics'> };
   readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
@@ -33,20 +33,20 @@ interface Target {
  */
 export class MetricsWatch {
   readonly stop: () => void;
-  readonly #parts: Parts;
+  readonly #deps: MetricsWatchDeps;
   #context: NodeContext | null = null;
   #histories = new Map<MemberId, MetricsHistory>();
   #reports: readonly MemberMetricsReport[] = [];
   #dueAtMs = 0;
   #logged = new Set<string>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(deps: MetricsWatchDeps) {
+    this.#deps = deps;
     const tick = async (signal: AbortSignal) => {
-      if (parts.clock.nowMs() >= this.#dueAtMs) await this.#poll(signal);
+      if (deps.clock.nowMs() >= this.#dueAtMs) await this.#poll(signal);
       return pollEveryMs.degraded;
     };
-    this.stop = startPolling(tick, { clock: parts.clock, firstAfterMs: pollEveryMs.degraded }).stop;
+    this.stop = startPolling(tick, { clock: deps.clock, firstAfterMs: pollEveryMs.degraded }).stop;
   }
 
   /** Receives each step of the statechart. Any sign of trouble brings the next poll forward. */
@@ -64,7 +64,7 @@ export class MetricsWatch {
   async #poll(signal: AbortSignal): Promise<void> {
     const context = this.#context;
     if (context === null) return;
-    const { endpoints, clock } = this.#parts;
+    const { endpoints, clock } = this.#deps;
     this.#dueAtMs = clock.nowMs() + pollEveryMs.healthy;
     const histories = new Map<MemberId, MetricsHistory>();
     const read = async ({ id, name, url }: Target) => {
@@ -97,7 +97,7 @@ export class MetricsWatch {
       if (warning === null) this.#logged.delete(news);
       else if (!this.#logged.has(news)) {
         this.#logged.add(news);
-        this.#parts.log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
+        this.#deps.log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
       }
     }
   }

@@ -1,7 +1,7 @@
 import { type FeedLine, formatElapsed } from './feed.ts';
 import { type Line, span, wrap } from './styled-text.ts';
 
-/** The latest events that fit into `room` lines, oldest first; long ones take several lines. */
+/** The latest events that fit into `maxLines` lines, oldest first; long ones take several lines. */
 export function feedLines(feed: readonly FeedLine[], columns: number, maxLines: number): Line[] {
   const lines: Line[] = [];
   for (const event of [...feed].reverse()) {
@@ -15,7 +15,7 @@ export function feedLines(feed: readonly FeedLine[], columns: number, maxLines: 
 function eventLines({ atMs, who, text }: FeedLine, columns: number): Line[] {
   const [time, name] = [`${formatElapsed(atMs).padStart(5)} `, `${who.padEnd(3)} `];
   const indent = ' '.repeat(time.length + name.length);
-  const tone = who === 'you' ? 'chosen' : 'plain';
+  const tone = who === 'you' ? 'highlight' : 'plain';
   return wrap(text, Math.max(10, columns - indent.length)).map(
     (part, index): Line =>
       index === 0

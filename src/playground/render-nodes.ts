@@ -7,11 +7,11 @@ export function nodeLines({ nodes, selected }: PlaygroundView, columns: number):
   const header = visibleFields.map(({ title, width }) => span(title.padEnd(width), 'faint'));
   const rows = nodes.map((node, index): Line => {
     const isSelected = index === selected;
-    const cursor = span(isSelected ? '> ' : '  ', 'chosen');
+    const cursor = span(isSelected ? '> ' : '  ', 'highlight');
     const cells = visibleFields.map(({ of, width }, column): TextSpan => {
       const { text, tone } = of(node);
       const truncated = text.length < width ? text : `${text.slice(0, width - 2)}… `;
-      return span(truncated.padEnd(width), isSelected && column === 0 ? 'chosen' : tone);
+      return span(truncated.padEnd(width), isSelected && column === 0 ? 'highlight' : tone);
     });
     return [cursor, ...cells];
   });

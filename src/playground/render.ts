@@ -95,7 +95,7 @@ function helpLines(columns: number): Line[] {
   return allKeys.flatMap(([key, description]) =>
     wrap(description, columns - indent.length).map(
       (text, index): Line => [
-        index === 0 ? span(key.padEnd(indent.length), 'chosen') : span(indent),
+        index === 0 ? span(key.padEnd(indent.length), 'highlight') : span(indent),
         span(text),
       ],
     ),

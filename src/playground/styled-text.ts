@@ -1,7 +1,7 @@
 import { styledLine } from '../terminal/styled-line.ts';
 
 /** The meaning of a piece of text, which decides how it looks. */
-export type Tone = 'plain' | 'title' | 'good' | 'bad' | 'warn' | 'faint' | 'chosen';
+export type Tone = 'plain' | 'title' | 'good' | 'bad' | 'warn' | 'faint' | 'highlight';
 
 export interface TextSpan {
   readonly text: string;
@@ -18,7 +18,7 @@ const sgrCodes: Readonly<Record<Tone, string>> = {
   bad: '31',
   warn: '33',
   faint: '2',
-  chosen: '1;36',
+  highlight: '1;36',
 };
 
 export function span(text: string, tone: Tone = 'plain'): TextSpan {

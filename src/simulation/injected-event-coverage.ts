@@ -6,7 +6,7 @@ import { Coverage, instrumentedCharts, transitionCounter } from './coverage.ts';
 
 /** etcd exit reasons that no seed causes. */
 const exitKinds = ['corrupt-data', 'removed-from-cluster', 'member-mismatch'];
-const fault = { code: 'put', message: 'injected for coverage' };
+const fault = { code: 'injected', message: 'injected for coverage' };
 
 const requests = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   kind,
@@ -18,8 +18,8 @@ const requests = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
 const output = {
   kind: 'failed',
   fault,
-  choice: { id: 'put', sha256: '', revision: 0 },
-  planId: 'put',
+  choice: { id: 'injected', sha256: '', revision: 0 },
+  planId: 'injected',
 };
 
 /**

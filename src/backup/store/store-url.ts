@@ -8,6 +8,7 @@ export interface FileLocation {
   readonly kind: 'file';
   /** The path in the URL; a relative one starts at the working directory. */
   readonly path: string;
+  /** The URL, for display. */
   readonly place: string;
 }
 

@@ -14,6 +14,7 @@ import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.t
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 
+/** The cancellation signal and the timeout for each etcd call. */
 export interface Bounds {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;

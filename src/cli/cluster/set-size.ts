@@ -32,8 +32,8 @@ export async function setSize(size: number, call: ClusterCall): Promise<void> {
   const plan = await planFor({ ...record, wantedSize: size }, call);
   const steps = [...describeActiveRequests(orders), ...describeSizePlan(plan)];
   terminal.out(steps.map(sanitize).join('\n').concat('\n'));
-  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
-  enforcePreflight(await checkSize(size, record, parts), terminal.err);
+  const cluster = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  enforcePreflight(await checkSize(size, record, cluster), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (plan.steps.length > 0 || desiredSizeOf(record) !== size) {
     const message = `The cluster will be resized to ${countOf(size, 'member')}.`;
@@ -49,8 +49,8 @@ export async function setSize(size: number, call: ClusterCall): Promise<void> {
 /** Checks the size up front, so that a command that also changes settings does not stop halfway. */
 export async function refuseBlockedSize(size: number, { etcd, bounds, known }: QuorumConnection) {
   const { record } = await readClusterRequests(etcd, bounds);
-  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
-  enforcePreflight(await checkSize(size, record, parts));
+  const cluster = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  enforcePreflight(await checkSize(size, record, cluster));
 }
 
 async function planFor(

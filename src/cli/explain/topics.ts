@@ -18,6 +18,7 @@ import {
   tagDescriptions,
 } from './descriptions.ts';
 
+/** A `status word` is a term in status output. A `log word` is a log line's event type (`news`). */
 const kinds = [
   'rule',
   'status word',
@@ -39,7 +40,10 @@ export interface Topic {
   readonly id: string;
   /** The explanation. */
   readonly sentence: string;
-  /** Lines of detail by heading. Empty headings are omitted. */
+  /**
+   * Lines of detail by heading. Empty headings are omitted. `has inside` lists child states, and
+   * `ways in`, `ways out`, `taken by` (an event) and `ends in` (a delay) list transitions.
+   */
   readonly details: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -55,7 +59,7 @@ export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
     ...Object.entries(eventDescriptions).map(([id, message]) =>
       eventTopic(chartIndex, id, message),
     ),
-    ...messageTopics(chartIndex),
+    ...internalEventTopics(chartIndex),
     ...Object.entries(effectDescriptions).map(([id, message]) =>
       actorTopic(chartIndex, 'effect', { id, sentence: message }),
     ),
@@ -93,11 +97,11 @@ function topic(
 }
 
 function ruleTopic(chartIndex: ChartIndex, id: string, message: string): Topic {
-  const served = chartIndex.transitions.filter(({ rules: named }) => named.includes(id));
+  const guarded = chartIndex.transitions.filter(({ rules: named }) => named.includes(id));
   const states = chartIndex.states.filter(({ description }) => description?.includes(`(${id})`));
   return topic('rule', id, message, {
     'states it explains': states.map((state) => state.id),
-    'transitions it guards': served.map(describeTransition),
+    'transitions it guards': guarded.map(describeTransition),
   });
 }
 
@@ -129,7 +133,7 @@ function eventTopic(chartIndex: ChartIndex, id: string, message: string): Topic 
   return topic('event', id, message, { 'taken by': taken.map(describeTransition) });
 }
 
-function messageTopics(chartIndex: ChartIndex): readonly Topic[] {
+function internalEventTopics(chartIndex: ChartIndex): readonly Topic[] {
   const events = chartIndex.transitions.filter(({ kind }) => kind === 'event');
   return [...new Set(events.map(({ trigger }) => trigger))]
     .filter((id) => !Object.hasOwn(eventDescriptions, id))

@@ -59,7 +59,7 @@ function entries(count: number): string {
 }
 
 /** The JSON form of `verdictLines`. */
-export function verdictRecord(verdict: RunVerdict, ownHash: string): object {
+export function verdictRecord(verdict: RunVerdict, currentChartHash: string): object {
   const { run, first, last, same, divergence } = verdict;
   return {
     run: run.label,
@@ -68,7 +68,7 @@ export function verdictRecord(verdict: RunVerdict, ownHash: string): object {
     until: new Date(last.wallMs).toISOString(),
     e2d: first.header.e2d,
     commit: first.header.commit ?? null,
-    sameChart: !isOtherChart(verdict, ownHash),
+    sameChart: !isOtherChart(verdict, currentChartHash),
     entries: same,
     totalEntries: verdict.total,
     notCompared: verdict.notCompared,
@@ -78,8 +78,8 @@ export function verdictRecord(verdict: RunVerdict, ownHash: string): object {
   };
 }
 
-function isOtherChart({ first, last }: RunVerdict, ownHash: string): boolean {
-  return [first, last].some(({ header }) => header.charts['node'] !== ownHash);
+function isOtherChart({ first, last }: RunVerdict, currentChartHash: string): boolean {
+  return [first, last].some(({ header }) => header.charts['node'] !== currentChartHash);
 }
 
 function divergenceLines(divergence: Divergence): readonly string[] {

@@ -56,7 +56,8 @@ export async function previewPlan(plan: RestorePlan, backup: BackupReader): Prom
   const shown = { ...entry, id: nameOfPlan(plan), record: { ...entry.record, revision } };
   const range = ranges.at(-1);
   if (range === undefined) return { shown };
-  // A segment's name has the time of its last revision, even if the plan uses another copy.
+  // A segment's name has the time of its last revision. Any segment that ends at this revision with
+  // the same running hash (`mark`) gives that time, even one that the plan does not use.
   const { mark } = range.chain.points.find((point) => point.revision === revision) ?? {};
   const listed = backup.contents.logs.get(range.snapshotId)?.listed ?? [];
   const copies = listed.filter(({ after }) => after === mark);

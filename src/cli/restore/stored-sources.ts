@@ -83,7 +83,10 @@ export async function storedSources(
   }
 }
 
-/** Shows the snapshot of `latest` with its changes, and plans what `--source` names. */
+/**
+ * Lists the snapshots as recovery sources, and plans the restore from `--source` if it is given.
+ * The snapshot that `latest` starts from is listed at the revision that its change log reaches.
+ */
 export async function plannedSources(
   backup: BackupReader,
   search: SourceSearch,
@@ -97,7 +100,7 @@ export async function plannedSources(
   const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
   const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
   const refusal =
-    latest.kind === 'refusal' && nearest ? refusalToError(latest, asSource) : undefined;
+    latest.kind === 'refusal' && nearest ? refusalToError(latest, sourceFlagWording) : undefined;
   if (refusal !== undefined) printWarnings([refusal.message], invocation);
   const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
   const { listing } = backup;
@@ -123,7 +126,7 @@ export async function plannedSources(
   const plan = named === 'latest' ? latest : await planOf(named);
   if (plan.kind === 'refusal') {
     const find = () => {
-      throw refusalToError(plan, asSource);
+      throw refusalToError(plan, sourceFlagWording);
     };
     return { ...sources, reached, find };
   }
@@ -134,7 +137,7 @@ export async function plannedSources(
   return { ...sources, reached, find: () => find(chosen.id), sourceOf };
 }
 
-const asSource = {
+const sourceFlagWording = {
   optionFor: (point: RestorePoint) => `--source ${shellQuote(nameOfPoint(point))}`,
 };
 

@@ -33,7 +33,7 @@ export function readText(
           error,
         ),
       );
-    const asked = send(url, settings, (response) => {
+    const request = send(url, settings, (response) => {
       const chunks: Buffer[] = [];
       let size = 0;
       response.on('error', fail);
@@ -44,7 +44,7 @@ export function readText(
       });
       response.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
     });
-    asked.on('error', fail);
-    asked.end();
+    request.on('error', fail);
+    request.end();
   });
 }

@@ -124,18 +124,18 @@ async function bumpDatabaseRevision(
 
 async function verifyCopy(
   file: string,
-  parts: RewrittenDatabase & { readonly request: VersionRequest; readonly directory: string },
+  options: RewrittenDatabase & { readonly request: VersionRequest; readonly directory: string },
 ): Promise<CopiedDatabase> {
-  const { directory } = parts;
-  const { to, signal, seenRevision } = parts.request;
+  const { directory } = options;
+  const { to, signal, seenRevision } = options.request;
   await restoreScratch({ binaries: to, directory, file, integrity: 'pages', signal });
   const etcd = await startScratchEtcd({ binaries: to, directory, signal });
   try {
     const keys = (await etcd.countKeys()) ?? 0;
-    const isComplete = keys >= parts.keys && etcd.revision > seenRevision;
+    const isComplete = keys >= options.keys && etcd.revision > seenRevision;
     if (isComplete) return { file, revision: etcd.revision };
     throw restoreFailedError(
-      `The copy is incomplete: etcd ${to.version} serves ${keys} of ${parts.keys} keys at ` +
+      `The copy is incomplete: etcd ${to.version} serves ${keys} of ${options.keys} keys at ` +
         `revision ${etcd.revision}.`,
     );
   } finally {
