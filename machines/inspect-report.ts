@@ -48,6 +48,8 @@ export interface InspectReport {
   readonly next: string;
   readonly safeToStopOne: StatusReport['safeToStopOne'];
   readonly recording: RecordingReport;
+  /** How far a restore has got. Present only during a long download or replay. */
+  readonly restoreProgress?: string;
   readonly warnings: readonly string[];
 }
 

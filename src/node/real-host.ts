@@ -44,7 +44,8 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
   const binaries = (signal: AbortSignal, version?: string) => chosen.get(signal, version);
   const warn = (message: string) => log.warn(message);
   const disk = realDiskHost(config, { ...parts, chosen, markerLocation, memory, inspectDisk });
-  const staging = new RestoreStaging({ dataDir, clock, binaries });
+  const onProgress = (message: string) => log.info(message);
+  const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
   const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn });
   const snapshots =
     config.snapshots &&
@@ -84,5 +85,6 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
     receipts,
     warnings: () => [...chosen.warnings(), ...memory.warnings()],
     installing: () => chosen.installing,
+    restoreProgress: () => staging.progress,
   };
 }

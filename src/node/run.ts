@@ -198,6 +198,7 @@ async function runChart(
         status: status(),
         timers: driver.timers(),
         recording: journal.report(),
+        restoreProgress: host.restoreProgress(),
         since,
       }),
   };

@@ -29,7 +29,9 @@ export async function fetchIntoStaging(
   const to = join(workDir, 'fetched');
   const binaries = () => staging.binaries(signal);
   const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
-  const { sha256, warnings } = await fetchPlan(plan, request);
+  const { sha256, warnings } = await staging.withProgress(plan.entry.storedBytes, (progress) =>
+    fetchPlan(plan, { ...request, ...progress }),
+  );
   await staging.keep(to, sha256, { name, warnings });
   return { sha256, warnings };
 }

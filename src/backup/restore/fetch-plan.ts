@@ -14,6 +14,12 @@ import { SnapshotTooNewError } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
 
+/** How many of a plan's revisions have been replayed. */
+export interface ReplayProgress {
+  readonly done: number;
+  readonly total: number;
+}
+
 export interface FetchPlanRequest extends FetchRequest {
   readonly snapshots: OpenSnapshots;
   readonly backup: BackupReader;
@@ -21,14 +27,15 @@ export interface FetchPlanRequest extends FetchRequest {
   readonly binaries: () => Promise<EtcdBinaries>;
   /** An existing directory with space for twice the database. */
   readonly workDir: string;
-  /** Called once the snapshot is downloaded, if there are changes to replay. */
-  readonly onReplayStart?: () => void;
-  readonly onReplay?: (revision: number) => void;
+  /** The first call follows the download, and has `done: 0`. Not called without changes. */
+  readonly onReplay?: (progress: ReplayProgress) => void;
   /** True to keep the key history that the last hash of the live cluster covers. */
   readonly isForRestoreTest?: boolean;
   /** The bytes to leave free for others who write to the same disk. */
   readonly reserveBytes?: number;
 }
+
+export type RestoreProgressCallbacks = Required<Pick<FetchPlanRequest, 'onProgress' | 'onReplay'>>;
 
 export interface FetchedPlan {
   /** When the last replayed change was written; null if none was replayed. */
@@ -63,8 +70,11 @@ export async function fetchPlan(
   const { revision: fileRevision } = await readDatabaseEnd(request.to);
   if (isPinned && fileRevision > revision) throw new SnapshotTooNewError(fileRevision);
   if (binaries === null || fileRevision >= revision) return snapshotOnly;
-  request.onReplayStart?.();
-  const { digest, ...replayed } = await replay(ranges, { ...request, hasTrailer }, binaries);
+  const onRevision = (reached: number) =>
+    request.onReplay?.({ done: reached - fileRevision, total: revision - fileRevision });
+  onRevision(fileRevision);
+  const replayRequest = { ...request, hasTrailer, onRevision };
+  const { digest, ...replayed } = await replay(ranges, replayRequest, binaries);
   const sha256 = createHash('sha256')
     .update(`${contentSha256} ${revision} ${digest}`)
     .digest('hex');
@@ -73,10 +83,13 @@ export async function fetchPlan(
 
 async function replay(
   ranges: readonly ChangeRange[],
-  request: FetchPlanRequest & { readonly hasTrailer: boolean },
+  request: FetchPlanRequest & {
+    readonly hasTrailer: boolean;
+    readonly onRevision: (revision: number) => void;
+  },
   binaries: EtcdBinaries,
 ) {
-  const { to: file, backup, workDir, signal, onReplay, isForRestoreTest = false } = request;
+  const { to: file, backup, workDir, signal, isForRestoreTest = false } = request;
   const digests = new Map<ChangeRange, string>();
   const warnings: string[] = [];
   const last: { seen: WriteTimeRange | null; liveHash: LiveHash | null } = {
@@ -106,7 +119,7 @@ async function replay(
     // The download has already checked the SHA-256 at the end of the database.
     integrity: request.hasTrailer ? 'known' : 'pages',
     onWarning: (message) => warnings.push(message),
-    ...(onReplay === undefined ? {} : { onProgress: onReplay }),
+    onProgress: request.onRevision,
   });
   const targetRevision = ranges.at(-1)?.last;
   if (reachedRevision !== targetRevision)

@@ -17,6 +17,7 @@ import { readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.t
 import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
 import { adoptEtcd } from '../../etcd/process/adopt.ts';
+import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
   type NamedMember,
@@ -35,7 +36,6 @@ import {
 import {
   fetchRestoreSource,
   type ManualRestoreSource,
-  type RestoreProgressCallbacks,
   recordedMembers,
   restoreSpaceBytes,
   snapshotFactsOf,

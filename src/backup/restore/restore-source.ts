@@ -11,7 +11,7 @@ import type { BackupReader } from '../snapshots/backup-reader.ts';
 import { type Query, runWithPlan } from '../snapshots/follow-plan.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { restoreSpaceForEntry } from './disk-space.ts';
-import { type FetchPlanRequest, fetchPlan } from './fetch-plan.ts';
+import { type FetchPlanRequest, fetchPlan, type RestoreProgressCallbacks } from './fetch-plan.ts';
 import type { SnapshotStatus } from './offline/snapshot-tool.ts';
 import { unreadableFileError } from './offline/tool-failure.ts';
 import type { SnapshotFacts } from './receipt.ts';
@@ -29,11 +29,6 @@ export type ManualRestoreSource =
     }
   /** A file in any format: plain, gzip, encrypted, or the original e2d's. */
   | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
-
-export interface RestoreProgressCallbacks {
-  readonly onProgress: (storedBytes: number) => void;
-  readonly onReplay: (revision: number) => void;
-}
 
 interface FetchSourceRequest
   extends RestoreProgressCallbacks,

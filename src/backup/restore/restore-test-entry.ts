@@ -19,19 +19,23 @@ import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
 import { jsonBody } from '../store/source.ts';
 import { isAlreadyExistsError } from '../store/store-error.ts';
 import { contentBytesOf, replaySpaceBytes, requireDiskSpace } from './disk-space.ts';
-import { type FetchPlanRequest, fetchPlan } from './fetch-plan.ts';
+import {
+  type FetchPlanRequest,
+  fetchPlan,
+  type ReplayProgress,
+  type RestoreProgressCallbacks,
+} from './fetch-plan.ts';
 import { planRestoreTest } from './plan-restore-test.ts';
 import { refuseNewerSnapshot } from './refuse-newer.ts';
 import { isCorruptionError, retryOnCorruptDownload } from './retry-corrupt-download.ts';
 
-export interface RestoreTestDeps {
+export interface RestoreTestDeps extends Partial<RestoreProgressCallbacks> {
   readonly snapshots: OpenSnapshots;
   /** An empty directory, usually on etcd's disk. */
   readonly workDir: string;
   readonly clock: Clock;
   readonly binaries: EtcdBinaries;
   readonly signal: AbortSignal;
-  readonly onProgress?: (storedBytes: number) => void;
 }
 
 /** etcd preallocates the current WAL segment and the next one. */
@@ -126,14 +130,14 @@ interface Attempt {
 /** Rejects only for an error of the environment. */
 async function attempt(
   entry: SnapshotEntry,
-  { snapshots, workDir, clock, binaries, signal, onProgress }: RestoreTestDeps,
+  { snapshots, workDir, clock, binaries, signal, onProgress, onReplay }: RestoreTestDeps,
   fetchFor: typeof fetchForRestoreTest,
 ): Promise<Attempt> {
   const file = join(workDir, 'content');
   const startedMs = clock.nowMs();
   try {
     await rm(file, { force: true });
-    const progress = onProgress === undefined ? {} : { onProgress };
+    const progress = { ...(onProgress && { onProgress }), ...(onReplay && { onReplay }) };
     const request = { to: file, signal, ...progress };
     const fetch = () => fetchFor(entry, { ...request, snapshots, workDir, binaries, clock });
     const fetched = await retryOnCorruptDownload(fetch, { signal });
@@ -209,8 +213,9 @@ async function fetchForRestoreTest(
     backup,
     binaries,
     isForRestoreTest: true,
-    onReplayStart: () => {
-      replayStartMs = clock.nowMs();
+    onReplay: (progress: ReplayProgress) => {
+      replayStartMs ??= clock.nowMs();
+      request.onReplay?.(progress);
     },
     reserveBytes: reserveBytesFor(entry),
   };

@@ -10,6 +10,7 @@ import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { syncDirectory } from '../../files/sync-directory.ts';
 import { requireDiskSpace } from './disk-space.ts';
+import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import { snapshotTool } from './offline/snapshot-tool.ts';
 import { verifyRestoredDataDir } from './offline/verify-restored-data-dir.ts';
 import { RepeatedFailure } from './repeated-failure.ts';
@@ -26,6 +27,7 @@ export interface StagingDeps {
   readonly clock: Clock;
   /** Returns the current etcd binaries, or those of the given version. */
   readonly binaries: (signal: AbortSignal, version?: string) => Promise<EtcdBinaries>;
+  readonly onProgress?: (message: string) => void;
 }
 
 /**
@@ -42,12 +44,32 @@ export class RestoreStaging {
   readonly #contents = new Set<string>();
   /** The same files, keyed by the name of their source. */
   readonly #bySource = new Map<string, StagedContent>();
+  #progress: string | null = null;
   readonly directory: string;
   readonly failure = new RepeatedFailure();
 
   constructor(parts: StagingDeps) {
     this.#parts = parts;
     this.directory = join(parts.dataDir, 'restoring');
+  }
+
+  /** Describes how far a long download or replay has got. Null if none is running. */
+  get progress(): string | null {
+    return this.#progress;
+  }
+
+  async withProgress<T>(
+    snapshotBytes: number,
+    fetch: (progress: RestoreProgressCallbacks) => Promise<T>,
+  ): Promise<T> {
+    const { reportFetchProgress } = await import('./fetch-progress.ts');
+    const progress = reportFetchProgress(snapshotBytes, this.#parts.clock, (message) => {
+      this.#progress = message;
+      this.#parts.onProgress?.(message);
+    });
+    return fetch(progress).finally(() => {
+      this.#progress = null;
+    });
   }
 
   async ensureDirectory(): Promise<void> {

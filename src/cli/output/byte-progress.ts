@@ -1,5 +1,7 @@
+import type { ReplayProgress } from '../../backup/restore/fetch-plan.ts';
+import { TimeLeft } from '../../clock/time-left.ts';
 import { sanitize } from '../../errors/sanitize.ts';
-import { formatSize } from './amounts.ts';
+import { countOf, formatSize } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The progress of a task. `totalBytes` is null while it is unknown. */
@@ -11,39 +13,56 @@ export interface TaskProgress {
 
 export interface ByteProgress {
   show(progress: TaskProgress): void;
+  readonly showReplay: (progress: ReplayProgress) => void;
   /** Clears the progress line on a terminal, so that the next output starts on an empty line. */
   end(): void;
 }
 
-const barCells = 30;
+const maxBarCells = 30;
+/** A line that wraps cannot be redrawn. */
+const lineColumns = 79;
 const plainStepPercent = 25;
 /** Without a terminal, smaller tasks show no progress, because they finish too quickly. */
 const plainMinBytes = 8 * 2 ** 20;
+const plainMinRevisions = 50_000;
 const clearLine = '\r\u001b[K';
 
 /**
- * Shows progress. A terminal gets one line that is redrawn. Other outputs get a new line every 25%,
- * and only for large tasks.
+ * Shows progress and the remaining time. A terminal gets one line that is redrawn. Other outputs
+ * get a new line every 25%, and only for large tasks.
  */
-export function byteProgress(terminal: Pick<Terminal, 'err' | 'errIsTerminal'>): ByteProgress {
+export function byteProgress(
+  terminal: Pick<Terminal, 'err' | 'errIsTerminal'>,
+  nowMs = () => performance.now(),
+): ByteProgress {
+  const timeLeft = new TimeLeft(nowMs);
   let shown = '';
+  const draw = (what: string, done: number, total: number | null, amount: string) => {
+    const percent = percentOf(done, total);
+    const suffix = timeLeft.suffixFor(what, done, total ?? 0);
+    const step = terminal.errIsTerminal
+      ? percent
+      : percent && percent - (percent % plainStepPercent);
+    const key = `${what} ${step}`;
+    if (key === shown) return;
+    shown = key;
+    const text = sanitize(
+      `${what}: ${percent === null ? '' : `${percent}% of `}${amount}${suffix}`,
+    );
+    terminal.err(
+      terminal.errIsTerminal ? `${clearLine}${bar(percent, text)}${text}` : `${text}\n`,
+      'styled',
+    );
+  };
   return {
     show({ what, doneBytes, totalBytes }) {
       if (!terminal.errIsTerminal && (totalBytes ?? 0) < plainMinBytes) return;
-      const percent = percentOf(doneBytes, totalBytes);
-      const step = terminal.errIsTerminal
-        ? percent
-        : percent && percent - (percent % plainStepPercent);
-      const key = `${what} ${step}`;
-      if (key === shown) return;
-      shown = key;
-      const text = `${what}: ${amount(percent, doneBytes, totalBytes)}`;
-      terminal.err(
-        terminal.errIsTerminal
-          ? `${clearLine}${bar(percent)}${sanitize(text)}`
-          : `${sanitize(text)}\n`,
-        'styled',
-      );
+      const hasSize = totalBytes !== null || doneBytes > 0;
+      draw(what, doneBytes, totalBytes, hasSize ? formatSize(totalBytes ?? doneBytes) : 'started');
+    },
+    showReplay({ done, total }) {
+      if (!terminal.errIsTerminal && total < plainMinRevisions) return;
+      draw('Replaying', done, total, countOf(total, 'revision'));
     },
     end() {
       if (terminal.errIsTerminal && shown !== '') terminal.err(clearLine, 'styled');
@@ -52,18 +71,16 @@ export function byteProgress(terminal: Pick<Terminal, 'err' | 'errIsTerminal'>):
   };
 }
 
-function percentOf(doneBytes: number, totalBytes: number | null): number | null {
-  if (totalBytes === null) return null;
-  return totalBytes === 0 ? 100 : Math.min(100, Math.floor((doneBytes / totalBytes) * 100));
+function percentOf(done: number, total: number | null): number | null {
+  if (total === null) return null;
+  return total === 0 ? 100 : Math.min(100, Math.floor((done / total) * 100));
 }
 
-function bar(percent: number | null): string {
-  if (percent === null) return '';
+function bar(percent: number | null, text: string): string {
+  // Steps of ten cells keep the bar from changing its width with every digit of the text.
+  const freeCells = lineColumns - text.length - '[] '.length;
+  const barCells = Math.min(maxBarCells, freeCells - (freeCells % 10));
+  if (percent === null || barCells <= 0) return '';
   const filled = Math.floor((percent / 100) * barCells);
   return `[${'#'.repeat(filled)}${'-'.repeat(barCells - filled)}] `;
-}
-
-function amount(percent: number | null, doneBytes: number, totalBytes: number | null): string {
-  if (percent !== null) return `${percent}% of ${formatSize(totalBytes ?? 0)}`;
-  return doneBytes === 0 ? 'started' : formatSize(doneBytes);
 }

@@ -54,10 +54,7 @@ async function restoreFrom(
   const fetched = await restore
     .fetch(source, {
       onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
-      onReplay: (revision) => {
-        const what = `Replaying changes, now at revision ${revision}`;
-        progress.show({ what, doneBytes: 0, totalBytes: null });
-      },
+      onReplay: progress.showReplay,
     })
     .finally(() => progress.end());
   const { id, revision } = fetched.facts;

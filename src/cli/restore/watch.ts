@@ -72,6 +72,7 @@ export class RestoreWatch {
   #wait: string | null;
   /** The last progress line. Prevents repeats when a state is entered more than once. */
   #step: string | null = null;
+  #progress: string | undefined;
 
   constructor(watchedRequest: WatchedRequest) {
     this.#request = watchedRequest;
@@ -107,7 +108,10 @@ export class RestoreWatch {
     }
     const isIgnored = acceptingStep !== undefined && this.#isIgnored(acceptingStep);
     const verdict = isIgnored ? ignoredVerdict(acceptingStep) : this.#verdictOf(report);
-    return { lines: [...lines, ...this.#waitLines(report)], verdict };
+    return {
+      lines: [...lines, ...this.#waitLines(report), ...this.#progressLines(report)],
+      verdict,
+    };
   }
 
   /** Resets the step number if e2d was restarted, because it then counts from 0 again. */
@@ -142,6 +146,12 @@ export class RestoreWatch {
     // Drop the statechart actor's name from a summary like "chooseSnapshot failed: no answer".
     this.#lastError = summary.replace(/^\S+ failed: /, '').replace(/\.$/, '');
     return [`A step failed: ${this.#lastError}.`, ...lines];
+  }
+
+  #progressLines({ restoreProgress }: InspectReport): readonly string[] {
+    if (restoreProgress === this.#progress) return [];
+    this.#progress = restoreProgress;
+    return typeof restoreProgress === 'string' ? [restoreProgress] : [];
   }
 
   /** Returns a line if the node is now waiting for something different. */

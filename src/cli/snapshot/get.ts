@@ -7,7 +7,7 @@ import { shellQuote } from '../../../machines/shell-quote.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
 import { ByteCounter } from '../../backup/formats/byte-counter.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../backup/restore/disk-space.ts';
-import { fetchPlan } from '../../backup/restore/fetch-plan.ts';
+import { fetchPlan, type RestoreProgressCallbacks } from '../../backup/restore/fetch-plan.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
@@ -23,6 +23,8 @@ import { locateEtcdFor } from './locate-etcd.ts';
 import { pointInTimeOf } from './point-in-time.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
+type GetRequest = FetchRequest & RestoreProgressCallbacks;
+
 export async function run(invocation: Invocation): Promise<number> {
   const output = ownFlag('output', invocation) as string | undefined;
   if (output === undefined) {
@@ -32,10 +34,11 @@ export async function run(invocation: Invocation): Promise<number> {
     const { terminal } = invocation;
     const path = resolve(session.environment.cwd, output);
     const progress = byteProgress(terminal);
-    const requestFor = ({ storedBytes: totalBytes }: SnapshotEntry): FetchRequest => ({
+    const requestFor = ({ storedBytes: totalBytes }: SnapshotEntry): GetRequest => ({
       to: path,
       signal: session.signal,
       onProgress: (doneBytes) => progress.show({ what: 'Fetching', doneBytes, totalBytes }),
+      onReplay: progress.showReplay,
     });
     const backup = await readBackup(session, invocation);
     const context = {
@@ -83,7 +86,7 @@ interface GetContext extends StoreSession {
   readonly invocation: Invocation;
   readonly backup: BackupReader;
   readonly lineage: string | null;
-  readonly requestFor: (entry: SnapshotEntry) => FetchRequest;
+  readonly requestFor: (entry: SnapshotEntry) => GetRequest;
 }
 
 async function getStored({

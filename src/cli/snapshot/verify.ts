@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
+import type { RestoreProgressCallbacks } from '../../backup/restore/fetch-plan.ts';
 import { isCorruptSnapshot } from '../../backup/restore/offline/tool-failure.ts';
 import { restoreTestEntry } from '../../backup/restore/restore-test-entry.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
@@ -28,7 +29,7 @@ interface Verdict {
 }
 
 /** Checks one entry. A rejection does not mean that the snapshot is bad. */
-type Check = (entry: SnapshotEntry, onProgress: (storedBytes: number) => void) => Promise<Verdict>;
+type Check = (entry: SnapshotEntry, progress: RestoreProgressCallbacks) => Promise<Verdict>;
 
 export async function run(invocation: Invocation): Promise<number> {
   const all = isOn('all', invocation);
@@ -85,9 +86,10 @@ async function checkEach(
   const verdicts: Verdict[] = [];
   for (const entry of entries) {
     const progress = byteProgress(terminal);
-    const verdict = await check(entry, (doneBytes) => {
-      const what = `Reading ${entry.id}`;
-      progress.show({ what, doneBytes, totalBytes: entry.storedBytes });
+    const [what, totalBytes] = [`Reading ${entry.id}`, entry.storedBytes];
+    const verdict = await check(entry, {
+      onProgress: (doneBytes) => progress.show({ what, doneBytes, totalBytes }),
+      onReplay: progress.showReplay,
     }).finally(() => progress.end());
     verdicts.push(verdict);
     if (isOn('json', invocation)) continue;
@@ -101,7 +103,7 @@ type Work = (check: Check) => Promise<readonly Verdict[]>;
 
 /** Compares each snapshot's size and hash with the values recorded when it was taken. */
 function checksumCheck({ snapshots, signal }: StoreSession): Check {
-  return async (entry, onProgress) => {
+  return async (entry, { onProgress }) => {
     const { id, kind } = entry;
     try {
       await verifyStored(entry, snapshots, { signal, onProgress });
@@ -129,10 +131,10 @@ async function withRestoreTests(
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const directory = await mkdtemp(join(parent, 'e2d-proof-'));
   try {
-    return await work(async (entry, onProgress) => {
+    return await work(async (entry, progress) => {
       const workDir = await mkdtemp(join(directory, 'work-'));
       try {
-        const parts = { snapshots, workDir, clock: systemClock, binaries, signal, onProgress };
+        const parts = { snapshots, workDir, clock: systemClock, binaries, signal, ...progress };
         const { outcome, sentence, rtoMs } = reportedRestoreTest(
           entry.id,
           await restoreTestEntry(entry, parts),

@@ -21,6 +21,7 @@ export interface InspectInputs {
   /** The chart's pending timers, from the driver. */
   readonly timers: readonly PendingTimer[];
   readonly recording: RecordingReport;
+  readonly restoreProgress?: string | null;
   /** `recent` begins after this step number. If absent, it has all retained steps. */
   readonly since?: number | undefined;
 }
@@ -65,7 +66,7 @@ export class Inspection {
   }
 
   /** @throws Error before the first step. */
-  report({ status, timers, recording, since = 0 }: InspectInputs): InspectReport {
+  report({ status, timers, recording, restoreProgress, since = 0 }: InspectInputs): InspectReport {
     const snapshot = this.#snapshot;
     if (snapshot === null) throw new Error('the node has not started yet');
     const { decision } = snapshot.context;
@@ -101,6 +102,7 @@ export class Inspection {
       next: status.next,
       safeToStopOne: status.safeToStopOne,
       recording,
+      ...(restoreProgress && { restoreProgress }),
       warnings: status.warnings,
     };
   }

@@ -38,7 +38,7 @@ test.each([
 describe('progress', () => {
   function progressOutput(errIsTerminal: boolean, totalBytes: number, steps: number): string[] {
     const writes: string[] = [];
-    const progress = byteProgress({ errIsTerminal, err: (text) => writes.push(text) });
+    const progress = byteProgress({ errIsTerminal, err: (text) => writes.push(text) }, () => 0);
     for (let step = 0; step <= steps; step += 1) {
       progress.show({ what: 'Saving', doneBytes: (totalBytes / steps) * step, totalBytes });
     }
@@ -50,6 +50,32 @@ describe('progress', () => {
     const lines = [0, 25, 50, 75, 100].map((percent) => `Saving: ${percent}% of 100.0 MiB\n`);
     expect(progressOutput(false, 100 * mebibyte, 1000)).toEqual(lines);
     expect(progressOutput(false, mebibyte, 1000)).toEqual([]);
+  });
+
+  test('shows the remaining time of a long replay, on a line that fits a terminal', () => {
+    const replay = (errIsTerminal: boolean, total: number) => {
+      const writes: string[] = [];
+      let nowMs = 0;
+      const progress = byteProgress(
+        { errIsTerminal, err: (text) => writes.push(text) },
+        () => nowMs,
+      );
+      for (let quarter = 0; quarter <= 4; quarter += 1, nowMs += 100_000) {
+        progress.showReplay({ done: (total * quarter) / 4, total });
+      }
+      return writes;
+    };
+    expect(replay(false, 100_000)).toEqual([
+      'Replaying: 0% of 100000 revisions\n',
+      'Replaying: 25% of 100000 revisions, about 5m left\n',
+      'Replaying: 50% of 100000 revisions, about 3m left\n',
+      'Replaying: 75% of 100000 revisions, about 100s left\n',
+      'Replaying: 100% of 100000 revisions\n',
+    ]);
+    expect(replay(false, 100)).toEqual([]);
+    expect(replay(true, 100_000)[2]).toBe(
+      `\r\u001b[K[${'#'.repeat(10)}${'-'.repeat(10)}] Replaying: 50% of 100000 revisions, about 3m left`,
+    );
   });
 
   test('redraws one terminal line at each percent, and clears it at the end', () => {
