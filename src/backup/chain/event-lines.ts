@@ -105,6 +105,7 @@ export function parseHeader(line: Uint8Array): SegmentHeader | null {
 }
 
 function textOf(line: Uint8Array): string {
+  if (Buffer.isBuffer(line)) return line.toString('latin1');
   return Buffer.from(line.buffer, line.byteOffset, line.length).toString('latin1');
 }
 

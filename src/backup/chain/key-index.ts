@@ -7,8 +7,18 @@ const maxIndexBytes = 8 * 1024 * 1024;
 const entryBytes = 32;
 const positionBytes = 5;
 
-/** Keys in latin1, each with the positions in `segments` of the segments that change it. */
-const entriesSchema = z.array(z.tuple([z.string(), z.array(z.number())]));
+/** A key in latin1, with the positions in `segments` of the segments that change it. */
+type Entry = readonly [key: string, positions: readonly number[]];
+
+/** A day has a million positions. Nested schemas would copy them, which takes half a second. */
+const entriesSchema = z.custom<readonly Entry[]>(
+  (entries) => Array.isArray(entries) && entries.every(isEntry),
+);
+
+function isEntry(entry: unknown): boolean {
+  if (!Array.isArray(entry) || typeof entry[0] !== 'string') return false;
+  return Array.isArray(entry[1]) && entry[1].every(Number.isInteger);
+}
 
 export const keyIndexSchema = z.object({
   version: z.literal(1),

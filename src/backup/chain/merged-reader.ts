@@ -8,7 +8,7 @@ import { chunksOf, type FetchedSegment, type OpenContent, prefetch } from './fet
 import { type KeyFilter, searchIndex } from './key-index.ts';
 import { maxUnpackedBytes, readIndex, readMerged, unpack } from './merged-format.ts';
 import { fileNameOf, isWithin, type MergedObject } from './merged-names.ts';
-import { hashBefore, readSegment } from './read-segment.ts';
+import { hashBefore, parseSegment } from './read-segment.ts';
 import { RunningHash } from './running-hash.ts';
 
 const indexConcurrency = 8;
@@ -49,7 +49,7 @@ export class MergedReader {
     to: number,
   ): Promise<readonly Segment[]> {
     const verdicts = await this.#search(segments, filter);
-    const hasMatch = (segment: Segment) => verdicts.get(fileNameOf(segment));
+    const hasMatch = (segment: Segment) => verdicts.get(segment);
     const lastMatch = segments.findLast((segment) => segment.last <= to && hasMatch(segment));
     const from = filter.isLastOnly ? (lastMatch?.first ?? 0) : 0;
     // S1: where another node's segment ends inside this one, reading it compares the two.
@@ -65,7 +65,8 @@ export class MergedReader {
 
   /** Asks the highest level first, and lower levels about the segments that remain unknown. */
   async #search(segments: readonly Segment[], filter: KeyFilter) {
-    const verdicts = new Map<string, boolean>();
+    const verdicts = new Map<Segment, boolean>();
+    const byName = new Map(segments.map((segment) => [fileNameOf(segment), segment]));
     let isStoreFailing = false;
     const ask = async ({ key }: MergedObject, signal: AbortSignal) => {
       if (isStoreFailing) return;
@@ -77,10 +78,13 @@ export class MergedReader {
           return null;
         });
       if (index === null) return;
-      for (const [name, hasMatch] of searchIndex(index, filter)) verdicts.set(name, hasMatch);
+      for (const [name, hasMatch] of searchIndex(index, filter)) {
+        const segment = byName.get(name);
+        if (segment !== undefined) verdicts.set(segment, hasMatch);
+      }
     };
     for (const level of new Set(this.#merged.map((merged) => merged.level))) {
-      const unknown = segments.filter((segment) => !verdicts.has(fileNameOf(segment)));
+      const unknown = segments.filter((segment) => !verdicts.has(segment));
       const useful = this.#merged.filter(
         (merged) => merged.level === level && unknown.some((one) => isWithin(merged, one)),
       );
@@ -143,10 +147,10 @@ export class MergedReader {
     if (copy === undefined) return null;
     const { start, key } = this.#log;
     try {
-      const text = [await unpack(copy, key)];
-      const hash = new RunningHash(before ?? (await hashBefore(segment, chunksOf(text), [])));
+      const text = await unpack(copy, key);
+      const hash = new RunningHash(before ?? (await hashBefore(segment, chunksOf([text]), [])));
       const revisions: StoredRevision[] = [];
-      for await (const revision of readSegment(chunksOf(text), { start, hash, keys: [] })) {
+      for (const revision of parseSegment(text, { start, hash })) {
         if (!agrees(hash)) return null;
         revisions.push(revision);
       }

@@ -38,46 +38,88 @@ export interface SegmentOptions {
  */
 export async function* readSegment(
   stored: AsyncIterable<Uint8Array>,
-  { start, hash, keys, onEvent }: SegmentOptions,
+  options: SegmentOptions,
 ): AsyncGenerator<StoredRevision> {
-  let pending: PendingRevision | null = null;
-  let leases: StoredLease[] = [];
-  let liveHash: LiveHash | undefined;
-  let header: SegmentHeader | null = null;
-  let footer: SegmentFooter | null = null;
-  for await (const bytes of linesOf(stored, keys)) {
-    if (header === null) {
-      header = checkHeader(parseHeader(bytes), start, hash);
-      continue;
+  const parser = new SegmentParser(options);
+  for await (const lines of linesOf(stored, options.keys)) {
+    for (const line of lines) {
+      const revision = parser.add(line);
+      if (revision !== null) yield revision;
     }
-    const line = parseLine(bytes);
-    if (line === null || footer !== null) throw corruptError('it contains an invalid line');
+  }
+  parser.end();
+}
+
+/** Like `readSegment`, and faster, for a segment that is already unpacked in memory. */
+export function* parseSegment(
+  text: Buffer,
+  options: Omit<SegmentOptions, 'keys'>,
+): Generator<StoredRevision> {
+  const parser = new SegmentParser(options);
+  for (let start = 0; start < text.length; ) {
+    const end = text.indexOf(10, start);
+    if (end < 0) throw truncatedLineError();
+    const revision = parser.add(text.subarray(start, end));
+    if (revision !== null) yield revision;
+    start = end + 1;
+  }
+  parser.end();
+}
+
+class SegmentParser {
+  readonly #options: Omit<SegmentOptions, 'keys'>;
+  #pending: PendingRevision | null = null;
+  #leases: StoredLease[] = [];
+  #liveHash: LiveHash | undefined;
+  #header: SegmentHeader | null = null;
+  #footer: SegmentFooter | null = null;
+
+  constructor(options: Omit<SegmentOptions, 'keys'>) {
+    this.#options = options;
+  }
+
+  /** Returns the revision that this line completes, if any. */
+  add(bytes: Uint8Array): StoredRevision | null {
+    const { start, hash, onEvent } = this.#options;
+    if (this.#header === null) {
+      this.#header = checkHeader(parseHeader(bytes), start, hash);
+      return null;
+    }
+    const [line, pending] = [parseLine(bytes), this.#pending];
+    if (line === null || this.#footer !== null) throw corruptError('it contains an invalid line');
     if (line.kind === 'event') {
       if (pending === null) throw corruptError('it contains an event without a revision');
       // etcd sends a large revision in fragments, and a lease may first appear in a later one.
-      for (const lease of leases.splice(0)) pending.leases.push(lease);
+      for (const lease of this.#leases.splice(0)) pending.leases.push(lease);
       if (onEvent === undefined) pending.events.push(line.event);
       else onEvent(line.event);
       hash.add(pending.revision, bytes);
-    } else if (line.kind === 'lease') leases.push(line.lease);
-    else if (line.kind === 'hash') liveHash = line.liveHash;
+    } else if (line.kind === 'lease') this.#leases.push(line.lease);
+    else if (line.kind === 'hash') this.#liveHash = line.liveHash;
     else {
       hash.seal();
-      if (pending !== null) yield pending;
-      if (line.kind === 'footer') footer = line.footer;
-      else {
-        if (line.revision !== hash.revision + 1) {
-          throw corruptError(`revision ${line.revision} follows ${hash.revision}`);
-        }
-        const { revision, seen } = line;
-        pending = { revision, seen, leases, ...(liveHash && { liveHash }), events: [] };
-        [leases, liveHash] = [[], undefined];
-      }
+      if (line.kind === 'footer') this.#footer = line.footer;
+      else this.#startRevision(line);
+      return pending;
     }
+    return null;
   }
-  if (footer === null) throw corruptError('it is truncated');
-  if (footer.last !== hash.revision || footer.after !== hash.digest) {
-    throw corruptError('its events do not match their hash');
+
+  #startRevision({ revision, seen }: Pick<StoredRevision, 'revision' | 'seen'>): void {
+    const before = this.#options.hash.revision;
+    if (revision !== before + 1) throw corruptError(`revision ${revision} follows ${before}`);
+    const pending = { revision, seen, leases: this.#leases, events: [] };
+    this.#pending = this.#liveHash ? { ...pending, liveHash: this.#liveHash } : pending;
+    this.#leases = [];
+    this.#liveHash = undefined;
+  }
+
+  end(): void {
+    const [footer, { hash }] = [this.#footer, this.#options];
+    if (footer === null) throw corruptError('it is truncated');
+    if (footer.last !== hash.revision || footer.after !== hash.digest) {
+      throw corruptError('its events do not match their hash');
+    }
   }
 }
 
@@ -91,7 +133,8 @@ export async function hashBefore(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
 ): Promise<{ readonly revision: number; readonly digest: string }> {
-  for await (const line of linesOf(stored, keys)) {
+  for await (const [line] of linesOf(stored, keys)) {
+    if (line === undefined) continue;
     const header = parseHeader(line);
     if (header !== null) return { revision: first - 1, digest: header.before };
     break;
@@ -119,6 +162,10 @@ function checkHeader(
   );
 }
 
+function truncatedLineError(): Error {
+  return corruptError('its last line is truncated');
+}
+
 function missingHeaderError(): Error {
   return corruptError('it has no change log header');
 }
@@ -127,16 +174,14 @@ function missingHeaderError(): Error {
 async function* linesOf(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<readonly Uint8Array[]> {
   const layers = new Layers({ keys, fits: hasGzipHeader });
   const opened = new ChunkReader(layers.open(new ChunkReader(stored)));
   try {
     const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
     for await (const lines of splitLines(text, maxLineBytes)) {
-      for (const { bytes, isTerminated } of lines) {
-        if (!isTerminated) throw corruptError('its last line is truncated');
-        yield bytes;
-      }
+      if (lines.some(({ isTerminated }) => !isTerminated)) throw truncatedLineError();
+      yield lines.map(({ bytes }) => bytes);
     }
   } catch (error) {
     if (error instanceof LineTooLong) throw corruptError(`line ${error.line} ${error.message}`);

@@ -1,8 +1,11 @@
-import { createHash, createHmac, type Hash } from 'node:crypto';
+import { createHash, createHmac, type Hash, hash as hashOf } from 'node:crypto';
 import type { ChainPoint, SegmentName } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
 const markDigits = 16;
+const digestBytes = 32;
+/** Most revisions are smaller. One call hashes them several times faster than a `Hash` does. */
+const maxBufferedBytes = 4 * 1024;
 
 /** The base snapshot of a change log. */
 export interface ChangeLogBase {
@@ -20,13 +23,13 @@ export interface ChangeLogBase {
  */
 export class RunningHash {
   #revision: number;
-  #digest: Buffer;
+  #digest: string;
   /** Accumulates the events of the revision after `#revision`. Null until its first event. */
-  #pending: { readonly revision: number; readonly hash: Hash } | null = null;
+  #pending: { readonly revision: number; content: Buffer | Hash } | null = null;
 
   constructor(at: { readonly revision: number; readonly digest: string }) {
     this.#revision = at.revision;
-    this.#digest = Buffer.from(at.digest, 'hex');
+    this.#digest = at.digest;
   }
 
   static from(
@@ -43,7 +46,7 @@ export class RunningHash {
   }
 
   get digest(): string {
-    return this.#digest.toString('hex');
+    return this.#digest;
   }
 
   get point(): ChainPoint {
@@ -63,20 +66,32 @@ export class RunningHash {
   /** Adds an event line, which belongs to the current revision or the next one. */
   add(revision: number, line: string | Uint8Array): void {
     if (this.#pending?.revision !== revision) this.seal();
-    this.#pending ??= { revision, hash: this.#startRevision(revision) };
-    if (typeof line === 'string') this.#pending.hash.update(line, 'latin1');
-    else this.#pending.hash.update(line);
+    const bytes = typeof line === 'string' ? Buffer.from(line, 'latin1') : line;
+    if (this.#pending === null) this.#pending = { revision, content: this.#start(revision, bytes) };
+    else this.#pending.content = streamOf(this.#pending.content).update(bytes);
   }
 
   /** Completes the current revision. Its events are not part of the digest until then. */
   seal(): void {
     if (this.#pending === null) return;
-    this.#revision = this.#pending.revision;
-    this.#digest = this.#pending.hash.digest();
+    const { revision, content } = this.#pending;
+    this.#revision = revision;
+    this.#digest = Buffer.isBuffer(content) ? hashOf('sha256', content) : content.digest('hex');
     this.#pending = null;
   }
 
-  #startRevision(revision: number): Hash {
-    return createHash('sha256').update(this.#digest).update(String(revision));
+  #start(revision: number, line: Uint8Array): Buffer | Hash {
+    const digits = String(revision);
+    const isSmall = line.length <= maxBufferedBytes;
+    const start = Buffer.allocUnsafe(digestBytes + digits.length + (isSmall ? line.length : 0));
+    start.write(this.#digest, 'hex');
+    start.write(digits, digestBytes, 'latin1');
+    if (!isSmall) return streamOf(start).update(line);
+    start.set(line, digestBytes + digits.length);
+    return start;
   }
+}
+
+function streamOf(content: Buffer | Hash): Hash {
+  return Buffer.isBuffer(content) ? createHash('sha256').update(content) : content;
 }

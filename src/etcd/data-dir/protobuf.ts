@@ -1,11 +1,15 @@
-import protobuf from 'protobufjs';
-
-/** A field number and its value: a number, or bytes such as a nested message. */
-export type Field = readonly [number: number, value: number | bigint | Uint8Array];
+/** A field number and its value: a number, bytes, or the fields of a nested message. */
+export type Field = readonly [
+  number: number,
+  value: number | bigint | Uint8Array | readonly Field[],
+];
 
 const batchFields = 1_000;
 
-/** Encodes a protobuf message. etcd's log entries contain only numbers and bytes. */
+/**
+ * Encodes a protobuf message. etcd's log entries contain only numbers and bytes. A replay encodes
+ * millions of them, so this allocates one buffer and nothing else.
+ */
 export function message(...fields: readonly Field[]): Buffer {
   return encode(fields);
 }
@@ -23,16 +27,60 @@ export function messageOf(fields: Iterable<Field>): Buffer {
 }
 
 function encode(fields: readonly Field[]): Buffer {
-  const writer = protobuf.Writer.create();
-  for (const [number, value] of fields) {
-    if (typeof value === 'object') writer.uint32(number * 8 + 2).bytes(value);
-    else writer.uint32(number * 8).uint64(typeof value === 'bigint' ? halvesOf(value) : value);
-  }
-  // In Node.js the writer always returns a Buffer.
-  return writer.finish() as Buffer;
+  const target = Buffer.allocUnsafe(sizeOfFields(fields));
+  writeFields(fields, target, 0);
+  return target;
 }
 
-function halvesOf(value: bigint): protobuf.Long {
-  const [low, high] = [BigInt.asUintN(32, value), BigInt.asUintN(32, value >> 32n)];
-  return { low: Number(low), high: Number(high), unsigned: true };
+export function sizeOfFields(fields: readonly Field[]): number {
+  let size = 0;
+  for (const field of fields) {
+    const value = field[1];
+    size += sizeOfVarint(field[0] * 8);
+    if (typeof value !== 'object') size += sizeOfVarint(value);
+    else {
+      const length = value instanceof Uint8Array ? value.length : sizeOfFields(value);
+      size += sizeOfVarint(length) + length;
+    }
+  }
+  return size;
+}
+
+/** `target` must have space for `sizeOfFields`. Returns the offset after the last field. */
+export function writeFields(fields: readonly Field[], target: Uint8Array, offset: number): number {
+  let at = offset;
+  for (const field of fields) {
+    const value = field[1];
+    at = writeVarint(field[0] * 8 + (typeof value === 'object' ? 2 : 0), target, at);
+    if (typeof value !== 'object') at = writeVarint(value, target, at);
+    else if (value instanceof Uint8Array) {
+      at = writeVarint(value.length, target, at);
+      target.set(value, at);
+      at += value.length;
+    } else at = writeFields(value, target, writeVarint(sizeOfFields(value), target, at));
+  }
+  return at;
+}
+
+const scratch = new Uint8Array(10);
+
+function sizeOfVarint(value: number | bigint): number {
+  return typeof value === 'number' && value >= 0 && value < 128
+    ? 1
+    : writeVarint(value, scratch, 0);
+}
+
+/** A negative number is written as its two's complement in 64 bits. */
+function writeVarint(value: number | bigint, target: Uint8Array, offset: number): number {
+  let at = offset;
+  let rest: number;
+  if (typeof value === 'number' && value >= 0 && value < 2 ** 32) rest = value;
+  else {
+    let large = BigInt.asUintN(64, BigInt(value));
+    for (; large >= 2n ** 32n; large >>= 7n) target[at++] = Number(large & 127n) | 128;
+    rest = Number(large);
+  }
+  for (; rest >= 128; rest >>>= 7) target[at++] = (rest & 127) | 128;
+  target[at] = rest;
+  return at + 1;
 }

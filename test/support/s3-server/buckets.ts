@@ -36,7 +36,7 @@ export class Bucket {
     const objects = this.#staleListing ?? [...this.objects.values()];
     return objects
       .filter((each) => each.key.startsWith(prefix))
-      .sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
+      .sort((a, b) => compareKeys(a.key, b.key));
   }
 
   freezeListing(isStale: boolean): void {
@@ -114,4 +114,10 @@ export async function* readObject(
     if (from < to) yield* blob.read(from, to);
     offset += blob.sizeBytes;
   }
+}
+
+/** Compares keys by their bytes in UTF-8, as S3 does. For ASCII, comparing strings is the same. */
+export function compareKeys(a: string, b: string): number {
+  if (Buffer.byteLength(a) > a.length) return Buffer.compare(Buffer.from(a), Buffer.from(b));
+  return a < b ? -1 : Number(a > b);
 }

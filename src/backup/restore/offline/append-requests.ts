@@ -1,7 +1,7 @@
 import { type FileHandle, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32c } from '../../../etcd/data-dir/crc32c.ts';
-import { type Field, message } from '../../../etcd/data-dir/protobuf.ts';
+import { type Field, message, sizeOfFields, writeFields } from '../../../etcd/data-dir/protobuf.ts';
 import {
   bytesIn,
   readFields,
@@ -46,9 +46,10 @@ export async function appendRequests(
     let index = end.index;
     for await (const request of requests) {
       index += 1;
-      await log.add(recordTypes.entry, message([2, term], [3, index], [4, request]));
+      log.add(recordTypes.entry, message([2, term], [3, index], [4, request]));
+      if (log.isFull) await log.flush();
     }
-    await log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
+    log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
     await log.flush();
     return { index, term, vote, head };
   } finally {
@@ -79,12 +80,12 @@ export async function truncateWal(
   const file = await open(join(directory, name), 'w');
   try {
     const log = new WalWriter(file, 0, 0);
-    await log.add(recordTypes.crc, Buffer.alloc(0));
-    await log.add(recordTypes.metadata, metadata);
+    log.add(recordTypes.crc, Buffer.alloc(0));
+    log.add(recordTypes.metadata, metadata);
     // A snapshot is {Index = 1, Term = 2, ConfState = 3}. A state is {Term = 1, Vote = 2, Commit =
     // 3}.
-    await log.add(recordTypes.snapshot, withField(marker, 1, index));
-    await log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
+    log.add(recordTypes.snapshot, withField(marker, 1, index));
+    log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
     await log.flush();
   } finally {
     await file.close();
@@ -130,8 +131,8 @@ class WalWriter {
   readonly #file: FileHandle;
   #offset: number;
   #crc: number;
-  #frames: Buffer[] = [];
-  #bufferedBytes = 0;
+  #block = Buffer.alloc(2 * blockBytes);
+  #usedBytes = 0;
 
   constructor(file: FileHandle, offset: number, crc: number) {
     this.#file = file;
@@ -139,33 +140,38 @@ class WalWriter {
     this.#crc = crc;
   }
 
-  async add(type: number, data: Buffer): Promise<void> {
+  get isFull(): boolean {
+    return this.#usedBytes >= blockBytes;
+  }
+
+  /** Records are padded to a multiple of eight bytes. The length prefix also encodes the padding. */
+  add(type: number, data: Buffer): void {
     this.#crc = crc32c(data, this.#crc);
-    const record = message([1, type], [2, this.#crc], [3, data]);
-    const padding = -record.length & 7;
-    this.#frames.push(frameHeader(record, padding), record, paddings.subarray(0, padding));
-    this.#bufferedBytes += record.length;
-    if (this.#bufferedBytes >= blockBytes) await this.flush();
+    const record: Field[] = [
+      [1, type],
+      [2, this.#crc],
+      [3, data],
+    ];
+    const [start, length] = [this.#usedBytes, sizeOfFields(record)];
+    const padding = -length & 7;
+    this.#usedBytes += 8 + length + padding;
+    if (this.#usedBytes > this.#block.length) {
+      this.#block = Buffer.concat([this.#block], this.#usedBytes);
+    }
+    this.#block.writeUInt32LE(length, start);
+    this.#block.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, start + 4);
+    writeFields(record, this.#block, start + 8);
   }
 
   async flush(): Promise<void> {
-    const block = Buffer.concat(this.#frames);
-    this.#frames = [];
-    this.#bufferedBytes = 0;
+    const block = this.#block.subarray(0, this.#usedBytes);
     // On an almost full disk, a write can be partial without an error.
     for (let done = 0; done < block.length; ) {
       done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
     }
     this.#offset += block.length;
+    this.#usedBytes = 0;
+    // The padding of later records relies on these zeros.
+    block.fill(0);
   }
-}
-
-const paddings = Buffer.alloc(8);
-
-/** Records are padded to a multiple of eight bytes. The length prefix also encodes the padding. */
-function frameHeader(record: Buffer, padding: number): Buffer {
-  const header = Buffer.allocUnsafe(8);
-  header.writeUInt32LE(record.length, 0);
-  header.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, 4);
-  return header;
 }

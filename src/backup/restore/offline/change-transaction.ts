@@ -25,16 +25,17 @@ const markMismatch: Field = [
  * `forApi` adapts it to the checks of etcd's API, which an entry in the WAL does not go through.
  */
 export function transactionOf(events: readonly StoredEvent[], { forApi = false } = {}): Buffer {
+  return messageOf(fieldsOf(events, forApi));
+}
+
+function* fieldsOf(events: readonly StoredEvent[], forApi: boolean): Generator<Field> {
   const { hasOverlap, recreatedAt } = overlapsIn(events);
-  function* fields(): Generator<Field> {
-    yield noMismatchYet;
-    yield* conditionsOf(events, recreatedAt);
-    const operations =
-      forApi && hasOverlap ? overlappingOperations(events, recreatedAt) : plainOperations(events);
-    for (const operation of operations) yield [transactionFields.success, operation];
-    yield markMismatch;
-  }
-  return messageOf(fields());
+  yield noMismatchYet;
+  yield* conditionsOf(events, recreatedAt);
+  const operations =
+    forApi && hasOverlap ? overlappingOperations(events, recreatedAt) : plainOperations(events);
+  for (const operation of operations) yield [transactionFields.success, operation];
+  yield markMismatch;
 }
 
 /** Encodes a write that changes nothing, and that succeeds if all transactions have matched. */
@@ -62,12 +63,13 @@ function* conditionsOf(
     yield [transactionFields.compare, message([result, greater], [key, first.key], [version, 0])];
   }
   for (const event of events) {
-    if (event.kind === 'delete' || recreatedAt.has(nameOf(event))) continue;
+    if (event.kind === 'delete') continue;
+    if (recreatedAt.size > 0 && recreatedAt.has(nameOf(event))) continue;
     yield versionIs(event.key, event.version - 1);
   }
 }
 
-function* plainOperations(events: readonly StoredEvent[]): Generator<Buffer> {
+function* plainOperations(events: readonly StoredEvent[]): Generator<Operation> {
   for (const event of events) yield event.kind === 'put' ? putOf(event) : deletionOf(event.key);
 }
 
@@ -79,7 +81,7 @@ function* plainOperations(events: readonly StoredEvent[]): Generator<Buffer> {
 function* overlappingOperations(
   events: readonly StoredEvent[],
   recreatedAt: RecreatedKeys,
-): Generator<Buffer> {
+): Generator<Operation> {
   /** The last key that the current range has deleted, or null outside a range. */
   let covered: Uint8Array | null = null;
   for (const [index, event] of events.entries()) {
@@ -120,21 +122,33 @@ export function nameOf({ key }: StoredEvent): string {
 }
 
 function versionIs(key: Uint8Array, version: number): Field {
-  const compare = message([compareFields.key, key], [compareFields.version, version]);
+  const compare: Field[] = [
+    [compareFields.key, key],
+    [compareFields.version, version],
+  ];
   return [transactionFields.compare, compare];
 }
 
+/** A `RequestOp`. */
+type Operation = readonly Field[];
+
 /** A `PutRequest` is {key = 1, value = 2, lease = 3}. */
-function putOf({ key, value, leaseId = '0' }: StoredEvent & { readonly kind: 'put' }): Buffer {
-  return message([operationFields.put, message([1, key], [2, value], [3, BigInt(leaseId)])]);
+function putOf({ key, value, leaseId }: StoredEvent & { readonly kind: 'put' }): Operation {
+  const put: Field[] = [
+    [1, key],
+    [2, value],
+  ];
+  if (leaseId !== undefined) put.push([3, BigInt(leaseId)]);
+  return [[operationFields.put, put]];
 }
 
 /** A `DeleteRangeRequest` is {key = 1, range_end = 2}. */
-function deletionOf(key: Uint8Array, isOpenRange = false): Buffer {
-  const range = isOpenRange ? message([1, key], [2, openRangeEnd]) : message([1, key]);
-  return message([operationFields.deleteRange, range]);
+function deletionOf(key: Uint8Array, isOpenRange = false): Operation {
+  const range: Field[] = [[1, key]];
+  if (isOpenRange) range.push([2, openRangeEnd]);
+  return [[operationFields.deleteRange, range]];
 }
 
-function nested(operation: Buffer): Buffer {
-  return message([operationFields.transaction, message([transactionFields.success, operation])]);
+function nested(operation: Operation): Operation {
+  return [[operationFields.transaction, [[transactionFields.success, operation]]]];
 }
