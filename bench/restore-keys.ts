@@ -2,15 +2,19 @@
  * Measures `e2d snapshot restore-keys --namespace` for 1,000 objects, from a snapshot and a day of
  * changes. The backup is synthetic: `--rate N` writes a second (10) in one segment every 5 seconds,
  * nearly all of them lease renewals in other namespaces, as in an idle Kubernetes cluster.
+ * The change log is compacted, unless `--no-compaction` is passed.
  */
 import { randomBytes } from 'node:crypto';
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import type { StoredEvent, StoredRevision } from '../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../machines/backup/snapshot-record.ts';
+import { openFileStore } from '../src/backup/store/file-store.ts';
+import { BusyLog } from '../test/support/busy-backup.ts';
 import { callE2dJson } from '../test/support/call-e2d.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { fileTestStore } from '../test/support/shelf.ts';
-import { storeChanges } from '../test/support/stored-history.ts';
 import { runE2d } from '../test/support/test-node.ts';
 import { parseRuns, printTable } from './compare.ts';
 
@@ -52,6 +56,18 @@ function dayAfter({ revision, takenAt }: SnapshotRecord): StoredRevision[] {
   });
 }
 
+async function storeDay(record: SnapshotRecord): Promise<void> {
+  const [log, day] = [new BusyLog(record, null), dayAfter(record)];
+  for (let at = 0; at < day.length; at += rate * segmentSeconds) {
+    const [name, bytes] = await log.segment(day.slice(at, at + rate * segmentSeconds));
+    if (at === 0) await mkdir(dirname(join(directory, name)), { recursive: true });
+    await writeFile(join(directory, name), bytes);
+  }
+  if (process.argv.includes('--no-compaction')) return;
+  const problems = await log.compact(openFileStore(directory).objects);
+  if (problems.length > 0) throw new Error(problems.join('\n'));
+}
+
 const { directory, shelf, remove } = fileTestStore();
 const cluster = new TestCluster({ size: 1, defaultTimeouts: true });
 const node = cluster.node(0);
@@ -68,7 +84,7 @@ try {
   }
   const flags = [...shelf.access, '--host', node.host];
   const record = (await callE2dJson('snapshot', 'save', ...flags))['record'] as SnapshotRecord;
-  await storeChanges(directory, record, dayAfter(record), rate * segmentSeconds);
+  await storeDay(record);
   const seconds: number[] = [];
   for (let run = parseRuns(process.argv, 3); run > 0; run -= 1) {
     await client.delete().prefix('/registry/configmaps/shop/');

@@ -109,7 +109,7 @@ export class BusyLog {
     const events = changes.reduce((sum, change) => sum + change.events.length, 0);
     text += jsonLine({ last: hash.revision, after: hash.digest, events });
     const name = { first, last: hash.revision, before, after: hash.point.mark };
-    const key = segmentKey(this.start, { ...name, seenMs: this.#nowMs });
+    const key = segmentKey(this.start, { ...name, seenMs: changes.at(-1)?.seen.toMs ?? 0 });
     this.#nowMs += 5_000;
     return [key, await this.#encrypted(gzipSync(text, { level: 3 }))];
   }
