@@ -74,7 +74,8 @@ describe('progress', () => {
     ]);
     expect(replay(false, 100)).toEqual([]);
     expect(replay(true, 100_000)[2]).toBe(
-      `\r\u001b[K[${'#'.repeat(10)}${'-'.repeat(10)}] Replaying: 50% of 100000 revisions, about 3m left`,
+      `\r\u001b[K[${'#'.repeat(10)}${'-'.repeat(10)}] ` +
+        'Replaying: 50% of 100000 revisions, about 3m left',
     );
   });
 

@@ -144,7 +144,7 @@ class WalWriter {
     return this.#usedBytes >= blockBytes;
   }
 
-  /** Records are padded to a multiple of eight bytes. The length prefix also encodes the padding. */
+  /** Records are padded to a multiple of eight bytes. The length prefix also has the padding. */
   add(type: number, data: Buffer): void {
     this.#crc = crc32c(data, this.#crc);
     const record: Field[] = [

@@ -4,7 +4,7 @@ import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
-test('a node logs the progress of a long restore, and the command prints each line once', async () => {
+test('a node logs the progress of a restore, and the command prints each line once', async () => {
   let nowMs = 0;
   const [logged, printed]: [string[], string[]] = [[], []];
   const staging = new RestoreStaging({
