@@ -49,8 +49,8 @@ printTable([
     unit: '% of one core',
     e2d: samples.e2dCpu,
     reference: etcdCpu,
-    goal: 'at most 0.7 %',
-    met: (e2d) => e2d <= 0.7,
+    goal: 'at most 0.6 %',
+    met: (e2d) => e2d <= 0.6,
   },
 ]);
 

@@ -71,12 +71,13 @@ async function timeRows(url: string): Promise<Row[]> {
       e2d: async () => (await save(url, destination)).tookMs / 1_000,
       reference: () => saveWithEtcdctl(url, destination),
     });
+    const maxRatio = destination.s3Endpoint === null ? 1.1 : 1.2;
     rows.push({
       measure: `saving a database of ${timedSize} MB to ${destination.name}`,
       unit: 's',
       ...measurements,
-      goal: 'at most 1.2 times',
-      met: (e2d, reference) => e2d <= 1.2 * reference,
+      goal: `at most ${maxRatio} times`,
+      met: (e2d, reference) => e2d <= maxRatio * reference,
     });
   }
   return rows;
