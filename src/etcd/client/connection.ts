@@ -171,7 +171,7 @@ export class Connection {
     return undefined;
   }
 
-  #dial({ Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
+  #dial({ createChannel, Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
     this.#tlsInUse = currentEndpointTls(this.#options);
     this.#dials += 1;
     this.#lastResponseAtMs = performance.now();
@@ -179,6 +179,7 @@ export class Connection {
     const { url, servername } = dialTargetOf(this.#url, this.#options);
     const grpcOptions = {
       ...channelOptions,
+      channelFactoryOverride: createChannel,
       ...(servername === undefined ? {} : { 'grpc.ssl_target_name_override': servername }),
       'grpc.primary_user_agent': `e2d/${this.#dials}`,
     };
