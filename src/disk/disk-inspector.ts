@@ -97,10 +97,10 @@ export function diskInspector(
       const hostCheck = await compareWithMarker(await inspectDataDir(dataDir));
       const lostAddress = await findLostAddress();
       if (lostAddress !== null) return { ...hostCheck, lostAddress };
-      const occupied = await occupiedAddress([...urls.clientListen, ...urls.peerListen]);
-      // The local etcd, left from a cancelled launch, does not count as a port conflict.
-      if (occupied === null || (await isEtcdOn(dataDir))) return hostCheck;
-      return { ...hostCheck, occupied };
+      // The local etcd may still run, in a rollback or after a cancelled launch.
+      const listenUrls = [...urls.clientListen, ...urls.peerListen];
+      const occupied = await occupiedAddress(listenUrls, () => isEtcdOn(dataDir));
+      return occupied === null ? hostCheck : { ...hostCheck, occupied };
     } catch (error) {
       return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
     }

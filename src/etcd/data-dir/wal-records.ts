@@ -35,9 +35,16 @@ const chunkBytes = 1024 * 1024;
 export async function readWritten(path: string): Promise<Buffer> {
   const file = await open(path, 'r');
   try {
-    const bytes = Buffer.allocUnsafe((await file.stat()).size);
+    const { size } = await file.stat();
+    // Allocating the whole size starts a garbage collection, which a short WAL does not need.
+    let bytes = Buffer.allocUnsafe(Math.min(size, chunkBytes));
     let [loadedBytes, next] = [0, 0];
-    while (loadedBytes < bytes.length) {
+    while (loadedBytes < size) {
+      if (loadedBytes === bytes.length) {
+        const start = bytes;
+        bytes = Buffer.allocUnsafe(size);
+        start.copy(bytes);
+      }
       const length = Math.min(chunkBytes, bytes.length - loadedBytes);
       const { bytesRead } = await file.read(bytes, loadedBytes, length, loadedBytes);
       if (bytesRead === 0) break;

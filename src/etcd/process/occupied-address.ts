@@ -17,9 +17,13 @@ const wildcardIpv6 = '0'.repeat(32);
 /**
  * Returns a message about the first of these listen URLs that another process uses. Null if all are
  * free or the kernel does not say. It checks the kernel's tables before it tries to listen, because
- * trying occupies the port briefly.
+ * trying occupies the port briefly. If `isExpected` accepts the listener, it returns null without
+ * searching the open files of every process for it.
  */
-export async function occupiedAddress(listenUrls: readonly string[]): Promise<string | null> {
+export async function occupiedAddress(
+  listenUrls: readonly string[],
+  isExpected: () => Promise<boolean> = async () => false,
+): Promise<string | null> {
   const listeners = await readListeners();
   for (const listenUrl of listenUrls) {
     const { hostname, port, host } = new URL(listenUrl);
@@ -28,7 +32,7 @@ export async function occupiedAddress(listenUrls: readonly string[]): Promise<st
       (one) => one.port === Number(port) && conflictsWith(one, address),
     );
     if (holder === undefined || !(await isAddressInUse(address, Number(port)))) continue;
-    return `${host} is in use by ${await describeListener(holder)}`;
+    return (await isExpected()) ? null : `${host} is in use by ${await describeListener(holder)}`;
   }
   return null;
 }

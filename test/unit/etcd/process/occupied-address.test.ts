@@ -30,6 +30,7 @@ test.each([
     const message = await occupiedAddress([`${url}:1`, `${url}:${port}`]);
     expect(message).toContain(`${url.slice('http://'.length)}:${port} is in use by process`);
     expect(message).toContain(`process ${process.pid} (`);
+    expect(await occupiedAddress([`${url}:${port}`], async () => true)).toBeNull();
   }),
 );
 
