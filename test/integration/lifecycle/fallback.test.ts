@@ -1,10 +1,7 @@
-import { execFile } from 'node:child_process';
 import { cp, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
-import { lockKey } from '../../../src/etcd/membership/keys.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';
@@ -74,15 +71,14 @@ describe('S27: a single member whose binary was overwritten', () => {
   const start = () => node.start('--etcd-bin-dir', binDir, '--etcd-cache-dir', cache);
 
   const withdraw = async () => {
-    expect(await requestVersion(node, '3.5.30')).toMatchObject({ code: 0 });
+    const withdrawal = await requestVersion(node, '3.5.30');
+    expect(withdrawal.code, withdrawal.stderr).toBe(0);
     const isWithdrawn = async () => (await identityOf(node)).wantedSettings?.version !== '3.6.14';
     await waitUntil(isWithdrawn, {
       what: 'the node has recorded the withdrawal',
       withinMs: 60_000,
     });
-    // A killed e2d leaves its restart lock behind, which would take 45 seconds to expire.
-    const etcdctl = join(cacheDir, '3.5.30', 'etcdctl');
-    await promisify(execFile)(etcdctl, ['--endpoints', node.endpoint, 'del', lockKey]);
+    // This needs the membership lock, which a killed e2d left behind and its successor releases.
     const { code, stderr } = await requestVersion(node, '3.5.30', '--wait');
     expect(code, stderr).toBe(0);
   };
@@ -152,6 +148,8 @@ describe('S27: a single member whose binary was overwritten', () => {
     expect(requested.code, requested.stderr).toBe(0);
     await node.hasExited(90_000);
     start();
+    // The next e2d takes over the restart lock, and may try the upgrade again before it falls back.
+    await waitForWarning(node, /etcd on n1 fell back/);
     await expectServes(node, '3.5.30');
     await withdraw();
   });
