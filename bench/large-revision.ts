@@ -14,7 +14,7 @@ import { SegmentWriter } from '../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../src/backup/chain/store-segment.ts';
 import { replayChanges } from '../src/backup/restore/offline/replay-changes.ts';
 import { openFileStore } from '../src/backup/store/file-store.ts';
-import { watchAllKeys } from '../src/etcd/client/watch-stream.ts';
+import { watchKeys } from '../src/etcd/client/watch-stream.ts';
 import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
 import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';
 import { binaries } from '../test/integration/restore/offline/snapshots.ts';
@@ -94,7 +94,7 @@ async function recordTwoRevisions(start: Parameters<typeof RunningHash.from>[0])
   const hash = RunningHash.from(start, null);
   const writer = await SegmentWriter.create(join(directory, 'segment'), start, hash);
   const seen = { fromMs: 0, toMs: 0 };
-  for await (const { events } of watchAllKeys(clientUrl, { from: start.revision + 1, signal })) {
+  for await (const { events } of watchKeys(clientUrl, { from: start.revision + 1, signal })) {
     for (const { revision, event } of events) {
       await writer.add({ revision, seen, leases: [], events: [event] });
     }

@@ -31,7 +31,7 @@ import { parseMetrics } from './read-metrics.ts';
 import { readText } from './read-text.ts';
 import { openSnapshot } from './snapshot-stream.ts';
 import { foundFromWire, transactionToWire } from './transaction.ts';
-import { watchAllKeys } from './watch-stream.ts';
+import { watchKeys } from './watch-stream.ts';
 
 /**
  * The key that a probe reads. It need not exist: only the round trip through the quorum matters.
@@ -89,7 +89,7 @@ export function createEtcdEndpoint(
         signal: withCloseSignal(signal),
       }),
     watch: async ({ signal, ...range }) =>
-      watchAllKeys(target.url, { ...range, tls: currentTls(), signal: withCloseSignal(signal) }),
+      watchKeys(target.url, { ...range, tls: currentTls(), signal: withCloseSignal(signal) }),
     close() {
       closing.abort();
       connection.close();

@@ -18,14 +18,14 @@ const tooLong = /message (?:larger than max|too large)/;
 const pingEveryMs = 10_000;
 
 /**
- * Watches all keys over a separate connection, which closes when the answers end or fail, or when
+ * Watches keys over a separate connection, which closes when the answers end or fail, or when
  * the signal fires. The first answer has no events and confirms that the watch has started. While
  * the consumer is not reading, etcd keeps new events until they are compacted.
  *
  * Fragments are requested only for an answer that is too large for gRPC. The time that etcd needs
  * to split an answer is quadratic in its events: minutes for 150,000 deleted keys.
  */
-export async function* watchAllKeys(url: string, call: WatchCall): AsyncGenerator<WatchResponse> {
+export async function* watchKeys(url: string, call: WatchCall): AsyncGenerator<WatchResponse> {
   let { from } = call;
   for (let inFragments = false; ; inFragments = !inFragments) {
     try {

@@ -73,6 +73,18 @@ test('a watch delivers all events in order, with the fields that a restore needs
   expect(await endpoint.grantedTime(leaseId)).toBeNull();
 });
 
+test('a watch on a prefix delivers only new events under that prefix', async () => {
+  await client.put('/p/earlier').value('');
+  const call = { from: 0, prefix: '/p/', signal: AbortSignal.timeout(60_000) };
+  const keys: string[] = [];
+  for await (const { events } of await endpoint.watch(call)) {
+    keys.push(...events.map((one) => decodeEvent(one).key));
+    if (keys.length > 0) break;
+    for (const key of ['/p', '/p0', '/p/new']) await client.put(key).value('');
+  }
+  expect(keys).toEqual(['/p/new']);
+});
+
 test('a long response is decoded in parts while it arrives', async () => {
   const value = 'x'.repeat(1_400_000);
   for (const key of ['c1', 'c2', 'c3']) await client.put(key).value(value);

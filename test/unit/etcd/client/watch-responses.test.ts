@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { encodeWatch } from '../../../../src/etcd/client/watch-messages.ts';
 import { answersIn } from '../../../../src/etcd/client/watch-responses.ts';
-import { watchAllKeys } from '../../../../src/etcd/client/watch-stream.ts';
+import { watchKeys } from '../../../../src/etcd/client/watch-stream.ts';
 import { type Field, message, messageOf } from '../../../../src/etcd/data-dir/protobuf.ts';
 import { startGrpcServer } from '../../../support/grpc-snapshot-server.ts';
 
@@ -60,7 +60,7 @@ test('only a message that is too long for gRPC is requested in fragments', async
   });
   onTestFinished(() => server.close());
   const { signal } = new AbortController();
-  for await (const { revision } of watchAllKeys(server.url, { from: 5, signal })) {
+  for await (const { revision } of watchKeys(server.url, { from: 5, signal })) {
     if (revision === 6) break;
   }
   expect(requests).toEqual([

@@ -3,7 +3,7 @@ import { createServer as createHttp2Server } from 'node:http2';
 import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as moment } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { watchAllKeys } from '../../../../src/etcd/client/watch-stream.ts';
+import { watchKeys } from '../../../../src/etcd/client/watch-stream.ts';
 
 test('aborting a watch while it connects causes no uncaught exception', async () => {
   let connections = 0;
@@ -19,7 +19,7 @@ test('aborting a watch while it connects causes no uncaught exception', async ()
   onTestFinished(() => void process.removeListener('uncaughtException', onUncaught));
   for (let pauses = 0; pauses < 20; pauses += 1) {
     const controller = new AbortController();
-    const responses = watchAllKeys(url, { from: 1, signal: controller.signal });
+    const responses = watchKeys(url, { from: 1, signal: controller.signal });
     const first = responses.next();
     first.catch(() => undefined);
     for (let at = 0; at < pauses; at += 1) await (at % 2 === 0 ? null : moment());
@@ -36,7 +36,7 @@ test('a watch on a prefix does not delay a graceful stop of the server', async (
   onTestFinished(() => void server.close());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const first = watchAllKeys(url, { from: 0, prefix: '/_e2d/', signal }).next();
+  const first = watchKeys(url, { from: 0, prefix: '/_e2d/', signal }).next();
   const ended = expect(first).rejects.toMatchObject({ code: 'unavailable' });
   const [stream] = await once(server, 'stream');
   stream.on('error', () => undefined).respond({ 'content-type': 'application/grpc' });
