@@ -14,7 +14,9 @@ export const rules = {
   S7: 'A new cluster is created only if exactly the required nodes all agree on one plan.',
   S8: 'A lost disk never leads to a new cluster.',
   S9: 'Nodes that have data restart from it, without a bootstrap or a restore.',
-  S10: 'Membership changes need a fresh linearizable read, and a majority reachable by gossip.',
+  S10:
+    'Membership changes wait for quorum: a fresh linearizable read must succeed, and gossip must ' +
+    'reach a majority.',
   S11:
     'A member is removed only on sustained, independent evidence that it is gone, and only if ' +
     'that helps quorum.',

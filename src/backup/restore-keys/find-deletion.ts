@@ -79,7 +79,8 @@ async function searchHistory(
     const isOldest = index === history.snapshots.length - 1;
     const mayStartEarlier = deletion?.couldStartAt(gap?.endMs ?? takenAtMs(snapshot)) ?? true;
     if (mayStartEarlier && gap !== undefined) {
-      throw unknownStartError(`the change log lacks ${revisions(gap.from, gap.to)}`);
+      const reason = `the change log lacks ${revisions(gap.from, gap.to)}`;
+      throw (deletion ?? ignored) ? unknownStartError(reason) : noDeletionError(gap.to, reason);
     }
     const isLast = isOldest || gap !== undefined;
     const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
@@ -168,5 +169,17 @@ function unknownStartError(reason: string, remedy?: string): E2dError {
   return new E2dError(`Cannot determine when the most recent deletion began: ${reason}.`, {
     code: 'E2D_DELETION_UNKNOWN',
     ...(remedy && { remedy }),
+  });
+}
+
+/** A mistyped key ends here too, so the message must not claim that there was a deletion. */
+function noDeletionError(gapEnd: number, reason: string): E2dError {
+  const message = `Found no deletion of the selected keys after revision ${gapEnd}, and ${reason}.`;
+  return new E2dError(message, {
+    code: 'E2D_DELETION_UNKNOWN',
+    remedy:
+      'Check the key names. If they are correct, the keys may have been deleted in or before ' +
+      'that gap. Find a point in time when they existed with "e2d snapshot log", and pass it ' +
+      'with --at.',
   });
 }

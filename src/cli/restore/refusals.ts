@@ -102,7 +102,9 @@ export function refuseOtherLineage(named: string, lineage: string): void {
   if (named === lineage) return;
   throw refused(
     `--lineage ${named} does not match the cluster's lineage ${lineage}.`,
-    'Nothing was changed. Run "e2d status" to check that this is the right cluster.',
+    'Nothing was changed. The lineage ID is not the cluster ID, and it changes with each restore ' +
+      'or recovery. Check that this is the right cluster, then run the command without --yes and ' +
+      '--lineage to review the plan.',
   );
 }
 

@@ -1,3 +1,4 @@
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isSameAddress } from '../../../machines/quorum.ts';
 import type {
@@ -30,6 +31,11 @@ export interface RecoveryView {
 
 const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'TESTED', 'WOULD LOSE'];
 
+const changeLogNote = [
+  'A source that ends in @N is a snapshot plus the change log up to revision N.',
+  '  Its TERM, INDEX, SIZE and AGE describe only the snapshot.',
+];
+
 /** S15: compares the remaining sources, and shows what each choice would lose. */
 export function renderRecoverySources(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
@@ -46,6 +52,7 @@ export function renderRecoverySources(view: RecoveryView): string {
       ranked.sources.map((one) => rowOf(one, ranked)),
     ),
     ...(olderSnapshots === 0 ? [] : [`and ${olderSnapshots} more snapshots in the backup store`]),
+    ...(ranked.sources.some(includesChangeLog) ? changeLogNote : []),
     ...(report.etcd.check?.damaged ? [`On this node, ${report.etcd.check.problem}.`] : []),
     ...(storeProblem === null ? [] : [`The backup store is not listed: ${storeProblem}`]),
     ...(movedAside.length === 0
@@ -61,6 +68,10 @@ export function renderRecoverySources(view: RecoveryView): string {
   ]
     .map(sanitize)
     .join('\n');
+}
+
+function includesChangeLog({ source }: RankedSource): boolean {
+  return source.kind === 'snapshot' && parseRestorePointName(source.snapshot.id).revision !== null;
 }
 
 function describeRecommendation({ best, withUnknownRevision }: RankedSources): string {

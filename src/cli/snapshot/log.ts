@@ -1,6 +1,6 @@
 import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
 import { historyIndexAt } from '../../../machines/backup/histories.ts';
-import { refusal } from '../../../machines/backup/planner/refusals.ts';
+import { refusal, revisions } from '../../../machines/backup/planner/refusals.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { changesSince } from '../../backup/snapshots/changes-since.ts';
@@ -32,10 +32,8 @@ export async function run(invocation: Invocation): Promise<number> {
         continue;
       }
       if (step.kind === 'gap') {
-        const { from, to } = step;
-        invocation.terminal.err(
-          `Warning: revisions ${from} to ${to} are missing from the change log.\n`,
-        );
+        const missing = revisions(step.from, step.to);
+        invocation.terminal.err(`Warning: the change log lacks ${missing}.\n`);
         continue;
       }
       const { change } = step;
@@ -100,8 +98,8 @@ function restoreAsLine({ record }: E2dEntry): string {
   const { takenAt, parent, lineage, revision } = record;
   const to = parent === null ? '' : ` to revision ${parent.revision}`;
   return (
-    `${takenAt}  the cluster was restored or rolled back${to}; the log continues from ` +
-    `revision ${revision} of lineage ${lineage}\n`
+    `${takenAt}  the cluster was recovered, restored or rolled back${to}; the log continues ` +
+    `from revision ${revision} of lineage ${lineage}\n`
   );
 }
 

@@ -9,7 +9,13 @@ import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import { membersWithoutE2d } from '../../../machines/membership/members-without-e2d.ts';
 import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
-import { healthyVoters, leaderStatus, quorumMargin, votersOf } from '../../../machines/quorum.ts';
+import {
+  healthyVoters,
+  leaderStatus,
+  quorumMargin,
+  quorumOf,
+  votersOf,
+} from '../../../machines/quorum.ts';
 import { successorKnown } from '../../../machines/recovery/successor.ts';
 import { checkOf } from '../../../machines/recovery/survivor.ts';
 import { recoversFromOwnData } from '../../../machines/restore-requests/refuse-request.ts';
@@ -401,12 +407,13 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
   }
   const voters = votersOf(observation.members).length;
   const healthy = healthyVoters(observation.members, observation.statuses).length;
+  const needed = quorumOf(voters);
   const margin = quorumMargin(healthy, voters);
   return margin >= 1
     ? { safe: true, reason: `${healthy} of ${voters} voters are healthy` }
     : {
         safe: false,
-        reason: `quorum would be lost: ${healthy} of ${voters} voters are healthy now`,
+        reason: `quorum needs ${needed} healthy voters, and the cluster has only ${healthy}`,
       };
 }
 

@@ -209,6 +209,17 @@ Warning: m3 may still be serving clients behind a network partition.
     );
   });
 
+  test('explain which columns leave out the change log', () => {
+    const sources = ranked.sources.map((one) => {
+      if (one.source.kind !== 'snapshot') return one;
+      const snapshot = { ...one.source.snapshot, id: `${one.source.snapshot.id}@4690` };
+      return { ...one, source: { ...one.source, snapshot } };
+    });
+    expect(renderRecoverySources({ ...view, ranked: { ...ranked, sources } })).toContain(
+      'Its TERM, INDEX, SIZE and AGE describe only the snapshot.',
+    );
+  });
+
   test('include a second-cluster warning only if a current member is missing', () => {
     const warns = (overrides: Partial<StatusReport>) =>
       renderRecoverySources({ ...view, report: { ...running, ...overrides } }).includes(

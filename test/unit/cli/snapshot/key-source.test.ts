@@ -149,6 +149,15 @@ test('S26: waits for the latest deletion even if it included the cluster record'
   expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('ends at revision 11') });
 });
 
+test('a gap in the change log is not reported as a deletion', async () => {
+  const { call, preview } = await commandsFor([first, {}], [taken(30, 'oak', 11), {}]);
+  const { exit, err } = await preview();
+  expect(exit).toBe(1);
+  expect(err).toContain('no deletion of the selected keys after revision 11');
+  expect(err).toContain('Check the key names.');
+  expect((await call('log', '--since', '520w')).err).toContain('log lacks revision 11.');
+});
+
 test('warns if the deletion is from before a rollback', async () => {
   const parent = { lineage: 'oak', snapshotId: first.id, revision: 10, replaces: 'oak' };
   const heir = taken(30, 'elm', 1_000_000_011, { parent });

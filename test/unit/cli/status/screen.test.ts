@@ -65,7 +65,7 @@ const oneDown: StatusReport = {
   next: 'wait for n3 to return. If it is still down in 1m, a new node can replace it (rule S11)',
   safeToStopOne: {
     safe: false,
-    reason: 'quorum would be lost: 2 of 3 voters are healthy now',
+    reason: 'quorum needs 2 healthy voters, and the cluster has only 2',
   },
   warnings: ['certificates on n2 are expiring. Run "e2d status" there for details'],
 };
