@@ -15,9 +15,9 @@ import { e2dTuningFlags } from './tuning.ts';
 const observationSeconds = (2 * versionTrialMs) / 1_000;
 const versions = ['3.5.16', '3.5.30'] as const;
 const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
-const cacheDir = cacheDirOf({ env });
+const cacheDir = cacheDirOf({ env: process.env });
 const signal = AbortSignal.timeout(600_000);
-const found = versions.map((version) => locateEtcd({ version, env, signal, onProgress }));
+const found = versions.map((version) => locateEtcd({ version, env, cacheDir, signal, onProgress }));
 const binDirs = (await Promise.all(found)).map(({ dir }) => dir);
 
 function onProgress(): void {}
