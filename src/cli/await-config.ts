@@ -77,7 +77,7 @@ async function configOrMissing(
   throw new E2dError(missing, { code: 'E2D_NOT_READY' });
 }
 
-/** The machine's marker shows an existing node even while its data disk is not mounted yet. */
+/** The marker file identifies an existing node even while its data disk is not mounted yet. */
 async function isExistingNode(paths: Paths, environment: HostEnvironment): Promise<boolean> {
   if (hasNodeData(paths, environment)) return true;
   const location = { dataDir: paths.dataDir, env: environment.env };

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { constants, Script } from 'node:vm';
 
-interface Loaded {
+interface LoadedModule {
   readonly script: Script;
   readonly exports: object;
 }
@@ -19,7 +19,7 @@ type ModuleFunction = (
 
 const directory = dirname(fileURLToPath(import.meta.url));
 const requireExternal = createRequire(import.meta.url);
-const loaded = new Map<string, Loaded>();
+const loaded = new Map<string, LoadedModule>();
 
 /**
  * Loads a bundle file with the V8 code cache from the build, because compiling takes a fifth of the

@@ -36,6 +36,7 @@ export interface Argument {
 }
 
 interface Example {
+  /** What the example does. Help prints it as a comment above the command line. */
   readonly does: string;
   readonly line: string;
 }

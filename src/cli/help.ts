@@ -14,6 +14,7 @@ interface Topic {
   readonly title: string;
   /** Commands or command groups that get their own line in the top-level help. */
   readonly shown: readonly string[];
+  /** Commands or command groups that the top-level help lists only by name. */
   readonly named: readonly string[];
 }
 

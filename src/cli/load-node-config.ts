@@ -15,8 +15,9 @@ import { readIdentity } from '../etcd/data-dir/identity-file.ts';
 import { hostOf } from '../runtime/host-of.ts';
 
 export interface LoadingOptions extends LoadOptions {
+  /** Replaces the function that queries a discovery source. */
   readonly ask?: QuerySource;
-  /** Whether a member waits for the address that its peers know, if this machine lacks it. */
+  /** If true, a member waits until this machine has the address that its peers know. */
   readonly awaitsKnown?: boolean;
 }
 
@@ -30,23 +31,23 @@ export interface LoadingOptions extends LoadOptions {
 export async function loadNodeConfig(
   flags: CommandLine,
   environment: HostEnvironment,
-  { ask, awaitsKnown = false, ...use }: LoadingOptions = {},
+  { ask, awaitsKnown = false, ...loadOptions }: LoadingOptions = {},
 ): Promise<NodeConfig> {
-  const config = await loadConfig(flags, environment, use);
+  const config = await loadConfig(flags, environment, loadOptions);
   if (config.requiredSize === 1) return config;
   const values = await loadValues({ help: 'e2d run --help', flags }, environment);
-  const named = (values['bootstrap-addrs'] ?? []).map(({ host }) => host);
+  const seeds = (values['bootstrap-addrs'] ?? []).map(({ host }) => host);
   const hasWildcardListener = listenerNames.some((role) =>
     isUnspecified(values[role].host ?? '0.0.0.0'),
   );
   const own = reachableAddresses(environment.networkInterfaces()).map(({ address }) => address);
-  const isHostChosen = values.host !== undefined || own.some((address) => named.includes(address));
+  const isHostChosen = values.host !== undefined || own.some((address) => seeds.includes(address));
   if (isHostChosen || !hasWildcardListener) return config;
   const loadWithHost = (origin: string, text: string) =>
     loadConfig(
       { ...flags, given: [...flags.given, { option: 'host', origin, text }] },
       environment,
-      use,
+      loadOptions,
     );
   const known = await knownHosts(config);
   const [first] = known;

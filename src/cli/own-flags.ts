@@ -21,6 +21,7 @@ export function ownFlag(name: string, { command, flags }: CommandFlags): unknown
   return text === undefined ? undefined : option?.kind.parse(text);
 }
 
+/** Checks whether one of the command's own switches is set. */
 export function isOn(name: string, invocation: CommandFlags): boolean {
   return ownFlag(name, invocation) === true;
 }
@@ -37,8 +38,8 @@ export function isNodeOption(name: string, flag: Option): boolean {
  */
 export function ownFlagProblems(command: Command, given: Invocation['flags']['given']): string[] {
   return given.flatMap(({ option: name, origin, text }) => {
-    const own = command.flags[name];
-    const kind = own === undefined || isNodeOption(name, own) ? undefined : own.kind;
+    const flag = command.flags[name];
+    const kind = flag === undefined || isNodeOption(name, flag) ? undefined : flag.kind;
     if (kind === undefined || kind.parse(text) !== undefined) return [];
     return [`${origin} ${quoteRejected(text)} ${mustBe(kind, text)}`];
   });

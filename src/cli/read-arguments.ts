@@ -5,6 +5,7 @@ import { didYouMean } from '../config/suggest.ts';
 import { deprecationWarning } from '../config/variables.ts';
 import { truncateText } from '../errors/sanitize.ts';
 
+/** A parsed command line, with its positional arguments. */
 export interface ReadArguments extends CommandLine {
   readonly positionals: readonly string[];
 }

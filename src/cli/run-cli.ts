@@ -94,23 +94,23 @@ export function parseInvocation(
 }
 
 function argumentProblems(
-  { argument: wanted, words }: Command,
+  { argument: spec, words }: Command,
   [given, ...surplus]: readonly string[],
 ): readonly string[] {
   const called = `e2d ${words.join(' ')}`;
-  if (wanted?.count !== undefined) {
+  if (spec?.count !== undefined) {
     const count = given === undefined ? 0 : surplus.length + 1;
-    const message = `Wrong number of arguments: "${called}" takes ${wanted.name}, but got ${count}.`;
-    return count === wanted.count ? [] : [message];
+    const message = `Wrong number of arguments: "${called}" takes ${spec.name}, but got ${count}.`;
+    return count === spec.count ? [] : [message];
   }
-  const isMany = wanted?.many === true;
+  const isMany = spec?.many === true;
   const extra = isMany ? [] : surplus.map((one) => `Unexpected argument "${one}" for "${called}".`);
-  if (wanted === undefined) {
+  if (spec === undefined) {
     return given === undefined
       ? []
       : [`"${called}" takes no arguments, but got "${given}".`, ...extra];
   }
-  const { choices, name, optional } = wanted;
+  const { choices, name, optional } = spec;
   const isValid = given === undefined ? optional === true : (choices?.includes(given) ?? true);
   if (isValid) return extra;
   const actual = given === undefined ? 'but got no argument' : `but got "${given}"`;

@@ -2,7 +2,7 @@
 const maxTimerMs = 2 ** 31 - 1;
 
 const expired = new WeakSet<AbortSignal>();
-const followersOf = new WeakMap<AbortSignal, Set<() => void>>();
+const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
  * Returns a signal that aborts after `timeoutMs` with a `TimeoutError`, or earlier with the reason
@@ -16,7 +16,7 @@ export function deadline(timeoutMs: number, parent?: AbortSignal): AbortSignal {
   const controller = new AbortController();
   const abort = (reason: unknown) => {
     clearTimeout(timer);
-    unfollow?.();
+    unsubscribe?.();
     controller.abort(reason);
   };
   const expire = () => {
@@ -24,7 +24,7 @@ export function deadline(timeoutMs: number, parent?: AbortSignal): AbortSignal {
     abort(new DOMException(`The operation timed out after ${timeoutMs} ms`, 'TimeoutError'));
   };
   const timer = setTimeout(expire, Math.min(timeoutMs, maxTimerMs)).unref();
-  const unfollow = parent && follow(parent, () => abort(parent.reason));
+  const unsubscribe = parent && subscribe(parent, () => abort(parent.reason));
   return controller.signal;
 }
 
@@ -38,17 +38,17 @@ export function anySignal(signals: readonly (AbortSignal | undefined)[]): AbortS
   return AbortSignal.any(signals.filter((signal) => signal !== undefined));
 }
 
-/** All followers share one listener, because a long-lived parent can have hundreds at a time. */
-function follow(parent: AbortSignal, onAbort: () => void): () => void {
-  const followers = followersOf.get(parent) ?? new Set();
-  followersOf.set(parent, followers.add(onAbort));
-  if (followers.size === 1) parent.addEventListener('abort', notifyFollowers);
+/** All callbacks share one listener, because a long-lived parent can have hundreds at a time. */
+function subscribe(parent: AbortSignal, onAbort: () => void): () => void {
+  const callbacks = callbacksOf.get(parent) ?? new Set();
+  callbacksOf.set(parent, callbacks.add(onAbort));
+  if (callbacks.size === 1) parent.addEventListener('abort', runCallbacks);
   return () => {
-    followers.delete(onAbort);
-    if (followers.size === 0) parent.removeEventListener('abort', notifyFollowers);
+    callbacks.delete(onAbort);
+    if (callbacks.size === 0) parent.removeEventListener('abort', runCallbacks);
   };
 }
 
-function notifyFollowers(this: AbortSignal): void {
-  for (const onAbort of followersOf.get(this) ?? []) onAbort();
+function runCallbacks(this: AbortSignal): void {
+  for (const onAbort of callbacksOf.get(this) ?? []) onAbort();
 }

@@ -1,7 +1,7 @@
 /** The first moments of a task say little about its speed. */
 const minElapsedMs = 2_000;
 
-/** Estimates the remaining time of one task after another, from each task's speed so far. */
+/** Estimates the remaining time of the current task from its speed so far. */
 export class TimeLeft {
   readonly #nowMs: () => number;
   #start = { task: '', atMs: 0, done: 0 };

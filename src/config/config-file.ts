@@ -50,7 +50,7 @@ function parseEntry(
     return [];
   }
   if (key !== option) findings.warnings.push(deprecationWarning(origin, option));
-  const mistake = text === '' ? omission(option, value) : misleadingText(option, text);
+  const mistake = text === '' ? missingValueProblem(option, value) : misleadingTextProblem(option, text);
   if (mistake !== null) {
     const effect = `Until then, it is ${text === '' ? 'ignored' : 'used exactly as written'}.`;
     findings.tolerated.push({ option, problem: `${origin} ${mistake}`, effect });
@@ -78,7 +78,7 @@ const essentialOptions = /^(data-dir|state-dir|required-cluster-size|snapshot-en
  * A key without a value usually comes from an unset template variable, and counts as unset where
  * that is harmless. An explicit `""` is deliberate, but too risky for the backup store.
  */
-function omission(option: OptionName, value: YamlValue): string | null {
+function missingValueProblem(option: OptionName, value: YamlValue): string | null {
   if (option === 'snapshot-backup-url') {
     return 'has no value, so no backups would be taken. Set a URL, or remove the line.';
   }
@@ -88,7 +88,7 @@ function omission(option: OptionName, value: YamlValue): string | null {
 }
 
 /** Finds text that is a valid path or secret, but not the one that its author meant. */
-function misleadingText(option: OptionName, text: string): string | null {
+function misleadingTextProblem(option: OptionName, text: string): string | null {
   const { kind } = optionOf(option);
   if (kind.parse(text) === undefined) return null;
   if (text.includes('\uFFFD')) return 'is not valid UTF-8. Save the file as UTF-8.';

@@ -9,6 +9,7 @@ import { optionLabel } from './values.ts';
 
 export const defaultControlPort = 7981;
 
+/** The inputs from which the configuration of the remote admin API is derived. */
 export interface ControlRequest
   extends Pick<ListenerRequest, 'values' | 'origins' | 'environment'> {
   readonly tls: TlsFiles | null;
@@ -25,16 +26,16 @@ export async function decideRemoteControl(
 ): Promise<RemoteControlConfig | null> {
   const { values, origins, environment, tls, listeners } = request;
   const address = values['control-addr'];
-  const ownCa = values['control-ca-cert'];
+  const apiCa = values['control-ca-cert'];
   if (address === undefined) {
-    if (ownCa === undefined) return null;
+    if (apiCa === undefined) return null;
     findings.warnings.push(
       `${optionLabel('control-ca-cert', origins)} has no effect without --control-addr.`,
     );
     return null;
   }
-  const caCertFile = ownCa === undefined ? tls?.caCertFile : resolvePath(environment.cwd, ownCa);
-  if (ownCa !== undefined && caCertFile !== undefined) {
+  const caCertFile = apiCa === undefined ? tls?.caCertFile : resolvePath(environment.cwd, apiCa);
+  if (apiCa !== undefined && caCertFile !== undefined) {
     reportUnreadable(optionLabel('control-ca-cert', origins), caCertFile, {
       environment,
       findings,
@@ -60,7 +61,7 @@ export async function decideRemoteControl(
 }
 
 function reportPortConflict(
-  own: { readonly host: string; readonly port: number },
+  api: { readonly host: string; readonly port: number },
   { origins, listeners }: ControlRequest,
   { problems }: MutableFindings,
 ): void {
@@ -77,11 +78,11 @@ function reportPortConflict(
   ];
   const conflict = usedPorts.find(
     ({ host, port }) =>
-      port === own.port && (host === own.host || isUnspecified(host) || isUnspecified(own.host)),
+      port === api.port && (host === api.host || isUnspecified(host) || isUnspecified(api.host)),
   );
   if (conflict === undefined) return;
   problems.push(
     `${optionLabel('control-addr', origins)} and ${optionLabel(conflict.option, origins)} both use ` +
-      `${hostPort(own.host, own.port)}. Give them different ports.`,
+      `${hostPort(api.host, api.port)}. Give them different ports.`,
   );
 }

@@ -19,7 +19,7 @@ export interface OwnCluster {
 }
 
 /** The valid values of `--required-cluster-size`. */
-const sizes = [1, 3, 5, 7];
+const validSizes = [1, 3, 5, 7];
 
 /**
  * Returns the options with which `e2d run` keeps a member's name, addresses, certificates and other
@@ -30,7 +30,7 @@ export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptio
   refuseUnsupportedFlags(flags);
   refuseUnsupportedMembers(cluster);
   const host = hostOf(own.peerUrls[0] ?? '');
-  const size = sizes.find((one) => one >= members.length);
+  const size = validSizes.find((one) => one >= members.length);
   if (size === undefined)
     throw refused(
       `its cluster has ${members.length} members, and e2d supports at most 7`,
@@ -115,11 +115,11 @@ export function quoteExtraArgument(argument: string): string {
 function refuseUnsupportedFlags(flags: StartedFlags): void {
   const dataDir = flags.get('data-dir') ?? '';
   const wal = flags.get('wal-dir');
-  const ownWal = join(dataDir, 'member', 'wal');
-  if (wal !== undefined && wal !== ownWal) {
+  const walDir = join(dataDir, 'member', 'wal');
+  if (wal !== undefined && wal !== walDir) {
     throw refused(
       `its write-ahead log is in ${wal}, and e2d requires it in the data directory`,
-      `Stop etcd, move the log to ${ownWal} or mount its disk there, and start etcd without ` +
+      `Stop etcd, move the log to ${walDir} or mount its disk there, and start etcd without ` +
         '--wal-dir.',
     );
   }
@@ -131,11 +131,11 @@ function refuseUnsupportedFlags(flags: StartedFlags): void {
   }
   const usesTls = [flags.has('cert-file'), flags.has('peer-cert-file')];
   if (usesTls[0] !== usesTls[1]) {
-    const [open, secured] = usesTls[0] ? ['peers', 'clients'] : ['clients', 'peers'];
+    const [plain, secured] = usesTls[0] ? ['peers', 'clients'] : ['clients', 'peers'];
     throw refused(
-      `it uses TLS for ${secured} but plain HTTP for ${open}, and e2d requires TLS for both or ` +
+      `it uses TLS for ${secured} but plain HTTP for ${plain}, and e2d requires TLS for both or ` +
         'neither',
-      `Restart the members one at a time with TLS enabled for ${open} too.`,
+      `Restart the members one at a time with TLS enabled for ${plain} too.`,
     );
   }
 }

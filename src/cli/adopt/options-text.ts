@@ -9,14 +9,14 @@ const introduction = (restart: string) =>
 /** Sets these options in the text of a config file, and keeps its other options and comments. */
 export function withOptions(before: string | null, options: NodeOptions, restart: string): string {
   const documents: readonly Document[] = parseAllDocuments(before ?? '', { schema: 'failsafe' });
-  const read: Document =
+  const source: Document =
     documents.find(({ contents }) => isMap(contents)) ??
     parseDocument(before ?? '', { schema: 'failsafe' });
   // Setting an option that has an anchor must not change the options that refer to it.
-  visit(read, { Alias: (_, alias) => read.createNode(alias.resolve(read)?.toJS(read)) });
-  const isEmpty = !isMap(read.contents);
-  const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : read;
-  if (isEmpty) document.commentBefore = read.commentBefore ?? read.comment ?? introduction(restart);
+  visit(source, { Alias: (_, alias) => source.createNode(alias.resolve(source)?.toJS(source)) });
+  const isEmpty = !isMap(source.contents);
+  const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : source;
+  if (isEmpty) document.commentBefore = source.commentBefore ?? source.comment ?? introduction(restart);
   for (const [name, value] of Object.entries(options)) document.set(name, value);
   return document.toString({ lineWidth: 0 });
 }

@@ -96,7 +96,7 @@ export function serviceDropIn(
 ): string {
   // A node that has the CA key renews its certificates in place.
   const renewed = tls === null || caKeyFile === null ? [] : [tls.server, tls.peer, tls.client];
-  const written = new Set([
+  const writablePaths = new Set([
     dataDir,
     ...renewed.map(({ certFile }) => dirname(certFile)),
     ...backupDirectories(snapshots),
@@ -109,7 +109,7 @@ ${groups.length === 0 ? '' : `SupplementaryGroups=${groups.join(' ')}\n`}${uid =
 StateDirectory=
 StateDirectory=e2d.machine.${uid}
 StateDirectoryMode=0700
-ReadWritePaths=${[...written].map((path) => unitPathWord(`-${path}`)).join(' ')}
+ReadWritePaths=${[...writablePaths].map((path) => unitPathWord(`-${path}`)).join(' ')}
 `;
 }
 

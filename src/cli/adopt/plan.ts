@@ -66,7 +66,7 @@ export interface AdoptionPlan {
   readonly unit: string | null;
   /** The user that etcd runs as. */
   readonly owner: Credentials;
-  /** True if the e2d service is already running on this data. */
+  /** True if the e2d service is already running on this data directory. */
   readonly isOurs: boolean;
 }
 
@@ -157,9 +157,9 @@ async function readSelectedConfigFile(
   const before = await readText(file).catch(nullIfMissing);
   const given = [...flags.given, ...variables].find(({ option }) => option === 'data-dir')?.text;
   const fileFindings = createFindings();
-  const written = before === null ? [] : fromFile(file, before, fileFindings);
+  const fileOptions = before === null ? [] : fromFile(file, before, fileFindings);
   if (fileFindings.problems.length > 0) throw badConfig(fileFindings, helpOf(command));
-  const configuredDataDir = written.find(({ option }) => option === 'data-dir')?.text;
+  const configuredDataDir = fileOptions.find(({ option }) => option === 'data-dir')?.text;
   const hasData =
     configuredDataDir !== undefined &&
     (await inspectDataDir(configuredDataDir)).data.kind === 'readable';

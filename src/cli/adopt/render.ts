@@ -11,18 +11,18 @@ import { disabledManifestPath } from './take-over.ts';
 /** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */
 export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null): string {
   const { config, found, options, file } = plan;
-  const runs = found.pid === null ? 'is not running' : `is running as process ${found.pid}`;
-  const set = Object.entries(options).map(
+  const state = found.pid === null ? 'is not running' : `is running as process ${found.pid}`;
+  const optionLines = Object.entries(options).map(
     ([name, value]) => `     ${name}: ${redactedValue(name, [value].flat())}`,
   );
   const [first, ...others] = stepsOf(plan);
   return [
-    `etcd ${config.name} ${runs}, with its data in ${found.dataDir}${describeSupervisor(plan)}.`,
-    seen === null ? unknownFlags(plan) : describeCluster(seen),
+    `etcd ${config.name} ${state}, with its data in ${found.dataDir}${describeSupervisor(plan)}.`,
+    seen === null ? describeUnknownFlags(plan) : describeCluster(seen),
     '',
     'Adoption steps:',
     `  1. Write these options to ${file}:`,
-    ...set,
+    ...optionLines,
     ...[first, ...others].map((step, at) => `  ${at + 2}. ${step}`),
     '',
     describeBackup(plan),
@@ -31,7 +31,7 @@ export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null):
 }
 
 /** A member's data records only its name and addresses, not its other flags. */
-function unknownFlags({ file, options }: AdoptionPlan): string {
+function describeUnknownFlags({ file, options }: AdoptionPlan): string {
   const isPortKnown = options['client-addr'] !== undefined;
   const port = isPortKnown ? '' : ' Its client port is also unknown. Pass --client-addr.';
   return (
@@ -59,9 +59,9 @@ function describeSupervisor({ supervisor }: AdoptionPlan): string {
 }
 
 function describeCluster({ members, statuses }: ClusterObservation): string {
-  const away = members.filter(({ id }) => !statuses[id]).map(memberName);
+  const unreachable = members.filter(({ id }) => !statuses[id]).map(memberName);
   const reachability =
-    away.length === 0 ? 'all are reachable' : `${joinWithAnd(away)} cannot be reached`;
+    unreachable.length === 0 ? 'all are reachable' : `${joinWithAnd(unreachable)} cannot be reached`;
   return `Its cluster has ${countOf(members.length, 'member')}, and ${reachability}.`;
 }
 
@@ -78,18 +78,18 @@ function mainStepsOf(plan: AdoptionPlan): readonly string[] {
   const startStep =
     unit === null ? `Start e2d yourself with "${start}"` : `Enable and start ${unit}`;
   if (isKept) return [`${startStep}. etcd keeps running without a restart`];
-  const away = found.pid === null ? '' : ' until e2d starts it again';
+  const untilRestart = found.pid === null ? '' : ' until e2d starts it again';
   switch (supervisor.kind) {
     case 'unit':
-      return [`Disable and stop ${supervisor.name}. This stops etcd${away}`, startStep];
+      return [`Disable and stop ${supervisor.name}. This stops etcd${untilRestart}`, startStep];
     case 'manifest':
       return [
         `Move ${supervisor.path} to ${disabledManifestPath(supervisor.path)}. The kubelet then ` +
-          `stops etcd${away}`,
+          `stops etcd${untilRestart}`,
         startStep,
       ];
     default:
-      return found.pid === null ? [startStep] : [`Stop etcd${away}`, startStep];
+      return found.pid === null ? [startStep] : [`Stop etcd${untilRestart}`, startStep];
   }
 }
 

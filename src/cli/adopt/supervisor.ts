@@ -29,17 +29,17 @@ export async function findSupervisor(
   const manifest = await findManifest(dataDir);
   if (manifest !== null) return { kind: 'manifest', path: manifest };
   if (pid === null) return { kind: 'nobody' };
-  const groups = await readFile(`/proc/${pid}/cgroup`, 'latin1').catch(() => '');
+  const cgroups = await readFile(`/proc/${pid}/cgroup`, 'latin1').catch(() => '');
   const parent = await parentOf(pid);
-  const [, unit] = /\/system\.slice\/(?:.*\/)?([^/]+\.service)(?:\/|$)/m.exec(groups) ?? [];
+  const [, unit] = /\/system\.slice\/(?:.*\/)?([^/]+\.service)(?:\/|$)/m.exec(cgroups) ?? [];
   if (unit !== undefined && hasSystemd()) {
     // The unit may not be etcd's own: ssh leaves processes behind, and some units run several.
-    const main = Number(await propertyOf(unit, 'MainPID', signal));
+    const mainPid = Number(await propertyOf(unit, 'MainPID', signal));
     const isDedicatedUnit =
-      main === pid || (main === parent && (await childrenOf(parent)).length === 1);
+      mainPid === pid || (mainPid === parent && (await childrenOf(parent)).length === 1);
     if (isDedicatedUnit) return { kind: 'unit', name: unit };
   }
-  const [, container] = /(kubepods|docker|libpod|containerd|crio)/.exec(groups) ?? [];
+  const [, container] = /(kubepods|docker|libpod|containerd|crio)/.exec(cgroups) ?? [];
   if (container !== undefined)
     return { kind: 'other', who: `it runs in a container (${container})` };
   if (parent === initPid) return { kind: 'nobody' };
@@ -87,23 +87,23 @@ export async function findDormantUnit(
 
 /** Returns the words in a unit's settings, its environment files and its etcd config file. */
 async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly string[]> {
-  const own = await propertyOf(unit, 'ExecStart,Environment,EnvironmentFiles', signal);
+  const properties = await propertyOf(unit, 'ExecStart,Environment,EnvironmentFiles', signal);
   const filePattern =
     /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
-  const paths = [...own.matchAll(filePattern)].map(([, variables, file = '']) => variables ?? file);
+  const paths = [...properties.matchAll(filePattern)].map(([, variables, file = '']) => variables ?? file);
   const files = paths.map((path) => readText(path).catch(() => ''));
-  const texts = [own, ...(await Promise.all(files))];
+  const texts = [properties, ...(await Promise.all(files))];
   return texts.flatMap((text) => text.split(/[\s"'=,;]+/)).map((word) => word.replace(/\/$/, ''));
 }
 
-const dependencies = 'RequiredBy,RequisiteOf,BoundBy,ConsistsOf,UpheldBy,WantedBy';
+const dependentProperties = 'RequiredBy,RequisiteOf,BoundBy,ConsistsOf,UpheldBy,WantedBy';
 
 /**
  * Throws `E2D_ADOPT_REFUSED` if other services would stop with this unit, or would start it again.
  * Targets do not count, because they drop the unit once it is disabled.
  */
 export async function refuseDependents(unit: string, signal: AbortSignal): Promise<void> {
-  const units = (await propertyOf(unit, dependencies, signal)).split(/\s+/);
+  const units = (await propertyOf(unit, dependentProperties, signal)).split(/\s+/);
   const others = [...new Set(units)].filter((name) => name !== '' && !name.endsWith('.target'));
   if (others.length === 0) return;
   throw refused(

@@ -34,6 +34,7 @@ import type { AdoptionPlan } from './plan.ts';
 import { trustedAtStart } from './trusted-at-start.ts';
 
 const exitTimeoutMs = 120_000;
+/** How long to wait for etcd to serve again after its supervisor has changed. */
 export const serveTimeoutMs = 300_000;
 
 /**
@@ -115,6 +116,7 @@ export async function handOverProcess(
 
 /** A member whose etcd is about to be stopped for a while. */
 interface RestartingMember {
+  /** The connection to that member's etcd. */
   readonly own: EtcdEndpoint;
   readonly name: string;
   /** Probes its cluster again. */
@@ -165,14 +167,14 @@ function refuseUnusableLock(lock: MembershipLock): void {
  * node already holds it.
  */
 async function takeLock(
-  own: EtcdEndpoint,
+  localEtcd: EtcdEndpoint,
   name: string,
   signal: AbortSignal,
 ): Promise<MembershipLock | null> {
   const bounds = { signal, timeoutMs: 5_000, ttlSeconds: restartLockTtlSeconds };
   const untilMs = systemClock.nowMs() + (restartLockTtlSeconds + 15) * 1_000;
   for (;;) {
-    const attempt = await acquireLock(own, { node: name, change: 'restart' }, bounds);
+    const attempt = await acquireLock(localEtcd, { node: name, change: 'restart' }, bounds);
     if (attempt.kind === 'held') return attempt.lock;
     const { node, change } = attempt.holder;
     if (node === name) return null;

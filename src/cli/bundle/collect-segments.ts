@@ -4,13 +4,13 @@ import { type BundleSegment, bundleLimits } from '../../inspect-page/page/bundle
 import { isTransientControlError } from '../client/control-client.ts';
 import { countOf } from '../output/amounts.ts';
 
-/** Leaves room for the record of every node. */
-const clusterBytes = bundleLimits.contentBytes - bundleLimits.nodes * bundleLimits.recordBytes;
-const nodeBytes = 32 * 1024 * 1024;
+/** The bytes available for event logs, after reserving space for the record of every node. */
+const maxClusterBytes = bundleLimits.contentBytes - bundleLimits.nodes * bundleLimits.recordBytes;
+const maxNodeBytes = 32 * 1024 * 1024;
 
 /** Returns how many bytes of event log each node may contribute. */
 export function segmentBudget(nodes: number): number {
-  return Math.min(nodeBytes, Math.floor(clusterBytes / nodes));
+  return Math.min(maxNodeBytes, Math.floor(maxClusterBytes / nodes));
 }
 
 /** Reads segments, newest first, until the budget is used. Returns them oldest first. */

@@ -29,9 +29,9 @@ export async function localPart(
   });
   const header = await newestHeader(stateDir);
   const { dataDir = null } = settingsIn(header?.config);
-  const evidence = await readBundleContent({ stateDir, dataDir, extraArgs, sinceMs });
-  if (status === null && evidence.segments.length === 0 && evidence.etcdLog.length === 0) {
-    const cause = evidence.warnings[0] ?? 'It has no logs, and no e2d is running there.';
+  const collected = await readBundleContent({ stateDir, dataDir, extraArgs, sinceMs });
+  if (status === null && collected.segments.length === 0 && collected.etcdLog.length === 0) {
+    const cause = collected.warnings[0] ?? 'It has no logs, and no e2d is running there.';
     throw new E2dError(`Found nothing to collect in ${stateDir}. ${cause}`, {
       code: 'E2D_LOG_UNREADABLE',
       remedy: "Pass the node's --config, --data-dir or --state-dir, and run as its user or root.",
@@ -42,11 +42,11 @@ export async function localPart(
     name: status?.node.name || identity?.name || header?.node || 'this node',
     source: stateDir,
     clockOffsetMs: 0,
-    warnings: warnings.concat(evidence.warnings),
+    warnings: warnings.concat(collected.warnings),
     status,
     config: header?.config ?? null,
-    etcdLog: evidence.etcdLog,
-    eventLog: { names: evidence.segments, read: (name) => readSegment(stateDir, name) },
+    etcdLog: collected.etcdLog,
+    eventLog: { names: collected.segments, read: (name) => readSegment(stateDir, name) },
   };
 }
 

@@ -15,10 +15,12 @@ export interface NodePart extends Omit<BundleNode, 'headline' | 'status' | 'segm
 }
 
 export interface CollectOptions {
+  /** How far back to collect, as a duration. */
   readonly sinceMs: number;
   readonly timeoutMs: number;
 }
 
+/** Returns the part of a node from which nothing was collected. `warning` says why. */
 export function emptyPart(name: string, source: string, warning: string): NodePart {
   return {
     name,
@@ -32,14 +34,15 @@ export function emptyPart(name: string, source: string, warning: string): NodePa
   };
 }
 
+/** Completes a node's part by reading up to `budgetBytes` of its event log. */
 export async function withSegments(part: NodePart, budgetBytes: number): Promise<BundleNode> {
   const { eventLog, ...node } = part;
-  const taken = eventLog && (await takeSegments(eventLog.names, eventLog.read, budgetBytes));
+  const collected = eventLog && (await takeSegments(eventLog.names, eventLog.read, budgetBytes));
   return {
     ...node,
     headline: node.status && headline(node.status),
-    warnings: node.warnings.concat(taken?.warnings ?? []),
-    segments: taken?.segments ?? [],
+    warnings: node.warnings.concat(collected?.warnings ?? []),
+    segments: collected?.segments ?? [],
   };
 }
 
@@ -56,6 +59,7 @@ const settingsSchema = z
   })
   .partial();
 
+/** Picks the fields that collection needs from a redacted configuration. Empty if it is invalid. */
 export function settingsIn(config: unknown): z.infer<typeof settingsSchema> {
   return settingsSchema.safeParse(config).data ?? {};
 }

@@ -16,8 +16,8 @@ import { formatNodeAddress, type RemoteNode } from '../client/remote-node.ts';
 import { type CollectOptions, emptyPart, type NodePart } from './node-part.ts';
 
 /** The admin API closes a connection after this time. */
-const requestMs = 30_000;
-const downloadMs = 120_000;
+const requestTimeoutMs = 30_000;
+const downloadTimeoutMs = 120_000;
 /** A smaller clock difference is not worth a warning. */
 const clockToleranceMs = 500;
 /** Leaves room in the node's record for the status and the list of segments. */
@@ -56,9 +56,9 @@ function isUnknownMethod(error: unknown): boolean {
 
 async function askOverview(node: RemoteNode, sinceMs: number) {
   const sentAtMs = systemClock.wallTime().getTime();
-  const answer = await askNode(node, { method: 'bundle', sinceMs }, { timeoutMs: requestMs });
+  const answer = await askNode(node, { method: 'bundle', sinceMs }, { timeoutMs: requestTimeoutMs });
   const roundTripMs = systemClock.wallTime().getTime() - sentAtMs;
-  const { receivedAtMs, answeredAtMs, segments, ...overview } = parsed(overviewSchema, answer);
+  const { receivedAtMs, answeredAtMs, segments, ...overview } = parseAnswer(overviewSchema, answer);
   if (Buffer.byteLength(JSON.stringify(overview)) > maxOverviewBytes) {
     throw new Error('its answer is too large.');
   }
@@ -85,18 +85,18 @@ function clockWarning(offsetMs: number): string {
 function segmentReader(node: RemoteNode): (name: string) => Promise<Buffer> {
   let endMs: number | undefined;
   return async (segment) => {
-    endMs ??= systemClock.nowMs() + downloadMs;
+    endMs ??= systemClock.nowMs() + downloadTimeoutMs;
     if (systemClock.nowMs() > endMs) {
-      const message = `the download took more than ${formatDuration(downloadMs)}.`;
+      const message = `the download took more than ${formatDuration(downloadTimeoutMs)}.`;
       throw new E2dError(message, { code: 'E2D_CONTROL_TIMEOUT' });
     }
-    const answer = await askNode(node, { method: 'bundle', segment }, { timeoutMs: requestMs });
-    const packed = Buffer.from(parsed(segmentSchema, answer).gzip, 'base64');
+    const answer = await askNode(node, { method: 'bundle', segment }, { timeoutMs: requestTimeoutMs });
+    const packed = Buffer.from(parseAnswer(segmentSchema, answer).gzip, 'base64');
     return promisify(gunzip)(packed, { maxOutputLength: maxSegmentBytes });
   };
 }
 
-function parsed<T>(schema: z.ZodType<T>, answer: unknown): T {
+function parseAnswer<T>(schema: z.ZodType<T>, answer: unknown): T {
   const result = schema.safeParse(answer);
   if (result.success) return result.data;
   throw new Error('its answer has an unknown format.');

@@ -25,10 +25,10 @@ export async function showTimeline(
     for (const line of warnings.takeUntil(wallMs)) lines.add(line);
     isInRange = true;
   };
-  const visit = (instant: TimelineEntry, _: unknown, before: string | null) => {
-    addWarningsUntil(instant.wallMs);
-    if (isTransition(instant, before)) lines.add(stateLine(instant, before));
-    if (instant.isKilledAfter) lines.add(killedLine(instant, null));
+  const visit = (entry: TimelineEntry, _: unknown, before: string | null) => {
+    addWarningsUntil(entry.wallMs);
+    if (isTransition(entry, before)) lines.add(stateLine(entry, before));
+    if (entry.isKilledAfter) lines.add(killedLine(entry, null));
   };
   try {
     const verdicts = await replayTimeline(timeline, { from, until, visit });

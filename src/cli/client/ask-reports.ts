@@ -109,10 +109,10 @@ export async function askMembers(
  */
 export async function askRestoreBlocker(
   node: NodeAddress,
-  order: OperatorRestoreRequest,
+  restoreRequest: OperatorRestoreRequest,
   options: AskOptions,
 ): Promise<string | null> {
-  const request = { method: 'obstacle', order };
+  const request = { method: 'obstacle', order: restoreRequest };
   const answer = await askOrNull(node, request, options);
   return matchesShape<{ sentence: string }>(answer, { fields: { sentence: 'text' } })
     ? answer.sentence

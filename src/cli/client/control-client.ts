@@ -50,14 +50,14 @@ export async function askNode(
   request: ControlRequest,
   options: AskOptions,
 ): Promise<unknown> {
-  const place = formatNodeAddress(node);
+  const target = formatNodeAddress(node);
   const { order } = request;
-  const sent = order === undefined ? request : { ...request, order: toWireRequest(order) };
+  const wireRequest = order === undefined ? request : { ...request, order: toWireRequest(order) };
   const line = typeof node === 'string' ? await askLocal(node) : await askRemote(node);
-  const answer = parse(line, place);
+  const answer = parse(line, target);
   if ('error' in answer) throw refusedError(answer.error);
   if ('result' in answer) return answer.result;
-  throw invalidResponseError(place);
+  throw invalidResponseError(target);
 
   async function askLocal(path: string): Promise<string> {
     const { token } = await verifySocket(path).catch(async (problem) => {
@@ -68,23 +68,25 @@ export async function askNode(
         socketError(path, problem)
       );
     });
-    const payload = token === null ? sent : { token, ...sent };
+    const payload = token === null ? wireRequest : { token, ...wireRequest };
     const opened = () => createConnection(path);
-    return exchange({ place, opened, ready: 'connect', toError: socketError }, payload, options);
+    return exchange({ place: target, opened, ready: 'connect', toError: socketError }, payload, options);
   }
 
   function askRemote(remote: RemoteNode): Promise<string> {
     const opened = () => connectTo(remote);
     return exchange(
-      { place, opened, ready: 'secureConnect', toError: remoteConnectionError },
-      sent,
+      { place: target, opened, ready: 'secureConnect', toError: remoteConnectionError },
+      wireRequest,
       options,
     );
   }
 }
 
 interface Transport {
+  /** The socket path or `host:port`, for error messages. */
   readonly place: string;
+  /** Opens the connection. */
   readonly opened: () => Socket;
   /** The socket event after which the other side's identity is verified. */
   readonly ready: 'connect' | 'secureConnect';
@@ -162,21 +164,21 @@ async function exitedError(
 ): Promise<E2dError | null> {
   if (cause.code !== 'ENOENT') return null;
   const { readLastEnd } = await import('../../node/last-exit.ts');
-  const end = await readLastEnd(dirname(socketPath));
-  if (end === null) return null;
-  const { at, problem } = end;
+  const lastExit = await readLastEnd(dirname(socketPath));
+  if (lastExit === null) return null;
+  const { at, problem } = lastExit;
   const since = `${formatAge(systemClock.wallTime().getTime() - at.getTime())} ago`;
   const ended =
     problem === null
       ? `it was stopped on request ${since}.`
       : `it exited ${since}. ${problem.sentence}`;
-  const first = problem === null ? '' : `${problem.remedy ?? 'See its log for details.'} `;
+  const prefix = problem === null ? '' : `${problem.remedy ?? 'See its log for details.'} `;
   const directory = dirname(socketPath);
   return new E2dError(`e2d is not running with this state directory (${directory}): ${ended}`, {
     code: 'E2D_NOT_RUNNING',
     // A start that fails on its configuration has no state directory to record the failure in.
     remedy:
-      `${first}Start it again with ${howToStart}. If you already tried that, see the e2d log ` +
+      `${prefix}Start it again with ${howToStart}. If you already tried that, see the e2d log ` +
       'for the reason that it failed.',
     cause,
   });
@@ -234,9 +236,9 @@ function connectionClosedError(socketPath: string): E2dError {
   });
 }
 
-function invalidResponseError(place: string, cause?: unknown): E2dError {
-  const isLocal = isAbsolute(place);
-  return new E2dError(`Cannot parse the response from ${place}.`, {
+function invalidResponseError(target: string, cause?: unknown): E2dError {
+  const isLocal = isAbsolute(target);
+  return new E2dError(`Cannot parse the response from ${target}.`, {
     code: 'E2D_CONTROL_MISMATCH',
     remedy: isLocal
       ? 'Use the same e2d version as the running node. Its log shows the version.'
@@ -255,13 +257,13 @@ function refusedError(error: unknown): E2dError {
       : 'no reason given';
   const remedy =
     'remedy' in payload && typeof payload.remedy === 'string' ? payload.remedy : undefined;
-  const why = remedy === undefined ? {} : { remedy };
+  const remedyField = remedy === undefined ? {} : { remedy };
   const code = 'code' in payload ? payload.code : null;
-  if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...why });
+  if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...remedyField });
   const refusalMessage = `e2d refused the request: ${message}`;
   return code === 'E2D_CONTROL_DENIED'
-    ? new E2dError(refusalMessage, { code: 'E2D_CONTROL_DENIED', ...why })
-    : new E2dError(refusalMessage, { code: 'E2D_CONTROL_REFUSED', ...why });
+    ? new E2dError(refusalMessage, { code: 'E2D_CONTROL_DENIED', ...remedyField })
+    : new E2dError(refusalMessage, { code: 'E2D_CONTROL_REFUSED', ...remedyField });
 }
 
 /** Codes of transient errors: e2d is waiting, restarting or busy. */

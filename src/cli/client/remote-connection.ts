@@ -29,17 +29,17 @@ export function connectTo({ host, port, ca, certificate, key }: RemoteNode): TLS
 }
 
 /** Converts a failed TLS connection into an error for the operator. */
-export function remoteConnectionError(place: string, cause: NodeJS.ErrnoException): E2dError {
+export function remoteConnectionError(address: string, cause: NodeJS.ErrnoException): E2dError {
   const { code = '' } = cause;
   if (code === 'ECONNREFUSED') {
-    return new E2dError(`Connection refused at ${place}.`, {
+    return new E2dError(`Connection refused at ${address}.`, {
       code: 'E2D_NOT_RUNNING',
       remedy: 'Check the address, and that e2d is running there with --control-addr.',
       cause,
     });
   }
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER') {
-    return new E2dError(`The server at ${place} does not use TLS.`, {
+    return new E2dError(`The server at ${address} does not use TLS.`, {
       code: 'E2D_CONTROL_FAILED',
       remedy: 'Check that --endpoint uses the port of --control-addr, not an etcd port.',
       cause,
@@ -47,7 +47,7 @@ export function remoteConnectionError(place: string, cause: NodeJS.ErrnoExceptio
   }
   if (/CERT|SIGNATURE|ISSUER|ALTNAME|SELF_SIGNED/.test(code) && !code.startsWith('ERR_SSL_')) {
     return new E2dError(
-      `The certificate of the server at ${place} is not trusted: ${textOf(cause)}.`,
+      `The certificate of the server at ${address} is not trusted: ${textOf(cause)}.`,
       {
         code: 'E2D_CONTROL_UNTRUSTED',
         remedy: 'Check --ca-cert, and that the server certificate includes the host in --endpoint.',
@@ -55,7 +55,7 @@ export function remoteConnectionError(place: string, cause: NodeJS.ErrnoExceptio
       },
     );
   }
-  return new E2dError(`Cannot query the node at ${place}: ${textOf(cause)}.`, {
+  return new E2dError(`Cannot query the node at ${address}: ${textOf(cause)}.`, {
     code: 'E2D_CONTROL_FAILED',
     remedy: 'Check the address, the network and the e2d log on that node.',
     cause,

@@ -25,7 +25,7 @@ export type Shape<T> = [T] extends [string]
 /** The fields that every version sends. */
 type RequiredKeys<T> = { [K in keyof T]-?: undefined extends T[K] ? never : K }[keyof T];
 
-/** The value of a fact. A field has the shape `scalar` only when its type allows all of these. */
+/** A JSON primitive. A field has the shape `scalar` only when its type allows all of these. */
 type Scalar = string | number | boolean | null;
 
 export type AnyShape =

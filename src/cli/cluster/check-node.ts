@@ -57,7 +57,7 @@ export async function checkNode(
   }
 }
 
-/** Scripts know this code from `--wait`, which reported such problems after the restart. */
+/** Scripts expect this default code, because `--wait` used it for such problems after a restart. */
 function withNodeName(name: string, finding: Finding): Finding {
   const cause = `Preflight on ${name}: ${finding.cause}`;
   return { ...finding, cause, code: finding.code ?? 'E2D_SETTINGS_REFUSED' };

@@ -20,7 +20,7 @@ export interface Bounds {
   readonly timeoutMs: number;
 }
 
-/** What else the command knows about the cluster. */
+/** The cluster's endpoints, and the node through which a command reaches the cluster. */
 export interface ClusterContext {
   readonly endpoints: EndpointPool;
   /** All members that can be queried, this node's first. Any of them may be removed meanwhile. */
@@ -68,10 +68,10 @@ async function throughQuorum(
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
     const askAgain = async () => (await node()).report;
-    const { report, address, clusterId: remembered } = await node();
+    const { report, address, clusterId: storedClusterId } = await node();
     const { clientUrls, ...reported } = clusterEndpointsOf(report);
     // S22: a different etcd may answer at this node's address.
-    const clusterId = reported.clusterId ?? remembered;
+    const clusterId = reported.clusterId ?? storedClusterId;
     const errors: unknown[] = [];
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
     const probeBounds = { ...bounds, timeoutMs: 2_000 };

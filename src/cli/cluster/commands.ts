@@ -13,10 +13,10 @@ import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
 /** A pause must expire, in case the operator forgets to resume. */
-const lengthKind = durationWithin(1_000, 86_400_000, 'a duration from 1s to 1d, such as 30m or 2h');
+const pauseDurationKind = durationWithin(1_000, 86_400_000, 'a duration from 1s to 1d, such as 30m or 2h');
 
 /** Parses `heartbeat-interval=300 quota-backend-bytes=`. An empty value unsets the flag. */
-const sharedFlags: Kind<Readonly<Record<string, string>>> = {
+const etcdFlagsKind: Kind<Readonly<Record<string, string>>> = {
   allowed: 'etcd flags without dashes, such as "heartbeat-interval=300"',
   placeholder: 'FLAG=VALUE',
   parse: (given) => {
@@ -58,7 +58,7 @@ export const clusterCommands: readonly Command[] = [
     summary: 'change the cluster size, the etcd flags or the etcd version',
     flags: {
       size: option(integerOf(1, 3, 5, 7), { help: 'desired number of members: 1, 3, 5 or 7' }),
-      etcd: option(sharedFlags, {
+      etcd: option(etcdFlagsKind, {
         help:
           'set an etcd flag on all members, with a rolling restart; FLAG= unsets it; can be ' +
           'repeated',
@@ -103,7 +103,7 @@ export const clusterCommands: readonly Command[] = [
     words: ['cluster', 'pause'],
     summary: 'start a maintenance pause, during which e2d does not change the cluster',
     flags: {
-      for: option(lengthKind, {
+      for: option(pauseDurationKind, {
         help: 'length of the pause, at most 1d; "e2d cluster resume" ends it early',
       }),
       why: option(reasonKind, { help: 'reason for the pause, shown on every node' }),

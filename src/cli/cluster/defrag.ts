@@ -88,8 +88,8 @@ function databaseLines(databases: readonly MemberDatabase[]): readonly string[] 
 async function liveDataLines({ etcd, bounds }: QuorumConnection): Promise<readonly string[]> {
   const usage = await etcd.quotaUsage(bounds).catch(() => null);
   if (usage === null || isQuotaUsageLow(usage)) return [];
-  const walk = { clock: systemClock, signal: bounds.signal };
-  const prefixes = await largestPrefixes(etcd, walk).catch(() => []);
+  const scanOptions = { clock: systemClock, signal: bounds.signal };
+  const prefixes = await largestPrefixes(etcd, scanOptions).catch(() => []);
   const [inUse, quota] = [usage.inUseBytes, usage.quotaBytes].map(formatSize);
   return [
     `Live data uses ${inUse} of the ${quota} quota${describeLargestPrefixes(prefixes)}. ` +
@@ -145,8 +145,8 @@ function depsOf({ etcd, known, session }: ClusterCall): ClusterDeps {
 function disksIn(report: StatusReport | null): readonly NodeDisk[] {
   if (!report?.diskSpace) return report?.peers ?? [];
   const { etcd, diskSpace, peers } = report;
-  const own = { peerUrl: '', clientUrl: etcd.clientUrl, diskFreeBytes: diskSpace.freeBytes };
-  return [{ ...own, liveness: 'alive' }, ...peers];
+  const localDisk = { peerUrl: '', clientUrl: etcd.clientUrl, diskFreeBytes: diskSpace.freeBytes };
+  return [{ ...localDisk, liveness: 'alive' }, ...peers];
 }
 
 function runDefragmentation(
@@ -170,11 +170,11 @@ function runDefragmentation(
 
 function blockedError(blocker: NonNullable<DefragmentationOutcome['obstacle']>): E2dError {
   const command = blocker.kind === 'refused' ? blocker.refusal.command : undefined;
-  const first = command?.startsWith('e2d ') ? `First run: ${command}` : command;
+  const firstStep = command?.startsWith('e2d ') ? `First run: ${command}` : command;
   return new E2dError(`Defragmentation stopped: ${describeDefragBlocker(blocker)}.`, {
     code: 'E2D_DEFRAG_HELD_UP',
     remedy:
-      first ??
+      firstStep ??
       'Check "e2d status", then run this command again. Without member names, it skips those ' +
         'already defragmented.',
   });

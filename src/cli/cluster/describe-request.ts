@@ -9,7 +9,7 @@ export function describeRequest(
   failedOn: readonly string[] = [],
 ): string {
   const hasFailed = about === 'settings' && failedOn.length > 0;
-  const end = {
+  const outcomeSuffixes = {
     'under way': hasFailed
       ? `; failed on ${failedOn.join(', ')}, and is still requested`
       : '; in progress',
@@ -17,15 +17,15 @@ export function describeRequest(
     forgotten: '; discarded when the cluster was restored',
     replaced: `; cancelled or replaced ${endedAt}`,
   };
-  return `${at}  ${by}: ${what}${outcome === undefined ? '' : end[outcome]}`;
+  return `${at}  ${by}: ${what}${outcome === undefined ? '' : outcomeSuffixes[outcome]}`;
 }
 
 /** Describes an active request of the same kind, because another operator may have made it. */
 export function describeActiveRequests(
-  orders: readonly ClusterRequest[],
+  requests: readonly ClusterRequest[],
   about?: 'settings',
 ): readonly string[] {
-  return orders
+  return requests
     .filter((one) => one.outcome === 'under way' && one.about === about)
     .map(({ by, at, what }) => `In progress: ${what} (requested by ${by} at ${at}).`);
 }

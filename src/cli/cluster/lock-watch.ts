@@ -4,13 +4,13 @@ import { lockKey } from '../../etcd/membership/keys.ts';
 import { parseHolder } from '../../etcd/membership/membership-lock.ts';
 
 /** An ordinary step releases the lock sooner, and is not worth a message. */
-const quietMs = 15_000;
+const reportAfterMs = 15_000;
 
 /** Explains a `--wait` that is blocked by the membership lock, which outlives a dead holder. */
 export class LockWatch {
   readonly #print: (text: string) => void;
   readonly #clock: Pick<Clock, 'nowMs'>;
-  #seen: { readonly leaseId: LeaseId; readonly sinceMs: number; isPrinted?: true } | null = null;
+  #lock: { readonly leaseId: LeaseId; readonly sinceMs: number; isPrinted?: true } | null = null;
 
   constructor(print: (text: string) => void, clock: Pick<Clock, 'nowMs'> = systemClock) {
     this.#print = print;
@@ -25,11 +25,11 @@ export class LockWatch {
     if (found?.lock?.leaseId === undefined) return;
     const { leaseId, value } = found.lock;
     const nowMs = this.#clock.nowMs();
-    if (this.#seen?.leaseId !== leaseId) this.#seen = { leaseId, sinceMs: nowMs };
-    if (this.#seen.isPrinted || nowMs - this.#seen.sinceMs < quietMs) return;
+    if (this.#lock?.leaseId !== leaseId) this.#lock = { leaseId, sinceMs: nowMs };
+    if (this.#lock.isPrinted || nowMs - this.#lock.sinceMs < reportAfterMs) return;
     const seconds = await found.etcd.timeToLive(leaseId, bounds).catch(() => null);
     if (seconds === null) return;
-    this.#seen.isPrinted = true;
+    this.#lock.isPrinted = true;
     const { node, change } = parseHolder(value);
     this.#print(
       `Waiting for the membership lock, which ${node} took for "${change}". It expires in ${seconds} s unless ${node} renews it.\n`,

@@ -6,7 +6,7 @@ import { type Clock, systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 /** A node can briefly report that it needs an operator, for example while peers restart. */
-const confirmMs = 5_000;
+const debounceMs = 5_000;
 /** A missing node may be rebooting or about to be started, and lost quorum may return. */
 const graceMs = 60_000;
 /** An autoscaler often needs several minutes to start a machine. */
@@ -15,7 +15,7 @@ const newMachineMs = 15 * 60_000;
 /** S28: ends `--wait` with the reason when the request cannot continue without an operator. */
 export class OperatorWatch {
   readonly #clock: Pick<Clock, 'nowMs'>;
-  readonly #since = new Map<number, number>();
+  readonly #sinceByDelay = new Map<number, number>();
 
   constructor(clock: Pick<Clock, 'nowMs'> = systemClock) {
     this.#clock = clock;
@@ -30,11 +30,11 @@ export class OperatorWatch {
     missing: Finding | null,
     noSpare: Finding | null = null,
   ): void {
-    const own = report && localBlocker(report);
+    const local = report && localBlocker(report);
     const hasQuorum = report?.quorum.state === 'held';
     const found =
-      this.#persistedFor(hasQuorum ? (own ?? clusterBlocker(report)) : null, confirmMs) ??
-      this.#persistedFor(own ?? missing, graceMs) ??
+      this.#persistedFor(hasQuorum ? (local ?? clusterBlocker(report)) : null, debounceMs) ??
+      this.#persistedFor(local ?? missing, graceMs) ??
       this.#persistedFor(noSpare, newMachineMs);
     if (found === null) return;
     throw new E2dError(`The request cannot continue without an operator. ${found.cause}`, {
@@ -45,9 +45,9 @@ export class OperatorWatch {
 
   #persistedFor(finding: Finding | null, forMs: number): Finding | null {
     const nowMs = this.#clock.nowMs();
-    const sinceMs = this.#since.get(forMs) ?? nowMs;
-    if (finding === null) this.#since.delete(forMs);
-    else this.#since.set(forMs, sinceMs);
+    const sinceMs = this.#sinceByDelay.get(forMs) ?? nowMs;
+    if (finding === null) this.#sinceByDelay.delete(forMs);
+    else this.#sinceByDelay.set(forMs, sinceMs);
     return nowMs - sinceMs >= forMs ? finding : null;
   }
 }

@@ -26,16 +26,16 @@ export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   return inCluster(invocation, async ({ etcd, bounds, session }) => {
     const request = { ...requested, by: callerOf(session.environment), at: systemClock.wallTime() };
-    const begun = await beginPause(etcd, request, bounds);
-    terminal.out(sanitize(describePause(request, begun)).concat('\n'));
-    if (begun.lock === null) return 0;
-    const { node, change } = parseHolder(begun.lock.value);
+    const result = await beginPause(etcd, request, bounds);
+    terminal.out(sanitize(describePause(request, result)).concat('\n'));
+    if (result.lock === null) return 0;
+    const { node, change } = parseHolder(result.lock.value);
     terminal.err(
       sanitize(
         `Waiting for ${node} to finish an operation that started before the pause: ${change}.`,
       ).concat('\n'),
     );
-    const isFinished = await waitForLockRelease(etcd, begun.lock, bounds);
+    const isFinished = await waitForLockRelease(etcd, result.lock, bounds);
     terminal.err(
       isFinished
         ? 'The operation has finished. e2d will make no further changes.\n'

@@ -70,9 +70,9 @@ export async function requestSettingsChange(
       : []),
   ];
   terminal.out(`${[...before, ...summaryLines, ...steps].map(sanitize).join('\n')}\n`);
-  const parts = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
+  const cluster = { own: etcd, endpoints: known.endpoints, signal: bounds.signal };
   const onNode = (plan: LaunchPlan) => checkNode(plan, call, terminal);
-  enforcePreflight(await checkRestarts({ before: record, after }, parts, onNode), terminal.err);
+  enforcePreflight(await checkRestarts({ before: record, after }, cluster, onNode), terminal.err);
   if (isOn('dry-run', invocation)) return;
   if (question !== null) {
     await confirmUnlessYes({ sentence: question, word: 'restart' }, invocation, session.signal);
@@ -107,5 +107,5 @@ async function retryOnFailedMembers(
   if (isChange || refusedBy.length === 0) return changed;
   const { members } = await etcd.memberList(bounds);
   const meant = members.filter((member) => refusedBy.includes(memberName(member)));
-  return (before, number) => withRestarts(changed(before, number), { meant, members, number });
+  return (before, edition) => withRestarts(changed(before, edition), { meant, members, number: edition });
 }

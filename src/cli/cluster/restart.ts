@@ -28,10 +28,10 @@ export async function run(invocation: Invocation): Promise<number> {
 
 /** Returns what the operator must confirm, or null if the cluster stays available. */
 async function downtimeWarning(
-  meant: readonly Member[],
+  targets: readonly Member[],
   { etcd, bounds, known }: QuorumConnection,
 ): Promise<string | null> {
   const observation = await probeCluster({ own: etcd, endpoints: known.endpoints }, bounds.signal);
-  const isAvailable = marginDuringRestart(meant, observation) >= 0;
+  const isAvailable = marginDuringRestart(targets, observation) >= 0;
   return isAvailable ? null : 'The cluster may be unavailable during the restart.';
 }

@@ -42,11 +42,11 @@ export async function describeRestarts(
     voters.length === 1
       ? 'It is the only member, so the cluster will be briefly unavailable'
       : `During each restart, ${impact}`;
-  const isInSteps = JSON.stringify(next) !== JSON.stringify(lastRequestedSettings(record));
+  const needsSeveralRounds = JSON.stringify(next) !== JSON.stringify(lastRequestedSettings(record));
   return [
     'etcd will restart on ' +
       `${joinWithAnd(names)}${names.length > 1 ? ', one at a time, leader last' : ''}. ${risk}.`,
-    ...(isInSteps
+    ...(needsSeveralRounds
       ? [
           record.wantedSettings?.via === undefined
             ? 'This takes two rounds, so that heartbeats never exceed the old timeouts of ' +
@@ -57,7 +57,7 @@ export async function describeRestarts(
   ];
 }
 
-/** Returns settings that ask the members in `meant` to restart, by storing the request number. */
+/** Returns settings that ask the `meant` members to restart, by storing the request's `number`. */
 export function withRestarts(
   before: EtcdSettings,
   {
@@ -97,14 +97,14 @@ export async function waitForRestarts(
   const pause = pauseUntilProgress(address, { longestMs: pollIntervalMs, signal: bounds.signal });
   const lock = new LockWatch(terminal.err);
   for (;;) {
-    const orders = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
-    const found = await Promise.any(orders).catch(() => null);
+    const reads = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
+    const found = await Promise.any(reads).catch(() => null);
     if (found !== null) {
-      const now = lastRequestedSettings(found.record);
-      refuseReplaced(flags, now.flags);
-      if (version !== undefined && now.version !== version) {
+      const current = lastRequestedSettings(found.record);
+      refuseReplaced(flags, current.flags);
+      if (version !== undefined && current.version !== version) {
         throw supersededError(
-          `etcd ${now.version ?? 'at its previous version'}`,
+          `etcd ${current.version ?? 'at its previous version'}`,
           `etcd ${version}`,
         );
       }
@@ -137,16 +137,16 @@ export async function waitForRestarts(
   }
 }
 
-function refuseReplaced(flags: EtcdSettings['flags'], now: EtcdSettings['flags']): void {
-  const others = Object.keys(flags).filter((flag) => (now[flag] ?? '') !== flags[flag]);
-  if (others.length === 0) return;
-  const only = (some: EtcdSettings['flags']) =>
-    describeEtcdFlags(Object.fromEntries(others.map((flag) => [flag, some[flag] ?? ''])));
-  throw supersededError(`etcd with ${only(now)}`, `etcd with ${only(flags)}`);
+function refuseReplaced(flags: EtcdSettings['flags'], current: EtcdSettings['flags']): void {
+  const replaced = Object.keys(flags).filter((flag) => (current[flag] ?? '') !== flags[flag]);
+  if (replaced.length === 0) return;
+  const describeReplaced = (some: EtcdSettings['flags']) =>
+    describeEtcdFlags(Object.fromEntries(replaced.map((flag) => [flag, some[flag] ?? ''])));
+  throw supersededError(`etcd with ${describeReplaced(current)}`, `etcd with ${describeReplaced(flags)}`);
 }
 
-function supersededError(now: string, before: string): E2dError {
-  return new E2dError(`Another request replaced yours: it asks for ${now} instead of ${before}.`, {
+function supersededError(current: string, requested: string): E2dError {
+  return new E2dError(`Another request replaced yours: it asks for ${current} instead of ${requested}.`, {
     code: 'E2D_SUPERSEDED',
     remedy: 'Run "e2d cluster history" to see who made it.',
   });

@@ -9,8 +9,8 @@ export function selectMember(
   members: readonly Member[],
   { report }: ClusterContext,
 ): Member {
-  const own = report?.etcd.memberId;
-  const member = members.find((one) => (name === undefined ? one.id === own : one.name === name));
+  const ownId = report?.etcd.memberId;
+  const member = members.find((one) => (name === undefined ? one.id === ownId : one.name === name));
   if (member !== undefined) return member;
   const names = members.map(memberName).toSorted().join(', ');
   throw new E2dError(

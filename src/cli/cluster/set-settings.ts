@@ -18,8 +18,8 @@ import { describeEtcdFlags } from './restarts.ts';
 type Flags = EtcdSettings['flags'];
 
 const quotaFlag = 'quota-backend-bytes';
-const ofQuota = defaultFlags.find(({ spellings }) => spellings[0]?.flag === quotaFlag);
-const defaultQuota = ofQuota?.value ?? '0';
+const quotaDefaults = defaultFlags.find(({ spellings }) => spellings[0]?.flag === quotaFlag);
+const defaultQuota = quotaDefaults?.value ?? '0';
 
 /**
  * Validates changed flags, and returns the change to request. An empty value unsets a flag. Throws
@@ -55,9 +55,9 @@ function withChanges(flags: Flags, changes: Flags): Flags {
   return sortFlags(Object.fromEntries(all.filter(([, value]) => value !== '')));
 }
 
-function refuseBadSettings(flags: Flags, ofQuota: string | null, { command }: Invocation): void {
+function refuseBadSettings(flags: Flags, quotaRefusal: string | null, { command }: Invocation): void {
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const refusal = refuseSettings(flags) ?? ofQuota;
+  const refusal = refuseSettings(flags) ?? quotaRefusal;
   const problems = [...extraArgumentProblems(args), ...(refusal === null ? [] : [refusal])];
   if (problems.length > 0) {
     const messages = problems.map((one) => `${one}.`);

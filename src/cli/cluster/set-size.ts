@@ -54,12 +54,12 @@ export async function refuseBlockedSize(size: number, { etcd, bounds, known }: Q
 }
 
 async function planFor(
-  size: ClusterDesiredState,
+  desired: ClusterDesiredState,
   { etcd, bounds, known: { endpoints, report } }: QuorumConnection,
 ): Promise<SizePlan> {
   const { members, statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
-  const observation = { ...size, members, statuses, peers: [], places: report?.members ?? [] };
-  return planSize(observation, standingBy(report, members, size));
+  const observation = { ...desired, members, statuses, peers: [], places: report?.members ?? [] };
+  return planSize(observation, standingBy(report, members, desired));
 }
 
 function describeSizePlan({ members, margin, steps }: SizePlan): readonly string[] {
@@ -112,8 +112,8 @@ async function waitForSize(
       const { record, members } = found;
       if (desiredSizeOf(record) !== size) throw supersededError(size, desiredSizeOf(record));
       const names = members.map(memberName).toSorted().join(', ');
-      const learner = learnersOf(members).map(memberName);
-      const joining = learner.length === 0 ? '' : `; ${learner.join()} is catching up`;
+      const learners = learnersOf(members).map(memberName);
+      const joining = learners.length === 0 ? '' : `; ${learners.join()} is catching up`;
       const message = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
       if (message !== lastMessage) terminal.err(sanitize(message).concat('\n'));
       lastMessage = message;

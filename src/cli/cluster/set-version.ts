@@ -7,8 +7,8 @@ import { moveKeys } from './move-keys.ts';
 import { type Change, requestSettingsChange } from './request-settings-change.ts';
 
 /**
- * Requests an etcd version for every member. Flag changes go into the same request, because they
- * may be valid only for the new version. Throws the errors of `planVersion`.
+ * Requests the etcd version `asked` for every member. Flag changes go into the same request,
+ * because they may be valid only for the new version. Throws the errors of `planVersion`.
  */
 export async function setVersion(
   { asked, flags }: { readonly asked: string; readonly flags: Change | undefined },

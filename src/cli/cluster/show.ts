@@ -16,9 +16,9 @@ import { inCluster } from './cluster-session.ts';
 import { describeRequest } from './describe-request.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  return inCluster(invocation, async ({ etcd: own, bounds, known }) => {
-    const desired = await readClusterRequests(own, bounds);
-    const { members } = await own.memberList(bounds);
+  return inCluster(invocation, async ({ etcd: client, bounds, known }) => {
+    const desired = await readClusterRequests(client, bounds);
+    const { members } = await client.memberList(bounds);
     const names = members.map(memberName).toSorted();
     const { requiredSize, wantedSize = null } = desired.record;
     const { flags: etcd, version } = lastRequestedSettings(desired.record);

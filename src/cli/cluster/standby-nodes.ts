@@ -9,10 +9,10 @@ export function standingBy(
   { leaving = [] }: Pick<ClusterRecord, 'leaving'>,
 ): readonly string[] {
   if (report === null) return [];
-  const { node: own, etcd, peers } = report;
+  const { node: local, etcd, peers } = report;
   const nodes = [
-    ...(own.state.startsWith('active.deciding')
-      ? [{ name: own.name, peerUrl: '', clientUrl: etcd.clientUrl }]
+    ...(local.state.startsWith('active.deciding')
+      ? [{ name: local.name, peerUrl: '', clientUrl: etcd.clientUrl }]
       : []),
     ...peers.filter(({ liveness, status }) => liveness === 'alive' && status === 'surveying'),
   ];

@@ -74,11 +74,11 @@ async function switchOver(
   const isDone = target === undefined ? request.from !== leader?.id : request.to === leader?.id;
   if (leader === undefined || !isDone) throw failedError({ from, to, leader, outcome });
   const { leaderlessMs } = outcome;
-  const now = memberName(leader);
-  print(`Done: ${now} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
+  const name = memberName(leader);
+  print(`Done: ${name} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
     from,
     to,
-    leader: now,
+    leader: name,
     leaderlessMs,
   });
 }

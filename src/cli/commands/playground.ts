@@ -22,10 +22,10 @@ import { ownFlag } from '../own-flags.ts';
 import { isStatusReport } from '../status/report-shape.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 
-/** A story needs a leader, and enough other nodes to keep quorum without it. */
-const minStoryNodes = 3;
+/** A script needs a leader, and enough other nodes to keep quorum without it. */
+const minScriptNodes = 3;
 
-type Start = (onFeed: (line: FeedLine) => void) => Promise<Playground>;
+type StartPlayground = (onFeed: (line: FeedLine) => void) => Promise<Playground>;
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
@@ -38,11 +38,11 @@ export async function run(invocation: Invocation): Promise<number> {
   try {
     // This also validates the flags before anything else happens.
     const search = await etcdSearch(invocation, signal, { isOfNode: false });
-    if (script === 'list') return list(terminal.out);
+    if (script === 'list') return listScripts(terminal.out);
     const size = Number(ownFlag('nodes', invocation));
     const given = ownFlag('keep', invocation);
     const keep = typeof given === 'string' ? resolve(given) : null;
-    if (script !== undefined && size < minStoryNodes) throw tooFewNodesError(size);
+    if (script !== undefined && size < minScriptNodes) throw tooFewNodesError(size);
     if (script !== undefined && keep !== null) throw keepWithScriptError();
     const screen = script === undefined ? requireTerminal() : null;
     const { dir } = await locateEtcd({
@@ -51,7 +51,7 @@ export async function run(invocation: Invocation): Promise<number> {
     });
     for (const directory of removeStaleSandboxes())
       terminal.err(`Removed the leftover directory ${directory}.\n`);
-    const start = starter(dir, { size, keep });
+    const start = playgroundStarter(dir, { size, keep });
     if (screen !== null) {
       const isTerminalOpen = await play({ start, signal, ...screen });
       if (!isTerminalOpen) hangUp.abort('SIGHUP');
@@ -64,7 +64,7 @@ export async function run(invocation: Invocation): Promise<number> {
   }
 }
 
-function list(out: (text: string) => void): number {
+function listScripts(out: (text: string) => void): number {
   const width = Math.max(...stories.map(({ name }) => name.length));
   for (const { name, summary } of stories) out(`${name.padEnd(width)}  ${summary}\n`);
   out(`${'all'.padEnd(width)}  Run all scripts in order.\n`);
@@ -72,14 +72,14 @@ function list(out: (text: string) => void): number {
 }
 
 function tooFewNodesError(size: number): E2dError {
-  return new E2dError(`--script needs at least ${minStoryNodes} nodes, but --nodes is ${size}.`, {
+  return new E2dError(`--script needs at least ${minScriptNodes} nodes, but --nodes is ${size}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Omit --nodes, or set it to 3 or 5.',
   });
 }
 
 interface ScriptOptions {
-  readonly start: Start;
+  readonly start: StartPlayground;
   readonly signal: AbortSignal;
   readonly out: (text: string) => void;
 }
@@ -136,7 +136,7 @@ function keepWithScriptError(): E2dError {
   );
 }
 
-function starter(etcdBinDir: string, cluster: Pick<PlaygroundOptions, 'size' | 'keep'>): Start {
+function playgroundStarter(etcdBinDir: string, cluster: Pick<PlaygroundOptions, 'size' | 'keep'>): StartPlayground {
   const main = process.argv[1];
   if (main === undefined) throw new Error('cannot determine the path of the e2d binary');
   return (onFeed) =>

@@ -36,11 +36,11 @@ export async function run(invocation: Invocation): Promise<number> {
   const environment = realHostEnvironment();
   const { stop, release } = listenForStop();
   const complete = nodeFlagAdder(invocation, environment);
-  const owned = new ResourceStack();
+  const resources = new ResourceStack();
   const openControl = async (log: Log) => {
-    const control = owned.add(new NodeControl(log), (one) => one.close());
+    const control = resources.add(new NodeControl(log), (one) => one.close());
     const options = { env: environment.env, log, complete };
-    owned.add(await startSystemdNotifier(control, options), (notices) => notices.stop());
+    resources.add(await startSystemdNotifier(control, options), (notifier) => notifier.stop());
     return control;
   };
   let log: Log | null = null;
@@ -74,35 +74,36 @@ export async function run(invocation: Invocation): Promise<number> {
     control ??= await openControl(log);
     return await runConfigured(config, log, { stop, reload, control });
   } finally {
-    await owned.release();
+    await resources.release();
     release();
     if (invocation.terminal.ownsProcess) forceExitAfterLinger(log);
   }
 }
 
-interface NoticeOptions {
+interface NotifierOptions {
   readonly env: NodeJS.ProcessEnv;
   readonly log: Log;
+  /** Adds the flags that reach this node to the commands in a text. */
   readonly complete: (text: string) => string;
 }
 
 /** Reports the node's state to systemd. Returns null if systemd did not ask for notifications. */
-async function startSystemdNotifier(control: NodeControl, options: NoticeOptions) {
+async function startSystemdNotifier(control: NodeControl, options: NotifierOptions) {
   if ((options.env['NOTIFY_SOCKET'] ?? '') === '') return null;
   const { sendToSystemd } = await import('../systemd/notify-systemd.ts');
   return sendToSystemd(control, { ...options, clock: systemClock });
 }
 
-async function runConfigured(config: NodeConfig, log: Log, parts: RunParts): Promise<number> {
+async function runConfigured(config: NodeConfig, log: Log, deps: RunParts): Promise<number> {
   log.debug({ config: redactedConfig(config) }, 'Configuration loaded.');
   for (const warning of config.warnings) log.warn(warning);
   try {
     if (config.observes) {
       const { runShadow } = await import('../../node/shadow/run-shadow.ts');
-      return await runShadow(config, log, parts);
+      return await runShadow(config, log, deps);
     }
     const { runNode } = await import('../../node/run.ts');
-    return await runNode(config, log, parts);
+    return await runNode(config, log, deps);
   } catch (thrown) {
     const error = explainDiskError(thrown);
     // Log collectors get the fatal error as a log line. A terminal gets it as plain text.

@@ -106,7 +106,7 @@ function hasFailed({ violations }: ScenarioResult): boolean {
 /** Accumulates the results of a campaign, and reports each failure as it arrives. */
 class CampaignSummary {
   readonly failed: ScenarioResult[] = [];
-  readonly #all: Pick<
+  readonly #results: Pick<
     ScenarioResult,
     'seed' | 'size' | 'traceHash' | 'isWell' | 'outcome' | 'violations'
   >[] = [];
@@ -122,14 +122,14 @@ class CampaignSummary {
     unhealthy: 0,
   };
 
-  constructor(wanted: number, terminal: Terminal) {
-    this.#seedCount = wanted;
+  constructor(seedCount: number, terminal: Terminal) {
+    this.#seedCount = seedCount;
     this.#terminal = terminal;
   }
 
   add(result: ScenarioResult): void {
     const { seed, size, traceHash, isWell, outcome, violations } = result;
-    this.#all.push({ seed, size, traceHash, isWell, outcome, violations });
+    this.#results.push({ seed, size, traceHash, isWell, outcome, violations });
     this.#coverage.add(result.coverage);
     this.#virtualMs += result.virtualMs;
     this.#outcomes[outcome] += 1;
@@ -140,12 +140,12 @@ class CampaignSummary {
       this.failed.push(result);
       this.#terminal.err(`${failureLines(result).join('\n')}\n`);
     }
-    this.#progress();
+    this.#showProgress();
   }
 
   figures(): CampaignTotals {
     return {
-      seeds: this.#all.length,
+      seeds: this.#results.length,
       virtualMs: this.#virtualMs,
       faults: Object.fromEntries(this.#faults),
       coverage: this.#coverage.data(),
@@ -153,7 +153,7 @@ class CampaignSummary {
   }
 
   json() {
-    const seeds = this.#all.toSorted((a, b) => a.seed - b.seed);
+    const seeds = this.#results.toSorted((a, b) => a.seed - b.seed);
     const { coverage, ...figures } = this.figures();
     return {
       ...figures,
@@ -168,7 +168,7 @@ class CampaignSummary {
     const hours = (this.#virtualMs / 3_600_000).toFixed(1);
     const faults = [...this.#faults].sort(([a], [b]) => a.localeCompare(b));
     return [
-      `${this.#all.length} seeds, ${hours} virtual hours in ${(tookMs / 1_000).toFixed(1)} s (${Math.round(this.#virtualMs / tookMs)} times real time).`,
+      `${this.#results.length} seeds, ${hours} virtual hours in ${(tookMs / 1_000).toFixed(1)} s (${Math.round(this.#virtualMs / tookMs)} times real time).`,
       ...table(
         ['OUTCOME', 'SEEDS'],
         (Object.keys(outcomeTexts) as Outcome[]).map((outcome) => [
@@ -186,8 +186,8 @@ class CampaignSummary {
     ].join('\n');
   }
 
-  #progress(): void {
-    const done = this.#all.length;
+  #showProgress(): void {
+    const done = this.#results.length;
     const line = `${done} of ${this.#seedCount} seeds, ${this.failed.length} failed`;
     if (this.#terminal.errIsTerminal) {
       this.#terminal.err(done === this.#seedCount ? '\r\u001b[K' : `\r${line} `, 'styled');

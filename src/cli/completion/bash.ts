@@ -22,15 +22,15 @@ complete -F _e2d e2d
 
 /** Completes subcommands, such as `install` and `list` after `e2d etcd`. */
 function subcommandCases(commands: readonly Command[]): string {
-  const firsts = new Set(
+  const groups = new Set(
     commands.filter(({ words }) => words.length > 1).map(({ words }) => words[0]),
   );
-  return [...firsts]
+  return [...groups]
     .map((first) => {
-      const seconds = commands
+      const names = commands
         .filter(({ words }) => words[0] === first)
         .map(({ words }) => words[1]);
-      return `    '${first}') COMPREPLY=($(compgen -W '${seconds.join(' ')}' -- "$current")) ;;\n`;
+      return `    '${first}') COMPREPLY=($(compgen -W '${names.join(' ')}' -- "$current")) ;;\n`;
     })
     .join('');
 }

@@ -14,7 +14,7 @@ export function zshCompletion(commands: readonly Command[]): string {
 _e2d() {
   local -a offered
   if (( CURRENT == 2 )); then
-    offered=(${[...groups].map(([first, members]) => described(first, groupSummary(members))).join(' ')})
+    offered=(${[...groups].map(([first, members]) => describedWord(first, groupSummary(members))).join(' ')})
     _describe command offered
     return
   fi
@@ -34,7 +34,7 @@ function groupCase([first, members]: [string, readonly Command[]]): string {
   if (only !== undefined && only.words.length === 1) {
     return `    ${first}) shift words; (( CURRENT-- )); ${argumentsOf(only)} ;;\n`;
   }
-  const offered = members.map(({ words, summary }) => described(words[1] ?? '', summary));
+  const offered = members.map(({ words, summary }) => describedWord(words[1] ?? '', summary));
   const cases = members.map(
     (member) =>
       `        ${member.words[1]}) shift 2 words; (( CURRENT -= 2 )); ${argumentsOf(member)} ;;\n`,
@@ -76,7 +76,7 @@ function values({ kind }: Option): string {
   return kind.pathType === 'directories' ? '_files -/' : ' ';
 }
 
-function described(word: string, summary: string): string {
+function describedWord(word: string, summary: string): string {
   return quote(`${word}:${summary.replaceAll(':', '\\:')}`);
 }
 

@@ -34,7 +34,7 @@ export async function checkConfig(
   // Without the file, the remaining checks would describe another node.
   const isKnown = examined.isComplete && examined.isFileBroken !== true;
   const loaded = isKnown ? examined.config : null;
-  const config = loaded && (await withOwnAddress(loaded, { flags, environment, findings }));
+  const config = loaded && (await withNodeAddress(loaded, { flags, environment, findings }));
   if (config !== null) {
     findings.warnings.push(...riskWarnings(config));
     await checkStart(config, { findings, signal });
@@ -57,7 +57,7 @@ interface LoadContext {
 }
 
 /** Chooses the host as a start does, because the certificates must be valid for it. */
-async function withOwnAddress(
+async function withNodeAddress(
   config: NodeConfig,
   { flags, environment, findings }: LoadContext,
 ): Promise<NodeConfig> {

@@ -6,7 +6,7 @@ import { isLoopback } from '../../config/address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** Warns about valid setups that put data at risk. They may be deliberate, so a start is silent. */
+/** Warns about valid setups that put data at risk. A start does not, as they may be deliberate. */
 export function riskWarnings(config: NodeConfig): readonly string[] {
   return [backupRisk(config), gossipRisk(config)].filter((risk) => risk !== null);
 }

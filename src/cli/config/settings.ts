@@ -23,13 +23,13 @@ interface Loaded extends Pick<LoadedOptions, 'values' | 'origins'> {
 
 /** Lists every option except those that only select the config file. */
 export function effectiveSettings({ values, origins, config }: Loaded): readonly Setting[] {
-  const decided = { ...values, ...(config && decidedValues(config, values)) };
-  const special = specialValues(decided);
+  const effective = { ...values, ...(config && derivedValues(config, values)) };
+  const special = specialValues(effective);
   return optionNames
     .filter((name) => optionOf(name).notInFile === undefined)
     .map((name) => ({
       name,
-      value: special[name] ?? plainValue(name, decided[name]),
+      value: special[name] ?? plainValue(name, effective[name]),
       ...sourceOf(origins.get(name)),
     }));
 }
@@ -42,7 +42,7 @@ function sourceOf(origin: string | undefined): Pick<Setting, 'source' | 'place'>
 }
 
 /** The values that depend on other options or on this machine. */
-function decidedValues(config: NodeConfig, values: OptionValues): Partial<OptionValues> {
+function derivedValues(config: NodeConfig, values: OptionValues): Partial<OptionValues> {
   const { tls, snapshots, urls, remoteControl } = config;
   const listener = (role: 'client-addr' | 'peer-addr', url: string) => ({
     host: values[role].host ?? config.host,

@@ -30,7 +30,7 @@ interface CheckContext {
 /** Runs the checks that a node makes after it has loaded its configuration, but only reads. */
 export async function checkStart(config: NodeConfig, context: CheckContext): Promise<void> {
   const { problems, missing } = context.findings;
-  const ofEtcd = config.observes ? [] : [checkIdentity, checkEtcd];
+  const etcdChecks = config.observes ? [] : [checkIdentity, checkEtcd];
   for (const check of [
     checkAddresses,
     checkCertificates,
@@ -38,7 +38,7 @@ export async function checkStart(config: NodeConfig, context: CheckContext): Pro
     checkStoreCa,
     checkGossipKeys,
     checkBackupKeys,
-    ...ofEtcd,
+    ...etcdChecks,
   ]) {
     try {
       await check(config, context);
@@ -107,7 +107,7 @@ async function checkIdentity(config: NodeConfig, { findings }: CheckContext): Pr
   await checkMigrationStep(config);
 }
 
-/** Has the etcd that a start would choose parse its flags. It never downloads one. */
+/** Checks the flags with the etcd binary that a start would choose. It never downloads one. */
 async function checkEtcd(config: NodeConfig, { findings, signal }: CheckContext): Promise<void> {
   const identity = await readIdentity(config.stateDir).catch(() => null);
   const log = { info: () => undefined, warn: (text: unknown) => findings.warnings.push(`${text}`) };
@@ -121,20 +121,20 @@ async function checkEtcd(config: NodeConfig, { findings, signal }: CheckContext)
     await selector.find(signal, requestedVersions(identity));
   } catch (error) {
     if (!(error instanceof E2dError) || error.code !== 'E2D_NOT_READY') throw error;
-    if (hasFlags) findings.warnings.push(notInstalled);
+    if (hasFlags) findings.warnings.push(notInstalledWarning);
     return;
   }
-  const own = withClusterSettings(config.etcd, identity?.settings?.flags);
+  const etcd = withClusterSettings(config.etcd, identity?.settings?.flags);
   // Flags that e2d refuses are already reported.
-  if (!hasFlags || extraArgumentProblems(own.extraArgs, own.passEnv).length > 0) return;
+  if (!hasFlags || extraArgumentProblems(etcd.extraArgs, etcd.passEnv).length > 0) return;
   const binaries = await selector.binaries(signal, requestedVersions(identity)[0]);
   // S20: etcd repeats a value that it rejects.
   const redact = flagValueRedactor(config.etcd.extraArgs);
-  for (const { cause } of await parseFlags({ binaries, ...own }, signal)) {
+  for (const { cause } of await parseFlags({ binaries, ...etcd }, signal)) {
     findings.problems.push(`${redact(cause)} Correct --etcd-extra-args.`);
   }
 }
 
-const notInstalled =
+const notInstalledWarning =
   'The flags in --etcd-extra-args were not checked, because etcd is not installed yet. Run ' +
   '"e2d etcd install" first.';

@@ -71,8 +71,8 @@ async function selectedStoreUrl(
 }
 
 /** Opens the backup store from any location that etcd-manager accepts, including a plain path. */
-async function open(named: string, session: Session, invocation: Invocation) {
-  const url = named
+async function open(storeLocation: string, session: Session, invocation: Invocation) {
+  const url = storeLocation
     .replace(/^(?=\/)/, 'file://')
     .replace(/^do:/, 's3:')
     .replace(/^(\w+:\/\/.*?)\/+$/, '$1');

@@ -26,16 +26,16 @@ export async function withInspector(
         },
       };
     const inspector = new Inspector({ hosts: url, ...tlsOptions });
-    const end = () => inspector.close();
-    session.signal.addEventListener('abort', end, { once: true });
+    const close = () => inspector.close();
+    session.signal.addEventListener('abort', close, { once: true });
     try {
       await work(inspector);
       return 0;
     } catch (problem) {
       throw problem instanceof E2dbError ? toE2dError(problem) : problem;
     } finally {
-      session.signal.removeEventListener('abort', end);
-      end();
+      session.signal.removeEventListener('abort', close);
+      close();
     }
   });
 }
@@ -63,7 +63,7 @@ export async function tableNamed(
 export function queryOf(invocation: Invocation, found: InspectedTable): Query<Row> {
   const filters = invocation.flags.given
     .filter(({ option }) => option === 'where')
-    .map(({ text }) => termOf(text, found));
+    .map(({ text }) => parseFilter(text, found));
   const query = found.find(and(...filters));
   const order = ownFlag('order-by', invocation);
   if (order === undefined) return query;
@@ -82,7 +82,7 @@ const comparisons: Readonly<Record<string, (value: unknown) => unknown>> = {
 };
 
 /** Parses `COLUMN=VALUE` according to the column's type. */
-function termOf(text: string, { name: table, table: { columns } }: InspectedTable): object {
+function parseFilter(text: string, { name: table, table: { columns } }: InspectedTable): object {
   const [, name = '', comparison = '', given = ''] = /^([\w-]+)([<>]?=?)(.*)$/s.exec(text) ?? [];
   const column = Object.hasOwn(columns, name) ? columns[name] : undefined;
   const refuse = (message: string) => new E2dError(message, { code: 'E2D_DB_FILTER' });

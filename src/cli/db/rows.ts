@@ -17,10 +17,10 @@ export async function run(invocation: Invocation): Promise<number> {
     const { key, columns } = found.table;
     const names = [key, ...Object.keys(columns).filter((name) => name !== key)];
     const cells = rows.map((row) => names.map((name) => cell(row[name])));
-    const all = rows.length < limit ? rows.length : await query.count();
+    const total = rows.length < limit ? rows.length : await query.count();
     terminal.out(`${table(names, cells).join('\n')}\n`);
-    if (all > rows.length)
-      terminal.err(`Showing ${rows.length} of ${all} rows. Raise --limit to see more.\n`);
+    if (total > rows.length)
+      terminal.err(`Showing ${rows.length} of ${total} rows. Raise --limit to see more.\n`);
   });
 }
 

@@ -20,7 +20,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-function tableJson({ namespace, name, rows, table: { version, key, columns, indexes } }: Listed) {
+function tableJson({ namespace, name, rows, table: { version, key, columns, indexes } }: TableInfo) {
   const described = Object.entries(columns).map(([column, { kind, traits }]) => {
     const { optional = false, encrypted = false } = traits;
     return { name: column, type: kind.name, optional, encrypted };
@@ -28,9 +28,9 @@ function tableJson({ namespace, name, rows, table: { version, key, columns, inde
   return { namespace, name, version, rows, key, columns: described, indexes };
 }
 
-type Listed = InspectedTable & { readonly rows: number };
+type TableInfo = InspectedTable & { readonly rows: number };
 
-function render(found: readonly Listed[], namespace: string | undefined): string {
+function render(found: readonly TableInfo[], namespace: string | undefined): string {
   if (found.length === 0) {
     const subject =
       namespace === undefined ? 'There are no e2db' : `The namespace ${namespace} has no`;

@@ -50,9 +50,9 @@ async function enable(etcd: EtcdAsUser, { invocation, moreUsers }: AuthRequest) 
     onStep: (message) => invocation.terminal.err(`${sanitize(message)}\n`),
   });
   const names = enabled.e2dUsers.map((user) => JSON.stringify(user)).join(', ');
-  const already = enabled.wasEnabled ? 'was already' : 'is now';
+  const tense = enabled.wasEnabled ? 'was already' : 'is now';
   const text =
-    `Authentication ${already} enabled.\ne2d connects as ${names}. Any certificate with such a ` +
+    `Authentication ${tense} enabled.\ne2d connects as ${names}. Any certificate with such a ` +
     'name has full root access.\n';
   return { ...enabled, enabled: true, text };
 }
@@ -73,8 +73,8 @@ async function status({ tls, admin, endpoint, ownUser, bounds }: EtcdAsUser) {
   );
   const { members } = await endpoint.memberList(bounds);
   const serverKeyAt = (url: string) => serverKeyOf(url, tls, bounds);
-  const known = await verifiedE2dUsers(endpoint, { members, serverKeyAt, bounds });
-  const e2d = [...known].map(([memberId, { user, node }]) => ({ memberId, user, node }));
+  const verified = await verifiedE2dUsers(endpoint, { members, serverKeyAt, bounds });
+  const e2d = [...verified].map(([memberId, { user, node }]) => ({ memberId, user, node }));
   const headline = enabled
     ? 'Authentication is enabled.'
     : 'Authentication is disabled: every client with a trusted certificate has full access.';

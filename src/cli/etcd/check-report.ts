@@ -23,9 +23,11 @@ export interface CheckReport {
   readonly knownOn: string;
   /** Each member's name and etcd version. The version is null if the member does not answer. */
   readonly members: readonly { readonly name: string; readonly version: string | null }[];
+  /** The known problems of each running version. */
   readonly versions: readonly VersionReport[];
   /** Active etcd alarms, such as `corrupt`. */
   readonly alarms: readonly string[];
+  /** Whether the members' data agrees, and the revision at which it was compared. */
   readonly data: DataVerdict & { readonly revision: number | null };
 }
 

@@ -37,10 +37,10 @@ export async function issueFor(
   const key = await readPemFile(resolve(environment.cwd, caKey));
   const signingCa = openCa({ certificate: caCertificate, key });
   const now = systemClock.wallTime();
-  const wanted = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;
+  const request = { profile: 'client', commonName: user, hosts: [], lifetimeMs, now } as const;
   // S20: copy only the certificates, because the file may also contain the key.
   const certificates = readCertificates(caCertificate).map(({ x509 }) => x509.toString());
-  return { ...(await signingCa.issue(wanted)), caCertificate: certificates.join('') };
+  return { ...(await signingCa.issue(request)), caCertificate: certificates.join('') };
 }
 
 interface IssueContext {
@@ -61,7 +61,7 @@ export async function issueAndPrint(
   const environment = realHostEnvironment();
   const values = await loadValues({ help, flags }, environment);
   const isFile = ownFlag('output', invocation) === 'file';
-  if (user === '' || (isFile && !fileName.test(user))) throw badUserError(user);
+  if (user === '' || (isFile && !fileNamePattern.test(user))) throw badUserError(user);
   if (Object.values(defaultCommonNames).includes(user)) {
     throw badUserError(
       user,
@@ -89,7 +89,7 @@ export async function issueAndPrint(
  * User names that are safe in a file name. A slash would escape the directory, and control
  * characters would hide the file.
  */
-const fileName = /^[^/\p{Cc}]{1,64}$/u;
+const fileNamePattern = /^[^/\p{Cc}]{1,64}$/u;
 
 async function writeToCwd(
   user: string,

@@ -37,7 +37,7 @@ export async function nodeConfigOf(
 async function loadLocalNodeConfig(
   { flags }: Pick<Invocation, 'flags'>,
   { values, environment }: Session,
-  use: TlsUse = {},
+  tlsUse: TlsUse = {},
 ): Promise<NodeConfig> {
   const needsSeeds = values['required-cluster-size'] > 1 && values['bootstrap-addrs'] === undefined;
   const hasStore = values['snapshot-backup-url'] !== undefined;
@@ -48,7 +48,7 @@ async function loadLocalNodeConfig(
   const config = await loadNodeConfig(
     { ...flags, given: needsSeeds ? [...given, seeds] : given },
     environment,
-    { ...use, tolerates: () => true },
+    { ...tlsUse, tolerates: () => true },
   );
   const hasExplicitAddress = flags.given.some(({ option }) =>
     ['host', 'client-addr'].includes(option),
@@ -149,8 +149,8 @@ async function localEtcdAccess(invocation: Invocation, session: Session): Promis
     tls: (await endpointTls(tls)).tls,
     async node() {
       const report = await askLocalStatus(stateDir).catch(() => null);
-      const remembered = await readIdentity(stateDir).catch(() => null);
-      return { report, address: stateDir, clusterId: remembered?.clusterId ?? null };
+      const identity = await readIdentity(stateDir).catch(() => null);
+      return { report, address: stateDir, clusterId: identity?.clusterId ?? null };
     },
   };
 }

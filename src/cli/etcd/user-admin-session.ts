@@ -27,7 +27,7 @@ export interface EtcdAsUser {
 /**
  * The deadline for the whole operation, with or without quorum. e2d's predecessor used the same.
  */
-const limitMs = 60_000;
+const totalMs = 60_000;
 const rootLifetimeMs = 5 * 60_000;
 
 /**
@@ -41,7 +41,7 @@ export async function withUsersOf<T>(
   work: (etcd: EtcdAsUser) => Promise<T>,
 ): Promise<T> {
   const config = await nodeConfigOf(invocation, session);
-  const limit = deadline(limitMs, session.signal);
+  const limit = deadline(totalMs, session.signal);
   const bounds = { signal: limit, timeoutMs: 5_000 };
   const { tls } = await endpointTls(config.tls);
   if (tls === undefined) throw noCertificatesError(invocation.command);
@@ -101,7 +101,7 @@ function noClientAuthError(): E2dError {
 }
 
 function timeoutError(cause: unknown): E2dError {
-  return new E2dError(`The operation on etcd did not finish within ${limitMs / 1000} seconds.`, {
+  return new E2dError(`The operation on etcd did not finish within ${totalMs / 1000} seconds.`, {
     code: 'E2D_AUTH_UNFINISHED',
     remedy: 'Run the command again. It resumes where it stopped.',
     cause,

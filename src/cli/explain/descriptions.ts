@@ -2,7 +2,6 @@ import type { LifecyclePath } from '../../../machines/lifecycle/decision.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 
 /** Describes each lifecycle path. Like the other terms here, paths have no text in the charts. */
-
 export const pathDescriptions: Readonly<Record<LifecyclePath, string>> = {
   'restart-existing':
     'The node has its data. e2d restarts etcd from it, or adopts the etcd that is running.',

@@ -9,19 +9,19 @@ import type { Topic } from './topics.ts';
  * `E2D_UNKNOWN_WORD`.
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
-  const wanted = word.toLowerCase();
+  const term = word.toLowerCase();
   const others = topics.filter(
-    ({ kind, id }) => kind !== 'state' && spellings(id).includes(wanted),
+    ({ kind, id }) => kind !== 'state' && spellings(id).includes(term),
   );
   const states = topics.filter(({ kind }) => kind === 'state');
   const meanings = meaningsOf(
-    wanted,
+    term,
     states.map(({ id }) => id),
   );
   if (meanings.length > 1 && others.length === 0) throw ambiguousError(word, meanings.flat());
   const matchedIds = meanings.length === 1 ? meanings.flat() : [];
   const found = [...others, ...states.filter(({ id }) => matchedIds.includes(id))];
-  if (found.length === 0) throw unknown(word, topics);
+  if (found.length === 0) throw unknownTermError(word, topics);
   return found;
 }
 
@@ -35,18 +35,18 @@ function spellings(id: string): readonly string[] {
  * Returns the ids of the states for each meaning of a word. One public name can stand for two
  * states, such as a state of the supervisor and the chart that it runs.
  */
-function meaningsOf(wanted: string, ids: readonly string[]): readonly (readonly string[])[] {
+function meaningsOf(term: string, ids: readonly string[]): readonly (readonly string[])[] {
   const byId = (matches: (id: string) => boolean) =>
     ids.filter((id) => matches(id.toLowerCase())).map((id) => [id]);
   const names = [...new Set(ids.flatMap((id) => publicNameOf(id) ?? [])), ...retiredNames.keys()];
   const byName = (matches: (name: string) => boolean) =>
     names.filter((name) => matches(name.toLowerCase())).map(statesNamed);
-  const hasEnding = (text: string) => text.endsWith(`.${wanted}`);
+  const hasEnding = (text: string) => text.endsWith(`.${term}`);
   const attempts = [
-    byName((name) => name === wanted || `node.${name}` === wanted),
-    byId((id) => id === wanted),
+    byName((name) => name === term || `node.${name}` === term),
+    byId((id) => id === term),
     byName(hasEnding),
-    byId((id) => id.replace('.active.', '.') === wanted),
+    byId((id) => id.replace('.active.', '.') === term),
     byId(hasEnding),
   ];
   return attempts.find((meanings) => meanings.length > 0) ?? [];
@@ -62,7 +62,7 @@ function ambiguousError(word: string, ids: readonly string[]): E2dError {
   );
 }
 
-function unknown(word: string, topics: readonly Topic[]): E2dError {
+function unknownTermError(word: string, topics: readonly Topic[]): E2dError {
   const names = topics.flatMap(({ kind, id }) =>
     kind === 'state' ? [id, id.slice(id.lastIndexOf('.') + 1)] : [id],
   );

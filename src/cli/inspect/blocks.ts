@@ -56,7 +56,7 @@ function waitTexts({ waitingFor }: InspectReport): readonly Text[] {
   ];
 }
 
-/** The latest steps in which something happened. */
+/** Describes the latest steps that changed the state, made a decision or started an effect. */
 function recentTexts({ recent, atMs }: InspectReport): readonly Text[] {
   const shown = recent.filter(isSignificant).slice(-stepsShown);
   const ages = shown.map((step) => ageText(Math.max(0, atMs - step.lastAtMs)));

@@ -24,11 +24,11 @@ export async function run(invocation: Invocation): Promise<number> {
   const isWatch = isOn('watch', invocation);
   const ask = await createInspectionClient(invocation);
   if (isWatch) refuseWatching(invocation, String(format));
-  const only = chosenChart(invocation);
+  const chart = chosenChart(invocation);
   const report = await ask();
   if (isOn('web', invocation)) return serve(invocation, ask);
-  if (isWatch) return watch(report, ask, only);
-  terminal.out(await renderReport(String(format), report, only), 'styled');
+  if (isWatch) return watch(report, ask, chart);
+  terminal.out(await renderReport(String(format), report, chart), 'styled');
   return 0;
 }
 
@@ -84,19 +84,19 @@ async function createInspectionClient(invocation: Invocation): Promise<AskInspec
 async function renderReport(
   format: string,
   report: InspectReport,
-  only?: Subject,
+  chart?: Subject,
 ): Promise<string> {
   if (format === 'json') return `${JSON.stringify(report, null, 2)}\n`;
   const picture = pictureFormats.find((name) => name === format);
   if (picture !== undefined) {
     const active = new Set(report.active.map(({ id }) => id));
-    return renderPicture(picture, only ?? subjectNamed('node'), {
+    return renderPicture(picture, chart ?? subjectNamed('node'), {
       active,
       caption: captionOf(report),
     });
   }
   const screen = screenOf({ stream: process.stdout, env: process.env });
-  return `${renderInspect(report, { ...screen, scrolls: true }, only).join('\n')}\n`;
+  return `${renderInspect(report, { ...screen, scrolls: true }, chart).join('\n')}\n`;
 }
 
 function refuseWatching({ command, flags }: Invocation, format: string): void {
@@ -111,7 +111,7 @@ function refuseWatching({ command, flags }: Invocation, format: string): void {
   });
 }
 
-async function watch(first: InspectReport, ask: AskInspection, only?: Subject): Promise<number> {
+async function watch(first: InspectReport, ask: AskInspection, chart?: Subject): Promise<number> {
   const { stop, release } = listenForStop();
   const ended = new AbortController();
   const hangUpListener = listenForHangUp();
@@ -121,7 +121,7 @@ async function watch(first: InspectReport, ask: AskInspection, only?: Subject): 
     await watchNode({
       first,
       ask: (signal) => ask({ signal }),
-      render: (report, screen) => renderInspect(report, screen, only),
+      render: (report, screen) => renderInspect(report, screen, chart),
       output: process.stdout,
       colour: screenOf({ stream: process.stdout, env: process.env }).colour,
       nowMs: () => performance.now(),

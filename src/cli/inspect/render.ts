@@ -12,15 +12,15 @@ import { actorTreeLines, chartTreeLines } from './tree.ts';
 const columnsForHeadings = 60;
 const headingColumns = 11;
 
-/** Returns lines that fit the screen. With `only`, that chart replaces the actor tree. */
+/** Returns lines that fit the screen. If `chart` is given, it replaces the actor tree. */
 export function renderInspect(
   report: InspectReport,
   screen: Screen,
-  only?: Subject,
+  chart?: Subject,
 ): readonly string[] {
   const sections = [
     headerLines(report, screen),
-    only === undefined ? actorTreeLines(report, screen) : chartTreeLines(only, report, screen),
+    chart === undefined ? actorTreeLines(report, screen) : chartTreeLines(chart, report, screen),
     blocksOf(report).flatMap((block) => blockLines(block, screen)),
     tableLines(memberLines(report), screen),
     tableLines(peerLines(report.peers), screen),

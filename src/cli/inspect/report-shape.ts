@@ -83,6 +83,6 @@ function hasValidCharts({ charts }: InspectReport): boolean {
 }
 
 /** This version has no text for a rule that only another version knows. */
-function hasKnownRules({ decision: made }: InspectReport): boolean {
-  return made === null || Object.hasOwn(rules, made.rule);
+function hasKnownRules({ decision: lastDecision }: InspectReport): boolean {
+  return lastDecision === null || Object.hasOwn(rules, lastDecision.rule);
 }

@@ -58,7 +58,7 @@ export function chartTreeLines(
   screen: Screen,
 ): readonly string[] {
   const since = new Map(report.active.map(({ id, sinceMs }) => [id, sinceMs]));
-  const rowsInside = ({ states }: ChartState, prefix: string): readonly string[] =>
+  const childRows = ({ states }: ChartState, prefix: string): readonly string[] =>
     states.flatMap((inner, index) => {
       const isLast = index === states.length - 1;
       const sinceMs = since.get(inner.id);
@@ -68,12 +68,12 @@ export function chartTreeLines(
           : [`● ${inner.key}  ${ageText(sinceMs)}`, styleOf[colourOf(inner)]];
       return [
         line(screen, [[`${prefix}${isLast ? '└─ ' : '├─ '}`, 'dim'], label]),
-        ...rowsInside(inner, `${prefix}${isLast ? '   ' : '│  '}`),
+        ...childRows(inner, `${prefix}${isLast ? '   ' : '│  '}`),
       ];
     });
   return [
     line(screen, [[name, 'bold'], [since.has(state.id) ? '' : '  not running']]),
-    ...rowsInside(state, ''),
+    ...childRows(state, ''),
     ...detailLines(report, chart.name, '', screen),
   ];
 }
@@ -84,8 +84,8 @@ function stateSpans(
   chart: string,
   columns: number,
 ): readonly (readonly Span[])[] {
-  const own = active.filter(({ id }) => chartOf(id) === chart);
-  const leaves = own.filter(({ id }) => !own.some((other) => other.id.startsWith(`${id}.`)));
+  const inChart = active.filter(({ id }) => chartOf(id) === chart);
+  const leaves = inChart.filter(({ id }) => !inChart.some((other) => other.id.startsWith(`${id}.`)));
   if (leaves.length === 0) return [[['○ not running', 'dim']]];
   const known = ownCharts().flatMap(({ name, root }) =>
     name === chart ? withDescendants(root) : [],
@@ -112,14 +112,14 @@ function detailLines(
   prefix: string,
   screen: Screen,
 ): readonly string[] {
-  const own = actors.filter(({ chart = supervisor }) => chart === name);
-  const effects = own
+  const inChart = actors.filter(({ chart = supervisor }) => chart === name);
+  const effects = inChart
     .filter(({ kind }) => kind === 'effect')
     .map(({ id, src, sinceMs, reason }) => {
       const why = reason === null ? '' : `: ${reason.sentence} (rule ${reason.rule})`;
       return `effect ${id === src ? id : `${id} (${src})`} for ${ageText(sinceMs)}${why}`;
     });
-  const observers = own
+  const observers = inChart
     .filter(({ kind }) => kind === 'observer')
     .map(({ id, sinceMs }) => `${id} ${ageText(sinceMs)}`);
   const delays = timers

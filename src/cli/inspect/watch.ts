@@ -12,6 +12,7 @@ interface Output {
 }
 
 export interface Watch {
+  /** The report to show until `ask` returns a newer one. */
   readonly first: InspectReport;
   readonly ask: (signal: AbortSignal) => Promise<InspectReport>;
   readonly render: (report: InspectReport, screen: Screen) => readonly string[];

@@ -71,8 +71,8 @@ export async function requestDeparture(
       await confirmUnlessYes({ sentence: message, word: name }, invocation, session.signal);
       if (alarm !== null) await disarmCorruptAlarm(other, bounds);
       const by = callerOf(session.environment);
-      const asked = { by, at: systemClock.wallTime(), seen: { record, orders } };
-      const changeRequest = { ...asked, member: { id: member.id, name, ...after } };
+      const request = { by, at: systemClock.wallTime(), seen: { record, orders } };
+      const changeRequest = { ...request, member: { id: member.id, name, ...after } };
       await storeDepartureRequest(etcd, changeRequest, bounds).catch(async (problem: unknown) => {
         // The request failed and the data still differs, so raise the alarm again.
         if (alarm !== null) await etcd.raise({ memberId: member.id, kind: 'corrupt' }, bounds);
@@ -112,19 +112,19 @@ function describeDeparture(
   { members, statuses }: ClusterObservation,
   standbys: readonly string[],
 ): string {
-  const left = members.filter((one) => one !== member);
-  const healthy = healthyVoters(left, statuses).length;
-  const margin = quorumMargin(healthy, votersOf(left).length);
+  const remaining = members.filter((one) => one !== member);
+  const healthy = healthyVoters(remaining, statuses).length;
+  const margin = quorumMargin(healthy, votersOf(remaining).length);
   const name = memberName(member);
   const after =
-    `Without ${name}, the cluster has ${countOf(left.length, 'member')} and tolerates ` +
+    `Without ${name}, the cluster has ${countOf(remaining.length, 'member')} and tolerates ` +
     `${countOf(Math.max(0, margin), 'failure')}`;
   return standbys.length === 0
     ? `${after}. No standby node is available to replace it.`
     : `${after}, until the standby node ${standbys[0]} replaces it.`;
 }
 
-interface Watch {
+interface RemovalWatch {
   readonly known: ClusterContext;
   /** Called on every poll to clear whatever blocks the removal. */
   readonly clearBlocker: () => Promise<void>;
@@ -135,7 +135,7 @@ interface Watch {
 
 async function waitForRemoval(
   member: Member,
-  { known: { everywhere: asked, askAgain, address }, clearBlocker, needsMe, lock }: Watch,
+  { known: { everywhere: clients, askAgain, address }, clearBlocker, needsMe, lock }: RemovalWatch,
   bounds: Bounds,
 ): Promise<void> {
   const watch = new OperatorWatch();
@@ -143,18 +143,18 @@ async function waitForRemoval(
   for (;;) {
     // A failure here is retried at the next poll.
     await clearBlocker().catch(() => undefined);
-    const orders = await Promise.any(asked.map((one) => readClusterRequests(one, bounds))).catch(
+    const requests = await Promise.any(clients.map((one) => readClusterRequests(one, bounds))).catch(
       () => null,
     );
-    const found = await Promise.any(asked.map((etcd) => etcd.memberList(bounds))).catch(() => null);
+    const found = await Promise.any(clients.map((etcd) => etcd.memberList(bounds))).catch(() => null);
     if (found !== null && !found.members.some(({ id }) => id === member.id)) return;
     // The record was read before the member list, so it must name a member that is still leaving.
-    const { leaving = [] } = orders?.record ?? { leaving: [member] };
+    const { leaving = [] } = requests?.record ?? { leaving: [member] };
     if (!leaving.some(({ id }) => id === member.id)) throw cancelledError(member);
     // During a corruption alarm, the removal depends on this command, so it must keep running.
     const report = needsMe ? null : await askAgain();
     watch.check(report, unmanagedMember(report, memberName(member)));
-    await lock.check(asked, bounds);
+    await lock.check(clients, bounds);
     await pause().catch(() => {
       const name = memberName(member);
       throw needsMe

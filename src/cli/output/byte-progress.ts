@@ -36,7 +36,7 @@ export function byteProgress(
   nowMs = () => performance.now(),
 ): ByteProgress {
   const timeLeft = new TimeLeft(nowMs);
-  let shown = '';
+  let lastKey = '';
   const draw = (what: string, done: number, total: number | null, amount: string) => {
     const percent = percentOf(done, total);
     const suffix = timeLeft.suffixFor(what, done, total ?? 0);
@@ -44,8 +44,8 @@ export function byteProgress(
       ? percent
       : percent && percent - (percent % plainStepPercent);
     const key = `${what} ${step}`;
-    if (key === shown) return;
-    shown = key;
+    if (key === lastKey) return;
+    lastKey = key;
     const text = sanitize(
       `${what}: ${percent === null ? '' : `${percent}% of `}${amount}${suffix}`,
     );
@@ -65,8 +65,8 @@ export function byteProgress(
       draw('Replaying', done, total, countOf(total, 'revision'));
     },
     end() {
-      if (terminal.errIsTerminal && shown !== '') terminal.err(clearLine, 'styled');
-      shown = '';
+      if (terminal.errIsTerminal && lastKey !== '') terminal.err(clearLine, 'styled');
+      lastKey = '';
     },
   };
 }

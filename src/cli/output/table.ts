@@ -7,16 +7,16 @@ const gap = '  ';
 
 /**
  * Returns the lines of a table. Columns are as wide as their widest cell, and two spaces apart. If
- * the terminal is too narrow, the columns in `spare` are dropped in order until it fits. A
+ * the terminal is too narrow, the columns in `droppable` are dropped in order until it fits. A
  * terminal that does not know its width reports 0.
  */
 export function table(
   header: readonly string[],
-  given: readonly (readonly string[])[],
+  body: readonly (readonly string[])[],
   droppable: readonly string[] = [],
   width: number = process.stdout.columns || Number.POSITIVE_INFINITY,
 ): string[] {
-  const rows = [header, ...given].map((row) =>
+  const rows = [header, ...body].map((row) =>
     header.map((_, column) => sanitize(truncateText(row[column] ?? '', maxCellLength))),
   );
   const widths = header.map((_, column) => largest(rows.map((row) => row[column]?.length ?? 0)));
@@ -31,5 +31,5 @@ export function table(
   if (!isTooWide || leastImportant === undefined) return lines;
   const without = (row: readonly string[]) =>
     row.filter((_, column) => header[column] !== leastImportant);
-  return table(without(header), given.map(without), others, width);
+  return table(without(header), body.map(without), others, width);
 }

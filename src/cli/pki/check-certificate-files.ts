@@ -60,8 +60,8 @@ export async function checkCertificateFile(
     const findProblems = isCa ? caProblems : leafProblems;
     const problems = findProblems({ path: file, pem }, { certificates, key, ...options });
     const permissionProblems = keyFile === undefined ? [] : await accessProblems(keyFile);
-    const ofEtcd = options.profile === 'client' ? [] : await etcdProblems(file, keyFile, isCa);
-    return { file, certificates, problems: [...problems, ...ofEtcd, ...permissionProblems] };
+    const unreadable = options.profile === 'client' ? [] : await etcdProblems(file, keyFile, isCa);
+    return { file, certificates, problems: [...problems, ...unreadable, ...permissionProblems] };
   } catch (error) {
     if (error instanceof E2dError && error.code === 'E2D_PKI_FILE') {
       return { file, certificates: [], problems: [`${error.message} ${error.remedy}`] };
@@ -89,11 +89,11 @@ function leafProblems(certificate: PemFile, { key, authorities, now, ...options 
  */
 function caProblems(file: PemFile, { certificates, key, now }: CheckContext): string[] {
   const bundle = checkCaBundle(file);
-  const single = certificates.flatMap(({ x509 }) => {
+  const perCa = certificates.flatMap(({ x509 }) => {
     const certificate = { path: file.path, pem: toPem('CERTIFICATE', x509.raw) };
     return checkCertificate({ certificate, purposes: [], hosts: [], now });
   });
-  const messages = [...bundle, ...single].map(({ sentence, remedy }) => `${sentence} ${remedy}`);
+  const messages = [...bundle, ...perCa].map(({ sentence, remedy }) => `${sentence} ${remedy}`);
   if (key === undefined) return messages;
   try {
     openCa({ certificate: String(file.pem), key: String(key.pem) });

@@ -31,14 +31,14 @@ export function phaseLine({ phase }: Pick<Rotation, 'phase'>): string {
 export function rotationLines(state: RotationState, now: Date): readonly string[] {
   const { rotation } = state;
   if (rotation === null) {
-    return ['The CA of this cluster has never been rotated.', ...unheard(state)];
+    return ['The CA of this cluster has never been rotated.', ...unreportedLines(state)];
   }
   const progress = progressOf({ ...state, rotation }, now);
   const rows = progress.map(({ name, standing, step }) => [
     name,
-    standing === null ? '-' : summarizeParts(standing.files),
-    standing?.etcd == null ? '-' : summarizeParts(standing.etcd),
-    standing === null ? '-' : summarizeParts(standing.certificates),
+    standing === null ? '-' : summarizeCas(standing.files),
+    standing?.etcd == null ? '-' : summarizeCas(standing.etcd),
+    standing === null ? '-' : summarizeCas(standing.certificates),
     // After the rotation, a member that never reported the last phase no longer blocks it.
     step === 'unheard' && !isUnderWay(rotation.phase) ? steps.done : steps[step],
   ]);
@@ -88,20 +88,20 @@ export function progressChanges(
   });
 }
 
-function unheard({ members, reports }: RotationState): readonly string[] {
+function unreportedLines({ members, reports }: RotationState): readonly string[] {
   return members
     .filter(({ id }) => !reports.has(id))
     .map(({ id, name }) => sanitize(`Member ${name || id} has not reported which CAs it trusts.`));
 }
 
 function caLine({ certificate, fingerprint }: Rotation['old']): string {
-  const [named] = readCertificates(certificate);
-  const until = named?.notAfter.toISOString() ?? 'unknown';
-  return sanitize(`"${named?.subject ?? ''}", expires ${until}, SHA-256 ${fingerprint}`);
+  const [parsed] = readCertificates(certificate);
+  const until = parsed?.notAfter.toISOString() ?? 'unknown';
+  return sanitize(`"${parsed?.subject ?? ''}", expires ${until}, SHA-256 ${fingerprint}`);
 }
 
-/** Returns one value such as `both`, or `new/old` if the parts differ. */
-function summarizeParts(parts: readonly string[]): string {
-  const changed = parts.filter((part) => part !== 'neither' && part !== 'other');
+/** Returns one value such as `both`, or `new/old` if the values differ. */
+function summarizeCas(cas: readonly string[]): string {
+  const changed = cas.filter((ca) => ca !== 'neither' && ca !== 'other');
   return [...new Set(changed)].sort().join('/') || 'other';
 }

@@ -58,26 +58,29 @@ export async function run(invocation: Invocation): Promise<number> {
 
 const resumeHint = 'Run the command again at any time to resume the CA rotation.';
 
-interface RotationParts {
+interface RotationContext {
   readonly etcd: RotationEtcd;
+  /** The new CA, or null if it was not given or the command aborts the rotation. */
   readonly ca: Authority | null;
+  /** Loads the old CA and its key. Null if `ca` is null. */
   readonly old: (() => Promise<KeyPair>) | null;
   readonly progress: RotationProgress;
   readonly session: Session;
   readonly invocation: Invocation;
 }
 
+/** The result of one step: it started a rotation, more steps follow, or the command is done. */
 type Outcome = 'begun' | 'goes-on' | 'over';
 
 /** Advances the CA rotation until this command has nothing left to do. */
-async function runRotation(parts: RotationParts): Promise<RotationState> {
-  const { etcd, progress, session, invocation } = parts;
+async function runRotation(deps: RotationContext): Promise<RotationState> {
+  const { etcd, progress, session, invocation } = deps;
   let hasStarted = false;
   for (let isFirst = true; ; isFirst = false) {
     const current = await etcd.state();
-    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(current.state, parts.ca);
+    if (isFirst && isOn('drop-old', invocation)) refuseEarlyDrop(current.state, deps.ca);
     progress.show(current.state, systemClock.wallTime());
-    const outcome: Outcome = await step(current, { ...parts, hasBegun: hasStarted }).catch(
+    const outcome: Outcome = await step(current, { ...deps, hasBegun: hasStarted }).catch(
       (problem: unknown) => {
         if (!(problem instanceof EtcdError)) throw problem;
         progress.warn(`The request to etcd failed (${problem.message}). Retrying.`);
@@ -113,9 +116,9 @@ function refuseEarlyDrop(state: RotationState, ca: Authority | null): void {
 
 async function step(
   { state, endpoint, bounds }: RotationRead,
-  parts: RotationParts & { readonly hasBegun: boolean },
+  stepContext: RotationContext & { readonly hasBegun: boolean },
 ): Promise<Outcome> {
-  const { ca, old, progress, invocation, hasBegun } = parts;
+  const { ca, old, progress, invocation, hasBegun } = stepContext;
   const now = () => systemClock.wallTime();
   const { rotation } = state;
   const isAbort = isOn('abort', invocation);
@@ -139,12 +142,12 @@ async function step(
   for (const { member, role, subject } of result.kind === 'reissue' ? result.certificates : []) {
     progress.print(sanitize(`Reissued the ${role} certificate of ${member} ("${subject}").`));
   }
-  if (result.kind === 'held') progress.print(held);
+  if (result.kind === 'held') progress.print(dropOldHint);
   const isOver = result.kind === 'held' || !isUnderWay(rotation.phase);
   return isOver ? 'over' : 'goes-on';
 }
 
-const held =
+const dropOldHint =
   'All members now use certificates from the new CA. Give every client one too, then run this ' +
   'command again with --drop-old. After that, certificates from the old CA are rejected.';
 
@@ -171,13 +174,13 @@ function printState(state: RotationState, invocation: Invocation): number {
 }
 
 function refuseConflictingFlags(invocation: Invocation): void {
-  const wanted = ['status', 'abort', 'drop-old'].filter((name) => isOn(name, invocation));
+  const modes = ['status', 'abort', 'drop-old'].filter((name) => isOn(name, invocation));
   const given = ['new-ca-cert', 'new-ca-key'].filter((name) => textFlag(name, invocation));
   const problems: string[] = [];
-  if (wanted.length > 1) {
-    problems.push(`${wanted.map((name) => `--${name}`).join(' and ')} cannot be used together.`);
+  if (modes.length > 1) {
+    problems.push(`${modes.map((name) => `--${name}`).join(' and ')} cannot be used together.`);
   }
-  const needsNewCa = wanted.length === 0 || wanted[0] === 'drop-old';
+  const needsNewCa = modes.length === 0 || modes[0] === 'drop-old';
   if (needsNewCa && given.length < 2) {
     problems.push('--new-ca-cert and --new-ca-key are required to sign the new certificates.');
   }
@@ -211,11 +214,11 @@ async function loadOldCa(
   const named = textFlag('old-ca-cert', invocation);
   const path = named === undefined ? tls?.caCertFile : resolve(environment.cwd, named);
   const pem = path === undefined ? '' : await readPemFile(path);
-  const own = await readPemFile(
+  const newPem = await readPemFile(
     resolve(environment.cwd, textFlag('new-ca-cert', invocation) ?? ''),
   );
-  const isNew = new Set(readCertificates(own).map(({ fingerprint }) => fingerprint));
-  const others = readCertificates(pem).filter(({ fingerprint }) => !isNew.has(fingerprint));
+  const newFingerprints = new Set(readCertificates(newPem).map(({ fingerprint }) => fingerprint));
+  const others = readCertificates(pem).filter(({ fingerprint }) => !newFingerprints.has(fingerprint));
   const certificate = others.map(({ x509 }) => x509.toString()).join('');
   return { certificate, key: await readPemFile(keyFile) };
 }

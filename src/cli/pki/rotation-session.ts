@@ -16,6 +16,7 @@ import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { Authority } from '../../pki/authority.ts';
 
+/** The state of the CA rotation, with the connection through which it was read. */
 export interface RotationRead {
   readonly state: RotationState;
   /** The member that answered. */
@@ -23,7 +24,7 @@ export interface RotationRead {
   readonly bounds: CallOptions;
 }
 
-interface RotationEtcdParts {
+interface RotationEtcdOptions {
   readonly ca: Authority | null;
   readonly signal: AbortSignal;
   readonly onProblem: (message: string) => void;
@@ -35,18 +36,18 @@ interface RotationEtcdParts {
  */
 export class RotationEtcd {
   readonly #tls: TlsFiles;
-  readonly #parts: RotationEtcdParts;
+  readonly #options: RotationEtcdOptions;
   readonly #pool: EndpointPool;
-  readonly #ownUrl: string;
+  readonly #localUrl: string;
   #urls: readonly string[];
   #clientTls: EndpointTls = {};
   #rotation: Rotation | null = null;
   #reissued: { readonly before: string; readonly certificate: Buffer } | null = null;
 
-  private constructor(tls: TlsFiles, url: string, parts: RotationEtcdParts) {
+  private constructor(tls: TlsFiles, url: string, options: RotationEtcdOptions) {
     this.#tls = tls;
-    this.#parts = parts;
-    this.#ownUrl = url;
+    this.#options = options;
+    this.#localUrl = url;
     this.#urls = [url];
     this.#pool = createEndpointPool({ tls: () => this.#clientTls });
   }
@@ -54,16 +55,16 @@ export class RotationEtcd {
   /** Rejects with `E2D_ROTATION_REFUSED` if the node has no TLS, or as `checkClientTls` does. */
   static async open(
     { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
-    parts: RotationEtcdParts,
+    options: RotationEtcdOptions,
   ): Promise<RotationEtcd> {
     if (tls === null) throw noTlsError();
     await checkClientTls(tls, systemClock.wallTime());
-    return new RotationEtcd(tls, urls.clientAdvertise, parts);
+    return new RotationEtcd(tls, urls.clientAdvertise, options);
   }
 
   /** Tries each member in turn, this node's first, until one answers or the signal aborts. */
   async state(): Promise<RotationRead> {
-    const { signal, onProblem } = this.#parts;
+    const { signal, onProblem } = this.#options;
     const bounds = { signal, timeoutMs: 3_000 };
     for (;;) {
       await this.#reloadTls();
@@ -92,7 +93,7 @@ export class RotationEtcd {
 
   #updateUrls({ members }: RotationState): void {
     const others = members.flatMap(({ clientUrls }) => clientUrls);
-    this.#urls = [...new Set([this.#ownUrl, ...others])];
+    this.#urls = [...new Set([this.#localUrl, ...others])];
     this.#pool.keepOnly(this.#urls);
   }
 
@@ -100,12 +101,12 @@ export class RotationEtcd {
   async #reloadTls(): Promise<void> {
     const { tls } = await endpointTls(this.#tls);
     if (tls?.ca === undefined || tls.certificate === undefined || tls.key === undefined) return;
-    const { ca } = this.#parts;
+    const { ca } = this.#options;
     const added = [ca?.certificate, this.#rotation?.new.certificate];
     const known = added.filter((one) => one !== undefined);
     const clientTls = {
       ca: Buffer.from([String(tls.ca), ...new Set(known)].join('\n')),
-      certificate: this.#ownCertificate(tls.certificate),
+      certificate: this.#clientCertificate(tls.certificate),
       key: tls.key,
     };
     if (!isSame(clientTls, this.#clientTls)) this.#clientTls = clientTls;
@@ -115,8 +116,8 @@ export class RotationEtcd {
    * Returns the client certificate to present to etcd. On a machine without a node, nothing updates
    * the certificate file, so it is reissued in memory if the new CA's key is available.
    */
-  #ownCertificate(certificate: Buffer): Buffer {
-    const { ca } = this.#parts;
+  #clientCertificate(certificate: Buffer): Buffer {
+    const { ca } = this.#options;
     const rotation = this.#rotation;
     const before = String(certificate);
     const shouldReissue = rotation?.phase === 'reissue' || rotation?.phase === 'drop-old';

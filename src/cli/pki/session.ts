@@ -81,9 +81,9 @@ export async function issueAndWrite(
     ...(algorithm !== undefined && { algorithm }),
   };
   const issued = await Promise.all(
-    requests.map(async ({ files, ...order }) => ({
+    requests.map(async ({ files, ...request }) => ({
       ...files,
-      ...(await ca.issue({ ...order, ...common })),
+      ...(await ca.issue({ ...request, ...common })),
     })),
   );
   await writeFiles(issued.flatMap((one) => filesOf(one, one)));
@@ -97,6 +97,7 @@ export function hostsFlag(invocation: Invocation): readonly string[] {
 
 export interface WrittenCertificate extends PairFiles {
   readonly notAfter: Date;
+  /** True if the CA's expiry shortened the lifetime. */
   readonly isCutShort: boolean;
 }
 

@@ -16,12 +16,12 @@ import { readPemFile } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal, args } = invocation;
-  const asked = await selectCertificates(invocation);
+  const selected = await selectCertificates(invocation);
   const now = new Date();
   const all =
-    asked.ofNode.length > 0
-      ? await ofNode(asked, now)
-      : await checkFiles(args, { asked, now, terminal });
+    selected.ofNode.length > 0
+      ? await checkNodeCertificates(selected, now)
+      : await checkFiles(args, { asked: selected, now, terminal });
   terminal.out(
     isOn('json', invocation)
       ? `${JSON.stringify(certificatesAsJson(all), null, 2)}\n`
@@ -31,23 +31,24 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 /** Checks a node's certificates and CAs, each against the CA that its configuration names. */
-async function ofNode(
+async function checkNodeCertificates(
   { ofNode: pairs }: SelectedCertificates,
   now: Date,
 ): Promise<readonly CheckedCertificateFile[]> {
   const signers = [...new Set(pairs.map(({ caCertFile }) => caCertFile))];
-  const known = await Promise.all(signers.map(readCaFile));
+  const caFiles = await Promise.all(signers.map(readCaFile));
   const leaves = pairs.map(({ certFile, caCertFile, ...more }) => {
-    const caCertificates = known.find(({ path }) => path === caCertFile);
+    const caCertificates = caFiles.find(({ path }) => path === caCertFile);
     return checkCertificateFile(certFile, { ...more, authorities: caCertificates, now });
   });
-  const trusted = known.map((caCertificates) =>
+  const trusted = caFiles.map((caCertificates) =>
     checkCertificateFile(caCertificates.path, { authorities: caCertificates, now }),
   );
   return Promise.all([...trusted, ...leaves]);
 }
 
 interface CheckOptions extends Pick<Invocation, 'terminal'> {
+  /** The CA and the directory that the flags select. */
   readonly asked: SelectedCertificates;
   readonly now: Date;
 }

@@ -47,7 +47,7 @@ export async function run(invocation: Invocation): Promise<number> {
     }
     const removesKeys = isOn('remove-keys', invocation);
     if (removesKeys) await refuseWhileOtherNodesRun(release, invocation, session.signal);
-    const steps = [...stepsOf(release), ...(removesKeys ? [`Delete ${removal}`] : [])];
+    const steps = [...stepsOf(release), ...(removesKeys ? [`Delete ${e2dKeysText}`] : [])];
     const stepLines = steps.map((step, at) => `  ${at + 1}. ${step}\n`).join('');
     terminal.out(
       sanitizeLines(`Steps to release etcd ${release.etcd.name} from e2d:\n${stepLines}`),
@@ -77,7 +77,7 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-const removal = `all keys under ${volatilePrefix}/`;
+const e2dKeysText = `all keys under ${volatilePrefix}/`;
 const undoHint = 'To undo this, run "e2d adopt".';
 
 async function planRelease(invocation: Invocation, session: Session): Promise<Release> {
@@ -114,8 +114,8 @@ async function refuseWhileOtherNodesRun(
 ): Promise<void> {
   const shouldWait = !isOn('dry-run', invocation);
   const untilMs = systemClock.nowMs() + (shouldWait ? gossipDetectionMs : 0);
-  for (let now = report; ; now = await askLocalStatus(config.stateDir)) {
-    const others = (now?.peers ?? []).filter(({ liveness }) => liveness === 'alive');
+  for (let status = report; ; status = await askLocalStatus(config.stateDir)) {
+    const others = (status?.peers ?? []).filter(({ liveness }) => liveness === 'alive');
     if (others.length === 0) return;
     if (systemClock.nowMs() >= untilMs) {
       const names = others.map(({ name }) => name).sort();

@@ -50,10 +50,10 @@ export async function refuseReturn(
   });
   const { version } = await cluster.own.status({ signal, timeoutMs: 5_000 });
   const seen = await probeCluster(cluster, signal);
-  const members = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
+  const memberVersions = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
   // etcd-manager's manifest lists several versions, and it picks the matching one.
-  const named = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
-  const conflicts = named.map((one) => versionConflictOfMember(one, version, members));
+  const manifestVersions = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
+  const conflicts = manifestVersions.map((one) => versionConflictOfMember(one, version, memberVersions));
   const [conflict = null] = conflicts;
   if (conflict !== null && !conflicts.includes(null)) {
     throw refused(

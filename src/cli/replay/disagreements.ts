@@ -18,6 +18,7 @@ export function notObserveLogError({ run }: TimelineEntry): E2dError {
 }
 
 interface Totals {
+  /** How often both managers took the same action within seconds. */
   readonly alike: number;
   readonly firstMs: number;
   readonly lastMs: number;

@@ -10,16 +10,17 @@ import {
   type TimelinePosition,
 } from './timeline-position.ts';
 
+/** The range and the callbacks for one pass over the timeline. */
 export interface PassOptions {
   readonly from: TimelinePosition | undefined;
   readonly until: TimelinePosition | undefined;
   /**
-   * Called for each entry from `from` on. `folded` is the replayed entry, or null if it could not
+   * Called for each entry from `from` on. `replayed` is the replayed step, or null if it could not
    * be replayed. `before` is the recorded state before the entry, or null at the start of a run.
    */
   readonly visit?: (
-    instant: TimelineEntry,
-    folded: ReplayedStep | null,
+    entry: TimelineEntry,
+    replayed: ReplayedStep | null,
     before: string | null,
   ) => void;
   /** Called after each entry. Return true to stop. */
@@ -75,8 +76,8 @@ export async function replayTimeline(
     run.last = instant;
     if (isShown) run.total += 1;
     open.set(instant.run, run);
-    const folded = run.replay.take(instant.header, instant.entry, { compare: isShown });
-    if (isShown) visit?.(instant, folded, before);
+    const replayed = run.replay.take(instant.header, instant.entry, { compare: isShown });
+    if (isShown) visit?.(instant, replayed, before);
     if (isOver?.() === true) return verdictsOf(open);
     if (until !== undefined && 'seq' in until && isReached(until, instant)) break;
   }

@@ -22,8 +22,8 @@ export function lastChangedChart(before: string, after: string): Subject {
   const old = statesActiveIn(before);
   const entered = [...statesActiveIn(after)].filter((id) => !old.has(id));
   const [, ...inner] = ownCharts().flatMap(subjectsOf);
-  const moved = inner.find(({ state }) => entered.some((id) => id.startsWith(`${state.id}.`)));
-  return moved ?? subjectNamed('node');
+  const changed = inner.find(({ state }) => entered.some((id) => id.startsWith(`${state.id}.`)));
+  return changed ?? subjectNamed('node');
 }
 
 /** Draws a chart and marks the states that the log records as active at that entry. */

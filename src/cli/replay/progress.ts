@@ -7,14 +7,14 @@ export interface ReplayProgress {
   readonly end: () => void;
 }
 
-const quietMs = 500;
+const showAfterMs = 500;
 const everyMs = 200;
 /** The number of entries between two reads of the clock. */
 const everyEntries = 1_000;
 
 export function replayProgress(terminal: Terminal, isWanted: boolean): ReplayProgress {
   if (!terminal.errIsTerminal || !isWanted) return { count: () => {}, end: () => {} };
-  let nextMs = performance.now() + quietMs;
+  let nextMs = performance.now() + showAfterMs;
   let isShown = false;
   return {
     count: (entries) => {

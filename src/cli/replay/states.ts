@@ -121,6 +121,6 @@ function cellsOf(
   };
 }
 
-function fitToWidth(text: string, width: number, cuts: boolean): string {
-  return cuts && text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
+function fitToWidth(text: string, width: number, truncates: boolean): string {
+  return truncates && text.length > width ? `${text.slice(0, width - 1)}…` : text.padEnd(width);
 }

@@ -13,11 +13,12 @@ export type PositionSpec =
   /** Milliseconds since the log's first entry. */
   | { readonly kind: 'offset'; readonly offsetMs: number };
 
-/** A `Moment` resolved against the timeline of the loaded logs. */
+/** A `PositionSpec` resolved against the timeline of the loaded logs. */
 export type TimelinePosition =
   | { readonly label: string; readonly seq: number }
   | { readonly wallMs: number };
 
+/** The value of a flag that names a position on the timeline, such as `--until`. */
 export const moment: Kind<PositionSpec> = {
   allowed:
     'a sequence number such as 120 or NODE:120, a time in UTC such as 2026-01-31T10:00:00Z or ' +
@@ -53,22 +54,22 @@ function parsePosition(text: string): PositionSpec | undefined {
 
 /** @throws E2dError `E2D_NO_SUCH_ENTRY` if the entry matches no run, or more than one. */
 export function resolvePosition(
-  wanted: PositionSpec,
+  spec: PositionSpec,
   { runs, beginsAtMs }: Timeline,
 ): TimelinePosition {
   const startMs = beginsAtMs ?? 0;
-  switch (wanted.kind) {
+  switch (spec.kind) {
     case 'wall':
-      return { wallMs: wanted.wallMs };
+      return { wallMs: spec.wallMs };
     case 'offset':
-      return { wallMs: startMs + wanted.offsetMs };
+      return { wallMs: startMs + spec.offsetMs };
     case 'clock': {
-      const wallMs = startMs - (startMs % dayMs) + wanted.dayMs;
+      const wallMs = startMs - (startMs % dayMs) + spec.dayMs;
       // A time of day before the log's start must refer to the next day.
       return { wallMs: wallMs < startMs - (startMs % 1000) ? wallMs + dayMs : wallMs };
     }
     case 'entry': {
-      const { label, seq } = wanted;
+      const { label, seq } = spec;
       const found = runs.filter((run) => label === null || run.label === label);
       const [only] = found;
       if (only !== undefined && found.length === 1) return { label: only.label, seq };

@@ -142,6 +142,7 @@ async function why(context: ViewContext): Promise<readonly RunVerdict[]> {
 
 interface Visited {
   readonly instant: TimelineEntry;
+  /** The replayed step, or null if the entry could not be replayed. */
   readonly folded: ReplayedStep | null;
   readonly before: string | null;
 }
@@ -173,13 +174,13 @@ async function whatIf(
   context: ViewContext,
 ): Promise<readonly RunVerdict[]> {
   const { asJson, out } = context;
-  const others = new Map<NamedRun, WhatIf>();
+  const whatIfs = new Map<NamedRun, WhatIf>();
   const first: { found: Difference | null } = { found: null };
   const visit = (instant: TimelineEntry, folded: ReplayedStep | null) => {
     if (folded === null) return;
-    const other = others.get(instant.run) ?? new WhatIf(change);
-    others.set(instant.run, other);
-    const difference = other.take(instant.header, folded);
+    const whatIfRun = whatIfs.get(instant.run) ?? new WhatIf(change);
+    whatIfs.set(instant.run, whatIfRun);
+    const difference = whatIfRun.take(instant.header, folded);
     if (difference !== null) first.found = { instant, difference };
   };
   const verdicts = await runReplay(context, { visit, isOver: () => first.found !== null });

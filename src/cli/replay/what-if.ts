@@ -108,16 +108,16 @@ export function renderDifference(
 function comparisonLines(
   title: string,
   recorded: readonly string[],
-  instead: readonly string[],
+  hypothetical: readonly string[],
 ): readonly string[] {
-  if (recorded.join('\n') === instead.join('\n')) {
+  if (recorded.join('\n') === hypothetical.join('\n')) {
     return [`${title}, unchanged`, ...recorded.map((line) => `  ${line}`)];
   }
   return [
     `${title}, as recorded`,
     ...recorded.map((line) => `  ${line}`),
     `${title}, with --what-if`,
-    ...instead.map((line) => `  ${line}`),
+    ...hypothetical.map((line) => `  ${line}`),
   ];
 }
 

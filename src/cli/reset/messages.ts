@@ -72,7 +72,7 @@ export function refusalOf(
   { dataDir, stateDir }: NodeDirs,
 ): E2dError {
   const leave = `"e2d node leave ${name === null ? 'NAME' : shellQuote(name)} --wait"`;
-  const ways =
+  const choices =
     `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
     'discard the whole cluster, first stop e2d and etcd on every member.';
   const leaveFirst = `To keep the cluster running without this node, first run ${leave}.`;
@@ -89,18 +89,18 @@ export function refusalOf(
       );
     case 'still-member': {
       const names = joinWithAnd([...new Set(decision.members.map((member) => member.name))]);
-      return refused(`it is still a member of a running cluster (${names} responded)`, ways);
+      return refused(`it is still a member of a running cluster (${names} responded)`, choices);
     }
     case 'unidentified-member': {
-      const each = decision.members.map(
+      const details = decision.members.map(
         ({ name, peerUrl, probe }) =>
           `${name} at ${peerUrl}${probe.kind === 'unidentified' ? ` (${probe.problem})` : ''}`,
       );
       return refused(
         'its cluster may be running. These members accept connections, but their member list ' +
-          `cannot be read: ${each.join('; ')}`,
+          `cannot be read: ${details.join('; ')}`,
         "If they use TLS, pass --ca-cert, --peer-cert and --peer-key, or the node's --config. " +
-          `${ways}`,
+          `${choices}`,
       );
     }
   }

@@ -40,16 +40,16 @@ export function run(invocation: Invocation): Promise<number> {
     const isNeeded = plan.found.data !== null || plan.found.files.length > 0;
     print(isNeeded ? previewLines(plan) : nothingToResetLines(node, plan.found));
     if (isNeeded) refuseOtherLineage(ownFlag('lineage', invocation), plan);
-    const isDone = isNeeded && !isOn('dry-run', invocation);
+    const shouldReset = isNeeded && !isOn('dry-run', invocation);
     let movedTo: string | null = null;
-    if (isDone) {
+    if (shouldReset) {
       await confirmReset(plan, invocation, session);
       movedTo = await reset(node, plan, session);
       print([`The node is reset.${movedTo === null ? '' : ` Its old data is in ${movedTo}.`}`]);
     }
     if (!isJson) return 0;
     const report = {
-      done: isDone,
+      done: shouldReset,
       node: plan.membership.name,
       lineage: isNeeded ? lineageOf(plan) : null,
       cluster: isNeeded ? plan.cluster : null,

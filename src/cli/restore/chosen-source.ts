@@ -23,11 +23,11 @@ export function chosenSource(
   const { sources } = ranked;
   if (named === null) return recommendedSource(ranked, ownDataCommand);
   if (named === 'this-node') {
-    const own = sources.find(({ source }) => source.kind === 'survivor' && source.survivor.isOwn);
-    const status = own?.source.kind === 'survivor' ? own.source.survivor.status : null;
+    const local = sources.find(({ source }) => source.kind === 'survivor' && source.survivor.isOwn);
+    const status = local?.source.kind === 'survivor' ? local.source.survivor.status : null;
     // Data from before an earlier restore may be all that is left, so an operator may choose it.
-    if (own !== undefined && status !== null) return own;
-    const why = own?.excludedBecause ?? 'it was not checked';
+    if (local !== undefined && status !== null) return local;
+    const why = local?.excludedBecause ?? 'it was not checked';
     throw refused(`Cannot use this node's data: ${why}.`, 'Choose another source with --source.');
   }
   const snapshot = find(named);
@@ -61,10 +61,10 @@ function recommendedSource(
   }
   if (best === null) {
     // A learner's data, or that of a cluster which was lost at its start, can still be used.
-    const hasOwn = sources.some(
+    const hasLocalData = sources.some(
       ({ source }) => source.kind === 'survivor' && source.survivor.isOwn && source.survivor.status,
     );
-    const otherwise = hasOwn
+    const otherwise = hasLocalData
       ? `To continue with the data on this node, run "${ownDataCommand}".`
       : 'Run "e2d status" to see the other options.';
     throw refused(
@@ -80,7 +80,7 @@ function recommendedSource(
   );
 }
 
-/** Returns a clause such as `How much data n1 has is not known`. */
+/** Returns a clause such as `The latest revision on n1 is unknown`. */
 export function describeUnknownData(survivors: readonly Survivor[]): string {
   const names = joinWithAnd(survivors.map(({ name }) => name));
   return `The latest revision on ${names} is unknown`;

@@ -26,11 +26,11 @@ export async function run(invocation: Invocation): Promise<number> {
     memberPlanOf(membersGiven(invocation), config, null);
     const { signal } = session;
     const binaries = await locateEtcdFor(invocation, signal);
-    const parts = { config, binaries, clock: systemClock, signal };
+    const deps = { config, binaries, clock: systemClock, signal };
     return withSource(invocation, session, (source) =>
-      withManualRestore(parts, async (restore) => {
+      withManualRestore(deps, async (restore) => {
         const memberPlan = memberPlanOf(membersGiven(invocation), config, restore.present.identity);
-        return restoreFrom(source, restore, { invocation, session, memberPlan, parts });
+        return restoreFrom(source, restore, { invocation, session, memberPlan, parts: deps });
       }),
     );
   });
@@ -40,6 +40,7 @@ interface RestoreContext {
   readonly invocation: Invocation;
   readonly session: Session;
   readonly memberPlan: ReturnType<typeof memberPlanOf>;
+  /** The dependencies of the restore, such as the configuration and the etcd binaries. */
   readonly parts: Parameters<typeof withManualRestore>[0];
 }
 

@@ -34,7 +34,7 @@ export function memberPlanOf(
     return { token, name, members: [{ name, peerUrl }] };
   }
   const members = initialCluster.split(',').map(memberOf);
-  const own = members.find((member) => member.peerUrl === peerUrl);
+  const local = members.find((member) => member.peerUrl === peerUrl);
   const problems = [
     ...multiMemberProblems(given, members),
     ...(members.length === requiredSize
@@ -42,15 +42,15 @@ export function memberPlanOf(
       : [
           `--initial-cluster lists ${countOf(members.length, 'member')}, but -n is ${requiredSize}.`,
         ]),
-    ...(own === undefined
+    ...(local === undefined
       ? [`--initial-cluster does not include this node's peer URL ${peerUrl}.`]
       : []),
-    ...(own !== undefined && configuredName !== null && configuredName !== own.name
-      ? [`--initial-cluster names this node ${own.name}, but --name is ${configuredName}.`]
+    ...(local !== undefined && configuredName !== null && configuredName !== local.name
+      ? [`--initial-cluster names this node ${local.name}, but --name is ${configuredName}.`]
       : []),
   ];
   if (problems.length > 0) throw badConfig({ problems, warnings: [] }, help);
-  return { token, name: own?.name ?? '', members };
+  return { token, name: local?.name ?? '', members };
 }
 
 const help = 'e2d snapshot restore --help';

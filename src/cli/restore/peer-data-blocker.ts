@@ -27,8 +27,8 @@ export function unreachableVoters(
   entry: SnapshotEntry,
 ): readonly string[] {
   if (entry.kind !== 'e2d') return [];
-  const own = { peerUrl: '', clientUrl: etcd.clientUrl };
-  const reachable = [own, ...peers.filter(({ liveness }) => liveness === 'alive')];
+  const local = { peerUrl: '', clientUrl: etcd.clientUrl };
+  const reachable = [local, ...peers.filter(({ liveness }) => liveness === 'alive')];
   return entry.record.members
     .filter((member) => !member.learner && !reachable.some((node) => isNodeOfMember(node, member)))
     .map(({ name, id, peerUrls }) => `${name || id} at ${peerUrls[0]}`);

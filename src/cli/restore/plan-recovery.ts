@@ -16,7 +16,7 @@ import { recoverableLineage, refused } from './refusals.ts';
 import { type RecoveryView, renderIntent, renderRecoverySources } from './render-recovery.ts';
 import type { StoredSources } from './stored-sources.ts';
 
-/** The decisions of `e2d recover`. They do no I/O, so that the simulation can run them too. */
+// The decisions of `e2d recover`. They do no I/O, so that the simulation can run them too.
 
 /** How many snapshots are shown. Older ones hold less data. */
 const shownSnapshots = 5;
@@ -48,11 +48,11 @@ export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings)
   const { survivors, stored, parentLineage, movedAside } = findings;
   const { cluster } = report;
   const { latest, snapshots } = stored;
-  const isOwn = latest.lineage === cluster.lineage;
-  const reached = Math.max(stored.reached, isOwn ? lastDamagedRevision(report) : 0);
-  const clusterId = isOwn ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
+  const isLocalLineage = latest.lineage === cluster.lineage;
+  const reached = Math.max(stored.reached, isLocalLineage ? lastDamagedRevision(report) : 0);
+  const clusterId = isLocalLineage ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
   const lineage = latest.lineage ?? 'unknown';
-  const known = { clusterId, lineage, reached, ...(parentLineage && isOwn && { parentLineage }) };
+  const known = { clusterId, lineage, reached, ...(parentLineage && isLocalLineage && { parentLineage }) };
   const ranked = rankSources({ survivors, snapshots, ...known });
   return { report, latest, ...limitSnapshots(ranked), storeProblem: stored.problem, movedAside };
 }
@@ -77,29 +77,29 @@ export function planRecovery(
   const latest = stored.latest.lineage ?? lineage;
   const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
   const successor = latest === lineage ? {} : { successor: latest };
-  const seen =
+  const revisionSeen =
     report.etcd.data === 'unreadable'
       ? damagedDataRevision(daemonReport)
       : ownRevisionIn(view.ranked);
-  const shown = snapshotId === null ? {} : seen;
-  return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...shown }, chosen };
+  const revisionField = snapshotId === null ? {} : revisionSeen;
+  return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...revisionField }, chosen };
 }
 
 /** Returns the revision of this node's data that the operator was shown. */
 function ownRevisionIn({ sources }: RankedSources): Pick<OperatorRestoreRequest, 'ownRevision'> {
-  const own = sources.flatMap(({ source }) =>
+  const local = sources.flatMap(({ source }) =>
     source.kind === 'survivor' && source.survivor.isOwn ? [source.survivor] : [],
   )[0];
-  const ownRevision = own?.hasData === false ? 0 : own?.status?.revision;
+  const ownRevision = local?.hasData === false ? 0 : local?.status?.revision;
   return ownRevision == null ? {} : { ownRevision };
 }
 
 /** Keeps only the best snapshots for display, after all of them have been ranked. */
 function limitSnapshots(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
   const snapshots = ranked.sources.filter(({ source }) => source.kind === 'snapshot');
-  const left = new Set(snapshots.slice(shownSnapshots));
-  const sources = ranked.sources.filter((one) => !left.has(one));
-  return { ranked: { ...ranked, sources }, olderSnapshots: left.size };
+  const hidden = new Set(snapshots.slice(shownSnapshots));
+  const sources = ranked.sources.filter((one) => !hidden.has(one));
+  return { ranked: { ...ranked, sources }, olderSnapshots: hidden.size };
 }
 
 /** S15: throws `E2D_RESTORE_REFUSED` if the latest lineage is unknown. */

@@ -47,7 +47,7 @@ export async function preflightRestore(
     'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
     'E2D_RESTORE_REFUSED',
   );
-  const data = source ?? ownData(disk);
+  const data = source ?? localDataSource(disk);
   const findings = [
     ...checkRestore(data, report.etcd.version, disk),
     ...checkPeerDisks(data, order.kind, report),
@@ -58,6 +58,7 @@ export async function preflightRestore(
   );
 }
 
+/** Describes a snapshot, and any change log `ranges` to replay on it, for the preflight. */
 export function backupSource(
   entry: SnapshotEntry,
   ranges: RestorePlan['ranges'] = [],
@@ -75,7 +76,7 @@ export function backupSource(
   };
 }
 
-function ownData(disk: RestoreDisk | null): RestoreSource {
+function localDataSource(disk: RestoreDisk | null): RestoreSource {
   return {
     name: 'The data of this node',
     neededBytes: 2 * (disk?.databaseBytes ?? 0),

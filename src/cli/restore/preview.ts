@@ -15,6 +15,7 @@ import { damageLines } from './damaged-data.ts';
 import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { formatRevisionRange } from './receipt.ts';
 
+/** What the preview of `e2d restore` needs to know about the cluster and the snapshot. */
 export interface PreviewParts {
   readonly report: StatusReport;
   readonly entry: SnapshotEntry;
@@ -38,8 +39,8 @@ export interface PreviewParts {
  * Returns the revisions that the cluster wrote after the snapshot. Returns null when there are
  * none, or when the two cannot be compared.
  */
-export function discardedRangeOf(parts: PreviewParts): RevisionRange | null {
-  const { report, position, entry, reached = 0 } = parts;
+export function discardedRangeOf(preview: PreviewParts): RevisionRange | null {
+  const { report, position, entry, reached = 0 } = preview;
   if (entry.kind !== 'e2d') return null;
   const { lineage, revision } = entry.record;
   if (lineage !== (report.cluster.lineage ?? lineage)) return null;
@@ -59,13 +60,13 @@ const kubernetesLines = [
 ];
 
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
-export function renderRollback(parts: PreviewParts): string {
-  const { report } = parts;
+export function renderRollback(preview: PreviewParts): string {
+  const { report } = preview;
   return [
-    ...sideBySide(parts),
+    ...sideBySide(preview),
     '',
-    keptLine(parts),
-    discardedLine(parts),
+    keptLine(preview),
+    discardedLine(preview),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
     'Warning: writes made after the safety snapshot may not be backed up. Stop all writers first.',
     'Downtime: the cluster does not serve clients during the rollback.',
@@ -74,7 +75,7 @@ export function renderRollback(parts: PreviewParts): string {
     'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',
     `Will be moved aside: the current data on all ${report.cluster.requiredSize} nodes.`,
     ...expiryLines,
-    ...(parts.holdsKubernetes ? kubernetesLines : []),
+    ...(preview.holdsKubernetes ? kubernetesLines : []),
     '',
   ]
     .map(sanitize)
@@ -82,11 +83,11 @@ export function renderRollback(parts: PreviewParts): string {
 }
 
 /** Shows the snapshot that will restore a cluster that has no data. */
-export function renderApproval(parts: PreviewParts): string {
-  const range = discardedRangeOf(parts);
+export function renderApproval(preview: PreviewParts): string {
+  const range = discardedRangeOf(preview);
   return [
-    ...snapshotLines(parts).split('\n'),
-    ...dataAtRiskLines(parts),
+    ...snapshotLines(preview).split('\n'),
+    ...dataAtRiskLines(preview),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
     '',
   ]
@@ -95,15 +96,15 @@ export function renderApproval(parts: PreviewParts): string {
 }
 
 /** Shows the snapshot that will replace damaged data. */
-export function renderRebuild(parts: PreviewParts): string {
-  const { report, entry } = parts;
+export function renderRebuild(preview: PreviewParts): string {
+  const { report, entry } = preview;
   const { node, etcd, cluster, peers } = report;
-  const range = discardedRangeOf(parts);
+  const range = discardedRangeOf(preview);
   const unreachable = unreachableVoters(report, entry);
-  const isOwn = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
+  const isSameLineage = entry.kind === 'e2d' && entry.record.lineage === cluster.lineage;
   const salvageable = [{ name: node.name, salvage: readablePartOf(etcd.check) }, ...peers].flatMap(
     ({ name, salvage }) =>
-      salvage === undefined || (isOwn && salvage.revision <= entry.record.revision)
+      salvage === undefined || (isSameLineage && salvage.revision <= entry.record.revision)
         ? []
         : [
             `The database on ${name} is readable up to revision ${salvage.revision}. To keep ` +
@@ -111,10 +112,10 @@ export function renderRebuild(parts: PreviewParts): string {
           ],
   );
   return [
-    ...snapshotLines(parts).split('\n'),
+    ...snapshotLines(preview).split('\n'),
     `The cluster will be rebuilt from this snapshot, with ${node.name} as its first member.`,
-    keptLine(parts),
-    ...(isOwn ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
+    keptLine(preview),
+    ...(isSameLineage ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
     ...(range === null ? [] : [`Will be discarded: ${formatRevisionRange(range)}.`]),
     ...salvageable,
     ...damageLines(report),
@@ -129,20 +130,20 @@ export function renderRebuild(parts: PreviewParts): string {
     .join('\n');
 }
 
-function snapshotLines(parts: PreviewParts): string {
-  const facts = snapshotFacts(parts).filter(([, fact]) => fact !== '?');
-  return linesOf([['snapshot', parts.entry.id], ...facts]);
+function snapshotLines(preview: PreviewParts): string {
+  const facts = snapshotFacts(preview).filter(([, fact]) => fact !== '?');
+  return linesOf([['snapshot', preview.entry.id], ...facts]);
 }
 
-function dataAtRiskLines(parts: PreviewParts): readonly string[] {
-  const { report, entry } = parts;
+function dataAtRiskLines(preview: PreviewParts): readonly string[] {
+  const { report, entry } = preview;
   const blocker = peerDataBlocker(report);
   if (blocker !== null) return [`Blocked: ${blocker}.`];
   const unreachable = unreachableVoters(report, entry);
   const size = report.cluster.requiredSize;
   return [
     `No reachable node has data. All ${size} nodes will restore this snapshot as a new lineage.`,
-    keptLine(parts),
+    keptLine(preview),
     ...(unreachable.length === 0
       ? []
       : [
@@ -159,8 +160,8 @@ function keptLine({ entry, changedAtMs }: PreviewParts): string {
     : `Will be kept: the data in this snapshot (${time}). Its revision and content are unknown.`;
 }
 
-function sideBySide(parts: PreviewParts): string[] {
-  const { report, entry, position } = parts;
+function sideBySide(preview: PreviewParts): string[] {
+  const { report, entry, position } = preview;
   const { cluster, members } = report;
   const now: Readonly<Record<string, string>> = {
     lineage: cluster.lineage ?? '?',
@@ -168,16 +169,16 @@ function sideBySide(parts: PreviewParts): string[] {
     members: namesOf(members),
     size: sizeNow(report),
   };
-  const rows = snapshotFacts(parts).map(([name, fact]) => [name, now[name] ?? '', fact]);
+  const rows = snapshotFacts(preview).map(([name, fact]) => [name, now[name] ?? '', fact]);
   return table(['', 'CLUSTER NOW', `SNAPSHOT ${entry.id}`], rows);
 }
 
 /** Prefers the size from the node's own etcd, because the members are polled less often. */
 function sizeNow({ etcd, members, membersAgeMs }: StatusReport): string {
   if (etcd.room !== null) return formatSize(etcd.room.sizeBytes);
-  const own = members.find(({ id }) => id === etcd.memberId);
-  if (own?.dbSizeBytes == null) return '?';
-  return `${formatSize(own.dbSizeBytes)}, ${formatAge(membersAgeMs ?? 0)} ago`;
+  const local = members.find(({ id }) => id === etcd.memberId);
+  if (local?.dbSizeBytes == null) return '?';
+  return `${formatSize(local.dbSizeBytes)}, ${formatAge(membersAgeMs ?? 0)} ago`;
 }
 
 function snapshotFacts({
@@ -208,16 +209,16 @@ function snapshotFacts({
   ];
 }
 
-function discardedLine(parts: PreviewParts): string {
-  return `Will be discarded: ${describeRollbackLoss(parts)}.`;
+function discardedLine(preview: PreviewParts): string {
+  return `Will be discarded: ${describeRollbackLoss(preview)}.`;
 }
 
-function describeRollbackLoss(parts: PreviewParts): string {
-  const { report, entry, position } = parts;
-  if (parts.isOfPast) {
+function describeRollbackLoss(preview: PreviewParts): string {
+  const { report, entry, position } = preview;
+  if (preview.isOfPast) {
     return 'ALL writes after this snapshot, which is from before the last restore';
   }
-  if (parts.undoesRestore) return 'ALL writes since the last restore. This undoes that restore';
+  if (preview.undoesRestore) return 'ALL writes since the last restore. This undoes that restore';
   if (entry.kind !== 'e2d' || entry.record.lineage !== report.cluster.lineage) {
     return "ALL data in the cluster. This snapshot is not from the cluster's lineage";
   }
@@ -227,7 +228,7 @@ function describeRollbackLoss(parts: PreviewParts): string {
   if (isBehind(position, entry.record)) {
     return 'ALL writes since the cluster was rolled back, which happened after this snapshot';
   }
-  const range = discardedRangeOf(parts);
+  const range = discardedRangeOf(preview);
   return range === null
     ? 'any writes from now until the restore starts. There are none after the snapshot so far'
     : `${formatRevisionRange(range)} and all writes until the restore starts`;

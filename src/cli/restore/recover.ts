@@ -103,8 +103,8 @@ async function findRecoverySources(
       askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs }),
       storedSources(search, invocation, session, report),
     ]);
-    const aside = movedAside.map((name) => join(dataDir, name));
-    return { survivors, stored, parentLineage, movedAside: aside };
+    const paths = movedAside.map((name) => join(dataDir, name));
+    return { survivors, stored, parentLineage, movedAside: paths };
   } finally {
     pool.close();
   }

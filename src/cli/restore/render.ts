@@ -15,6 +15,7 @@ import { formatSeenSpan } from '../snapshot/render-changes.ts';
 import type { MemberPlan } from './member-plan.ts';
 import { formatRevisionRange } from './receipt.ts';
 
+/** What the preview of an offline restore needs to know about the snapshot and this node. */
 export interface PreviewParts {
   readonly fetched: FetchedRestore;
   readonly restore: Pick<ManualRestore, 'present' | 'leftOut' | 'leftBehind'>;
@@ -25,8 +26,8 @@ export interface PreviewParts {
 }
 
 /** Describes the snapshot that would be restored, and the data that it would replace. */
-export function renderPreview(parts: PreviewParts): string {
-  const { fetched, restore, memberPlan, config, binaries, nowMs } = parts;
+export function renderPreview(preview: PreviewParts): string {
+  const { fetched, restore, memberPlan, config, binaries, nowMs } = preview;
   const { id, revision, rows, sizeBytes, takenAt, lineage, etcdVersion, members } = fetched.facts;
   const { changesUpTo, warnings } = fetched;
   const { name, token } = memberPlan;

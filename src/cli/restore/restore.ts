@@ -53,7 +53,7 @@ const previews = { approve: renderApproval, goBack: renderRollback, rebuild: ren
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     if (isOn('call-off', invocation)) return callOff(invocation, session);
-    const found = await find(invocation, session);
+    const found = await findTarget(invocation, session);
     const { report, entry } = found;
     const { order, leftBehind } = planRequest(found, Date.now(), invocation);
     const { lineage } = order;
@@ -106,7 +106,7 @@ function needsLineageConfirmation({ mode, report, entry }: RestoreTarget): boole
 }
 
 /** Queries the node first, because the backup store is not needed if the node cannot restore. */
-async function find(invocation: Invocation, session: Session): Promise<RestoreTarget> {
+async function findTarget(invocation: Invocation, session: Session): Promise<RestoreTarget> {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
   const timeoutMs = Number(ownFlag('timeout', invocation));
@@ -133,9 +133,9 @@ export async function findInBackup(
   const { lineage } = report.cluster;
   const requester = restoreTargetFor(lineage, backup);
   const query = { request: requestOf(invocation, backup), seeker: requester };
-  const { plan, shown, ...changes } = await runWithPlan(backup, query, async (tried) => ({
-    plan: tried,
-    ...(await previewPlan(tried, backup)),
+  const { plan, shown, ...changes } = await runWithPlan(backup, query, async (candidate) => ({
+    plan: candidate,
+    ...(await previewPlan(candidate, backup)),
   }));
   printWarnings(plan.warnings, invocation);
   if (mode !== 'goBack') await warnOfLaterChanges(plan, backup, invocation);
@@ -150,13 +150,13 @@ export async function findInBackup(
   const reached = Math.max(inStore, lastDamagedRevision(report));
   const isOfPast = isAncestorSnapshot(entry, entries, lineage);
   const undoesRestore = wasReplaced(entry, entries, lineage);
-  const past = {
+  const ancestry = {
     isOfPast,
     undoesRestore,
     latest: latestLineage(report.cluster, entries).lineage,
   };
   const source = backupSource(shown, plan.ranges);
-  return { report, mode, entry: shown, source, position, reached, ...past, ...changes };
+  return { report, mode, entry: shown, source, position, reached, ...ancestry, ...changes };
 }
 
 /** Checks whether `lineage` descends from this snapshot or a later one. */
@@ -176,13 +176,13 @@ function wasReplaced(
   entries: readonly SnapshotEntry[],
   lineage: string | null,
 ): boolean {
-  const before = lineageOf(entry);
+  const snapshotLineage = lineageOf(entry);
   return entries.some(
     (one) =>
       one.kind === 'e2d' &&
       one.record.lineage === lineage &&
       one.record.parent?.replaces !== undefined &&
-      one.record.parent.replaces === before,
+      one.record.parent.replaces === snapshotLineage,
   );
 }
 

@@ -65,9 +65,9 @@ export async function storedSources(
   session: Session,
   report?: StatusReport,
 ): Promise<StoredSources> {
-  const nothing = (problem: string) => withoutStore(problem, search);
+  const unavailable = (problem: string) => withoutStore(problem, search);
   const url = session.values['snapshot-backup-url'] ?? report?.snapshots?.storeUrl;
-  if (!url) return nothing('--snapshot-backup-url is not set');
+  if (!url) return unavailable('--snapshot-backup-url is not set');
   const storeDeadline = deadline(storeTimeoutMs, session.signal);
   const bounded = { ...session, signal: storeDeadline };
   try {
@@ -77,9 +77,9 @@ export async function storedSources(
   } catch (problem) {
     session.signal.throwIfAborted();
     if (storeDeadline.aborted)
-      return nothing(`it did not respond within ${storeTimeoutMs / 1000} s`);
+      return unavailable(`it did not respond within ${storeTimeoutMs / 1000} s`);
     if (!(problem instanceof E2dError) || problem.exit === 2) throw problem;
-    return nothing(problem.message);
+    return unavailable(problem.message);
   }
 }
 
@@ -194,8 +194,8 @@ function recordedFacts(
   entry: SnapshotEntry,
 ): Pick<StoredSource, 'lineage' | 'revision' | 'raftTerm' | 'raftIndex' | 'ordinal' | 'proof'> {
   if (entry.kind !== 'e2d') {
-    const nothing = { lineage: null, revision: null, raftTerm: null, raftIndex: null };
-    return { ...nothing, ordinal: 0, proof: 'none' };
+    const unrecorded = { lineage: null, revision: null, raftTerm: null, raftIndex: null };
+    return { ...unrecorded, ordinal: 0, proof: 'none' };
   }
   const { lineage, revision, raftTerm, raftIndex, ordinal } = entry.record;
   return { lineage, revision, raftTerm, raftIndex, ordinal, proof: entry.proof?.outcome ?? 'none' };

@@ -22,7 +22,7 @@ import { refused, refuseOtherLineage } from './refusals.ts';
 import { RestoreWatch } from './watch.ts';
 
 /** Not every command that requests a restore has the `--timeout` and `--wait` flags. */
-function limitsIn(invocation: Invocation) {
+function timeoutsIn(invocation: Invocation) {
   const [timeout, wait] = ['timeout', 'wait'].map((name) => ownFlag(name, invocation));
   return {
     timeoutMs: typeof timeout === 'number' ? timeout : 3_000,
@@ -37,13 +37,13 @@ export function nodeOf(invocation: Invocation, session: Session): Promise<NodeAd
 
 /** Asks the node why it would refuse a request now. Returns null if it would not. */
 export async function fetchRestoreBlocker(
-  order: OperatorRestoreRequest,
+  request: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
 ): Promise<string | null> {
-  const { timeoutMs } = limitsIn(invocation);
+  const { timeoutMs } = timeoutsIn(invocation);
   const node = await nodeOf(invocation, session);
-  return askRestoreBlocker(node, order, { timeoutMs, signal: session.signal });
+  return askRestoreBlocker(node, request, { timeoutMs, signal: session.signal });
 }
 
 /**
@@ -51,11 +51,11 @@ export async function fetchRestoreBlocker(
  * asked to confirm it needlessly.
  */
 export async function throwIfNodeWouldRefuse(
-  order: OperatorRestoreRequest,
+  request: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
 ): Promise<void> {
-  const blocker = await fetchRestoreBlocker(order, invocation, session);
+  const blocker = await fetchRestoreBlocker(request, invocation, session);
   if (blocker === null) return;
   throw refused(
     `The node would refuse this request: ${blocker}.`,
@@ -101,7 +101,7 @@ export async function executeRestore(
   const { terminal } = invocation;
   const { signal } = session;
   const node = await nodeOf(invocation, session);
-  const { timeoutMs, waitMs } = limitsIn(invocation);
+  const { timeoutMs, waitMs } = timeoutsIn(invocation);
   const before = await askInspection(node, { timeoutMs, signal });
   const print = (line: string) => terminal.err(`${sanitize(line)}\n`);
   await askNode(

@@ -10,9 +10,9 @@ import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
  */
 export function survivorsIn(report: StatusReport): readonly Candidate[] {
   const { node, etcd, cluster, peers, members } = report;
-  const own = { ...etcd, name: node.name, clusterId: cluster.id, ...reportOfCheck(etcd.check) };
+  const local = { ...etcd, name: node.name, clusterId: cluster.id, ...reportOfCheck(etcd.check) };
   const fromGossip = [
-    survivorOf(own, true),
+    survivorOf(local, true),
     ...peers.filter(mayBeAlive).map((one) => survivorOf(one, false)),
   ].map((survivor) => ({ ...survivor, isReachable: true }));
   const withoutE2d = members.flatMap(({ name, clientUrl }) => {
@@ -47,6 +47,7 @@ export async function askSurvivors(
     timeoutMs,
   }: {
     readonly pool: EndpointPool;
+    /** Reads the log position from this node's data files. */
     readonly readOwn: () => Promise<SurvivorStatus | null>;
     readonly signal: AbortSignal;
     readonly timeoutMs: number;
@@ -55,7 +56,7 @@ export async function askSurvivors(
   const results = await Promise.all(
     candidates.map(async ({ isReachable, ...candidate }): Promise<Survivor | null> => {
       if (candidate.damage !== undefined) return candidate;
-      const { status: atRest } = candidate;
+      const { status: reported } = candidate;
       try {
         const etcdStatus = await pool.at(candidate.clientUrl).status({ signal, timeoutMs });
         const { clusterId, raftTerm, raftAppliedIndex, revision, dbSizeBytes } = etcdStatus;
@@ -73,7 +74,7 @@ export async function askSurvivors(
         signal.throwIfAborted();
         if (!isReachable) return null;
         const inFiles = candidate.isOwn ? await readOwn() : null;
-        const status = inFiles === null ? atRest : mergeFileStatus(atRest, inFiles);
+        const status = inFiles === null ? reported : mergeFileStatus(reported, inFiles);
         if (status !== null) return { ...candidate, status, problem: null };
         const why = candidate.hasData ? `no response (${textOf(problem)})` : 'it has no data';
         return { ...candidate, status: null, problem: why };
@@ -88,7 +89,7 @@ export async function askSurvivors(
  * counted pending writes that etcd may since have applied without a new revision, and it refuses a
  * request that was confirmed for a lower revision.
  */
-function mergeFileStatus(atRest: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
-  const revision = Math.max(atRest?.revision ?? 0, inFiles.revision ?? 0) || null;
-  return { ...atRest, ...inFiles, revision };
+function mergeFileStatus(reported: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
+  const revision = Math.max(reported?.revision ?? 0, inFiles.revision ?? 0) || null;
+  return { ...reported, ...inFiles, revision };
 }

@@ -36,7 +36,7 @@ export interface RestoreWatchUpdate {
 
 const inProgress: Verdict = { kind: 'inProgress' };
 
-/** The steps that read differently when no backup is involved. */
+/** The progress lines that differ when the source is this node's data instead of a backup. */
 const ownDataSteps: Readonly<Record<string, string>> = {
   'restoringFromSnapshot.choosing': "Copying and verifying this node's data.",
   'restoringFromSnapshot.fetchingAhead': "Copying and verifying this node's data.",
@@ -69,16 +69,16 @@ export class RestoreWatch {
   #rebuilders: readonly string[] = [];
   /** The cluster that the request targets. */
   #clusterId: string | null = null;
-  #wait: string | null;
+  #lastWaitMessage: string | null;
   /** The last progress line. Prevents repeats when a state is entered more than once. */
-  #step: string | null = null;
-  #progress: string | undefined;
+  #lastStepLine: string | null = null;
+  #lastProgress: string | undefined;
 
   constructor(watchedRequest: WatchedRequest) {
     this.#request = watchedRequest;
     this.#seq = watchedRequest.afterSeq;
     this.#pid = watchedRequest.pid;
-    this.#wait = watchedRequest.wait ?? null;
+    this.#lastWaitMessage = watchedRequest.wait ?? null;
   }
 
   get kind(): OperatorRestoreRequest['kind'] {
@@ -127,14 +127,14 @@ export class RestoreWatch {
     if (isRestoring(to)) this.#hasStarted = true;
     const entered = enteredStates(from, to);
     if (entered.includes('restoringFromSnapshot.staging')) this.#isStaged = true;
-    const own = {
+    const overrides = {
       ...(this.#isStaged ? stagedSteps : {}),
       ...(this.#request.isFromOwnData ? ownDataSteps : {}),
     };
     const lines = entered
-      .flatMap((state) => own[state] ?? describeRestoreSteps([state]))
-      .filter((line) => line !== this.#step);
-    this.#step = lines.at(-1) ?? this.#step;
+      .flatMap((state) => overrides[state] ?? describeRestoreSteps([state]))
+      .filter((line) => line !== this.#lastStepLine);
+    this.#lastStepLine = lines.at(-1) ?? this.#lastStepLine;
     const withdrawal = step.effects.find(({ id }) => id === 'withdrawProposal')?.reason;
     if (withdrawal) this.#lastError = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');
     if (isRestoreRequest(step)) {
@@ -149,16 +149,16 @@ export class RestoreWatch {
   }
 
   #progressLines({ restoreProgress }: InspectReport): readonly string[] {
-    if (restoreProgress === this.#progress) return [];
-    this.#progress = restoreProgress;
+    if (restoreProgress === this.#lastProgress) return [];
+    this.#lastProgress = restoreProgress;
     return typeof restoreProgress === 'string' ? [restoreProgress] : [];
   }
 
   /** Returns a line if the node is now waiting for something different. */
   #waitLines({ waitingFor }: InspectReport): readonly string[] {
     const message = waitingFor?.sentence ?? null;
-    if (message === this.#wait) return [];
-    this.#wait = message;
+    if (message === this.#lastWaitMessage) return [];
+    this.#lastWaitMessage = message;
     return message === null ? [] : [`Waiting: ${message}.`];
   }
 
@@ -185,11 +185,11 @@ export class RestoreWatch {
     if (stuck !== null) return stuck;
     // A cluster that lost its data retries the restore automatically, so keep waiting.
     if (kind === 'approve' || !this.#hasStarted || isNew) return inProgress;
-    const isBack =
+    const runsOldCluster =
       node.path !== 'restore-from-snapshot' &&
       leavesOf(node.state).some((leaf) => leaf.startsWith('active.running.')) &&
       (kind === 'rebuild' || (isSettled && quorum.state === 'held'));
-    if (!isBack) return inProgress;
+    if (!runsOldCluster) return inProgress;
     if (kind === 'rebuild' && this.#rebuilders.length > 0) {
       return { kind: 'superseded', by: this.#rebuilders };
     }

@@ -44,7 +44,7 @@ export function restoreTargetFor(
 /** One cluster's history in the backup store. */
 export interface BackupHistory extends StoreSession {
   readonly backup: BackupReader;
-  /** The node that is looking for a snapshot to restore. */
+  /** The lineage and etcd version for which the planner selects a snapshot. */
   readonly seeker: RestoreRequester;
   /** The histories that the cluster went through, the latest first. */
   readonly lived: readonly History[];
@@ -65,12 +65,12 @@ export async function withBackupHistory(
     const lineage =
       named === undefined ? await localLineage(session) : lineageNamed(named, entries);
     const requester = restoreTargetFor(lineage, backup);
-    const lived = historiesOf(entries, requester);
-    if ('kind' in lived) {
+    const histories = historiesOf(entries, requester);
+    if ('kind' in histories) {
       const remedy = 'Pass the lineage, or one of its snapshot IDs, with --lineage.';
-      throw new E2dError(lived.message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
+      throw new E2dError(histories.message, { code: 'E2D_SNAPSHOT_UNKNOWN', remedy });
     }
-    return work({ ...session, backup, seeker: requester, lived });
+    return work({ ...session, backup, seeker: requester, lived: histories });
   });
 }
 

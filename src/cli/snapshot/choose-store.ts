@@ -51,10 +51,10 @@ export async function chooseStore(
     // When the node's key is inherited, the command does not need its own key.
     ...(nodeKey !== null && { 'snapshot-encryption': false }),
   };
-  const own = snapshotConfigOf(merged, environment, help);
-  const readKeyFiles = [...own.readKeyFiles, ...(await readable(node.readKeyFiles))];
-  const encryptionKeyFile = nodeKey ?? own.encryptionKeyFile;
-  return { config: { ...own, readKeyFiles, encryptionKeyFile }, missing };
+  const config = snapshotConfigOf(merged, environment, help);
+  const readKeyFiles = [...config.readKeyFiles, ...(await readable(node.readKeyFiles))];
+  const encryptionKeyFile = nodeKey ?? config.encryptionKeyFile;
+  return { config: { ...config, readKeyFiles, encryptionKeyFile }, missing };
 }
 
 /** Adds the options that the command lacks to an error that they may have caused. */

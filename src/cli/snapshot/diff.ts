@@ -25,7 +25,7 @@ interface KeyPresence {
 type KeyPresences = ReadonlyMap<string, KeyPresence>;
 
 interface Point {
-  /** The index of its history in `Past.lived`, where the latest comes first. */
+  /** The index of its history in `BackupHistory.lived`, where the latest comes first. */
   readonly place: number;
   readonly revision: number;
   readonly plan: RestorePlan;
@@ -103,10 +103,10 @@ function pointInTimeArgument(text: string, invocation: Invocation): PointInTime 
 
 async function pointAt(at: PointInTime, backupHistory: BackupHistory): Promise<Point> {
   const plan = await requirePlan(backupHistory.backup, queryFor(at, backupHistory, 'revision'));
-  const place = backupHistory.lived.findIndex(({ snapshots }) =>
+  const historyIndex = backupHistory.lived.findIndex(({ snapshots }) =>
     snapshots.some(({ id }) => id === plan.entry.id),
   );
-  return { place, revision: plan.revision ?? 0, plan };
+  return { place: historyIndex, revision: plan.revision ?? 0, plan };
 }
 
 /** Uses only the change log. Returns null if it does not connect the two points. */

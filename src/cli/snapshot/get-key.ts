@@ -55,7 +55,7 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.err(
         `Wrote the value of ${sanitize(name)} to ${path} (${formatSize(content.length)}).\n`,
       );
-    } else if (!isOn('put', invocation)) terminal.out(text ?? `${textIn(name, value)}\n`);
+    } else if (!isOn('put', invocation)) terminal.out(text ?? `${valueAsText(name, value)}\n`);
     if (isOn('put', invocation)) await restoreKey(name, value, { ...session, invocation });
     return 0;
   });
@@ -63,7 +63,7 @@ export async function run(invocation: Invocation): Promise<number> {
 
 type KeyQueryContext = BackupHistory & { readonly invocation: Invocation };
 
-function only(key: Buffer): KeySelection {
+function singleKeySelection(key: Buffer): KeySelection {
   return { names: [key.toString()], prefixes: [], component: null };
 }
 
@@ -76,7 +76,7 @@ function valueAt(
   return runWithPlan(backupHistory.backup, queryFor(at, backupHistory, '--at'), async (plan) => {
     printWarnings(plan.warnings, backupHistory.invocation);
     let value: Buffer | null | undefined;
-    const changes = backupHistory.backup.selectedChanges(plan.ranges, only(key), {
+    const changes = backupHistory.backup.selectedChanges(plan.ranges, singleKeySelection(key), {
       isLastOnly: true,
     });
     for await (const { events } of changes) {
@@ -130,7 +130,7 @@ async function lastDeletionOf(key: Buffer, history: History, backupHistory: Back
   let deletion: number | null = null;
   let laterGap: Gap | undefined;
   for await (const step of changesSince({ kind: 'revision', revision: 0 }, history, backupHistory, {
-    selection: only(key),
+    selection: singleKeySelection(key),
     isDeletionsOnly: true,
   })) {
     if (step.kind === 'gap') laterGap = step;
@@ -152,7 +152,7 @@ async function writeValue(path: string, value: Buffer): Promise<void> {
   });
 }
 
-function textIn(name: string, value: Buffer): string {
+function valueAsText(name: string, value: Buffer): string {
   if (isUtf8(value)) return value.toString();
   throw new E2dError(`The value of ${sanitize(name)} is binary and cannot be printed.`, {
     code: 'E2D_OUTPUT_FILE',

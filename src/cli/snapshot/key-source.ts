@@ -67,8 +67,8 @@ export async function readKeySource(
 
 /** After a rollback, a later history can have a revision with the same number. */
 function pinOlder({ revision, plan: { entry } }: StoredValues, history: BackupHistory): string[] {
-  const resolvesIn = (lived: readonly History[]) => {
-    const resolved = lived[historyIndexAt({ kind: 'revision', revision }, lived)];
+  const resolvesIn = (histories: readonly History[]) => {
+    const resolved = histories[historyIndexAt({ kind: 'revision', revision }, histories)];
     return resolved?.snapshots.some(({ id }) => id === entry.id);
   };
   if (resolvesIn(history.lived)) return [`--at ${revision}`];
@@ -101,8 +101,8 @@ function compareWithCluster(
       onWait: (revision) =>
         invocation.terminal.err(`Waiting for the backup to reach revision ${revision}.\n`),
     });
-    const lived = historiesOf(backup.listing.entries, history.seeker);
-    return { ...history, backup, lived: 'kind' in lived ? history.lived : lived };
+    const histories = historiesOf(backup.listing.entries, history.seeker);
+    return { ...history, backup, lived: 'kind' in histories ? history.lived : histories };
   });
 }
 

@@ -58,6 +58,7 @@ async function selectedLineage(invocation: Invocation, session: Session): Promis
 }
 
 interface PruneContext {
+  /** The location of the backup store. */
   readonly place: string;
   readonly lineage: string;
   readonly dryRun: boolean;
@@ -71,13 +72,13 @@ function render(
 ) {
   const removedLabel = dryRun ? 'would remove' : 'removed';
   const failures = new Set(failed.map(({ id }) => id));
-  const kept = new Set(locked.map(({ id }) => id));
+  const lockedIds = new Set(locked.map(({ id }) => id));
   const planned = new Set(plan.verdicts.map(({ id }) => id));
   const uploads = removed.filter(({ id }) => !planned.has(id));
   const rows = [
     ...plan.verdicts.map(({ id, keep, reason }) => {
       if (failures.has(id)) return [id, 'FAILED', 'see below'];
-      if (kept.has(id))
+      if (lockedIds.has(id))
         return [id, 'kept', 'Locked by the storage service until the lock expires.'];
       return [id, keep ? 'kept' : removedLabel, reason];
     }),

@@ -9,8 +9,10 @@ import { sanitize } from '../../errors/sanitize.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 export interface SnapshotView {
+  /** The location of the backup store. */
   readonly place: string;
   readonly nowMs: number;
+  /** Whether an automatic restore would choose this snapshot, and why. */
   readonly chances: { readonly sentence: string };
   /** How far the changes after the snapshot reach. Null or absent if none are known. */
   readonly changes?: string | null;
@@ -35,7 +37,7 @@ export function renderSnapshot(entry: SnapshotEntry, view: SnapshotView): string
       'taken',
       `${takenAt}, ${age} ago${entry.kind === 'e2d' ? `, ${describeTrigger(entry.record)}` : ''}`,
     ],
-    ...(entry.kind === 'e2d' ? ownRows(entry.record) : foreignRows(entry)),
+    ...(entry.kind === 'e2d' ? e2dRows(entry.record) : foreignRows(entry)),
     ['current size', `${storedBytes} bytes`],
     ...(view.changes ? [['changes', view.changes] as const] : []),
     [
@@ -66,7 +68,7 @@ function describeTrigger({ trigger, e2dVersion }: SnapshotRecord): string {
   return `${triggers[trigger]} (e2d ${e2dVersion})`;
 }
 
-function ownRows(record: SnapshotRecord): Row[] {
+function e2dRows(record: SnapshotRecord): Row[] {
   const { lineage, parent, revision, raftTerm, raftIndex, requiredSize, etcdVersion } = record;
   const { stored, content, compression, encryptionKeyId, hashKv, members } = record;
   const key = encryptionKeyId === null ? 'not encrypted' : `encrypted with key ${encryptionKeyId}`;

@@ -43,6 +43,7 @@ interface SaveOptions {
 interface SaveContext {
   readonly invocation: Invocation;
   readonly session: Session;
+  /** The values of `--to`, `--output` and `--max-backups`. */
   readonly wanted: SaveOptions;
 }
 
@@ -66,8 +67,8 @@ async function saveIntoStore(
 ): Promise<number> {
   const { signal, values } = session;
   const url = to ?? values['snapshot-backup-url'];
-  const named = { ...session, values: { ...values, 'snapshot-backup-url': url } };
-  return withStore(named, invocation, async ({ snapshots }) => {
+  const storeSession = { ...session, values: { ...values, 'snapshot-backup-url': url } };
+  return withStore(storeSession, invocation, async ({ snapshots }) => {
     const cluster = await readClusterRecord(etcd, { signal });
     if (cluster === null) throw noLineageError(etcd);
     if (to !== undefined) await makeStoreDirectory(to);
@@ -80,8 +81,8 @@ async function saveIntoStore(
     // If the backup store comes from the local e2d, keep the nodes' retention policy.
     const usesNodeStore = url === undefined && newest !== null;
     const retention = usesNodeStore ? newest.record.retention : snapshots.config.retention;
-    const kept = { ...snapshots, config: { ...snapshots.config, retention } };
-    const record = await takeAndUploadSnapshot(kept, {
+    const withRetention = { ...snapshots, config: { ...snapshots.config, retention } };
+    const record = await takeAndUploadSnapshot(withRetention, {
       seen,
       lineage: cluster.lineage,
       requiredSize: cluster.requiredSize,

@@ -99,20 +99,20 @@ export function restoreEligibility(
   id: string,
   { ambiguous, candidates, reasons, passedOver }: Ranked,
 ) {
-  const place = candidates.findIndex((entry) => entry.id === id);
+  const rank = candidates.findIndex((entry) => entry.id === id);
   if (ambiguous !== null) {
     const message =
       `No. The backup store has lineages ${ambiguous.join(', ')}, and an ` +
       'operator must choose one.';
     return { chosen: false, sentence: message };
   }
-  if (place < 0) {
+  if (rank < 0) {
     const why = passedOver.find((one) => one.id === id)?.sentence ?? 'The reason is unknown.';
     return { chosen: false, sentence: `No. ${why}` };
   }
   const why = reasons.get(id) ?? '';
-  if (place === 0) return { chosen: true, sentence: `Yes, this is the first choice. ${why}` };
-  const better = candidates[place - 1]?.id;
-  const before = place === 1 ? better : `${place} others (the last is ${better})`;
+  if (rank === 0) return { chosen: true, sentence: `Yes, this is the first choice. ${why}` };
+  const better = candidates[rank - 1]?.id;
+  const before = rank === 1 ? better : `${rank} others (the last is ${better})`;
   return { chosen: false, sentence: `Only as a fallback, after ${before}. ${why}` };
 }

@@ -20,7 +20,7 @@ import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {
   readonly id: string;
-  /** Null if it could not be verified here. That does not mean that it is bad. */
+  /** True if the snapshot passed. Null if it cannot be verified here, which is not a failure. */
   readonly sound: boolean | null;
   /** The message for the operator. */
   readonly sentence: string;
@@ -134,10 +134,10 @@ async function withRestoreTests(
     return await work(async (entry, progress) => {
       const workDir = await mkdtemp(join(directory, 'work-'));
       try {
-        const parts = { snapshots, workDir, clock: systemClock, binaries, signal, ...progress };
+        const deps = { snapshots, workDir, clock: systemClock, binaries, signal, ...progress };
         const { outcome, sentence, rtoMs } = reportedRestoreTest(
           entry.id,
-          await restoreTestEntry(entry, parts),
+          await restoreTestEntry(entry, deps),
         );
         const sound = outcome === 'inconclusive' ? null : outcome === 'proven';
         return { id: entry.id, sound, sentence, rtoMs };

@@ -92,7 +92,7 @@ function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   const { cluster, etcd, members, quorum } = report;
   const voters = members.filter(({ learner }) => !learner);
   const { requiredSize, wantedSize = requiredSize } = cluster;
-  const wanted = Math.max(voters.length, Math.min(requiredSize, wantedSize));
+  const expected = Math.max(voters.length, Math.min(requiredSize, wantedSize));
   const lost = quorumStatus(quorum);
   if (etcd.accessDenied && etcd.state !== 'healthy') {
     return { verdict: 'health unknown', count: 'e2d lacks credentials for etcd' };
@@ -102,18 +102,18 @@ function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   }
   const reachable = voters.filter(({ health }) => health === 'healthy' || health === 'leaderless');
   if (lost !== null) {
-    return { verdict: lost, count: `${reachable.length} of ${wanted} voters reachable` };
+    return { verdict: lost, count: `${reachable.length} of ${expected} voters reachable` };
   }
   const healthy = voters.filter(({ health }) => health === 'healthy').length;
-  const count = `${healthy} of ${wanted} voters healthy`;
+  const count = `${healthy} of ${expected} voters healthy`;
   // For clients, these alarms are as serious as a loss of quorum.
   if (etcd.alarms?.includes('corrupt')) return { verdict: 'corrupt, rejecting writes', count };
   if (etcd.alarms?.includes('nospace')) return { verdict: 'full, rejecting writes', count };
-  if (voters.length === wanted) {
+  if (voters.length === expected) {
     return { verdict: healthOf(report) === 'well' ? 'healthy' : 'degraded', count };
   }
   const healthyNote = healthy === voters.length ? '' : `, ${healthy} healthy`;
-  const missing = `${voters.length} of ${wanted} required voters${healthyNote}`;
+  const missing = `${voters.length} of ${expected} required voters${healthyNote}`;
   return { verdict: 'degraded', count: missing };
 }
 

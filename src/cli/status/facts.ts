@@ -19,7 +19,7 @@ type Fact = readonly [label: string, value: string | null];
 export function factLines(report: StatusReport): string[] {
   const { node, etcd, decision, waitingFor, snapshots } = report;
   const isStarting = !node.state.includes('running') && waitingFor === null;
-  const isFilling = etcd.room !== null && etcd.room.sizeBytes >= etcd.room.quotaBytes / 2;
+  const isHalfFull = etcd.room !== null && etcd.room.sizeBytes >= etcd.room.quotaBytes / 2;
   const condition = etcdCondition(report);
   const versions = `e2d ${node.version}${etcd.version === null ? '' : `, etcd ${etcd.version}`}`;
   return labelled([
@@ -27,7 +27,7 @@ export function factLines(report: StatusReport): string[] {
     ['Backup', describeBackup(report) ?? 'not reported by this version of e2d'],
     ...(snapshots === null ? [] : backupFacts(snapshots)),
     ['Certificates', describeCertificates(report)],
-    ['Database', isFilling ? describeDatabaseSize(etcd.room) : null],
+    ['Database', isHalfFull ? describeDatabaseSize(etcd.room) : null],
     ['Safe to stop one more member', describeSafeToStop(report)],
     ['This node', `${node.name || etcd.clientUrl} (${versions})`],
     ['Local etcd', condition === 'healthy' ? null : condition],
@@ -41,12 +41,12 @@ export function detailLines(report: StatusReport): string[] {
   const { node, etcd, decision, quorum, certificates } = report;
   const state = withoutRegions(node.state).replace(/^active\./, '');
   // The old reason for starting etcd is irrelevant to a current outage.
-  const isPast = quorum.state === 'lost' && node.state.startsWith('active.running');
+  const isDecisionOutdated = quorum.state === 'lost' && node.state.startsWith('active.running');
   return [
     ...labelled([
       ['State', `${state} for ${formatAge(node.sinceMs)}`],
       ['Started by', pathText(node)],
-      ['Last decision', decision === null || isPast ? null : withRule(decision)],
+      ['Last decision', decision === null || isDecisionOutdated ? null : withRule(decision)],
       ['Gossip address', node.address ?? null],
       ['Member ID', etcd.memberId],
       ['e2d PID', String(node.pid)],
@@ -142,8 +142,8 @@ function etcdCondition({ etcd, members, quorum }: StatusReport): string {
   if (etcd.state === 'obstructed') return 'down, needs an operator';
   if (etcd.state !== 'healthy') return etcd.state;
   if (quorum.state === 'lost') return 'running without quorum';
-  const own = members.find(({ id }) => id === etcd.memberId);
-  return own === undefined || own.health === 'healthy' ? 'healthy' : 'running';
+  const local = members.find(({ id }) => id === etcd.memberId);
+  return local === undefined || local.health === 'healthy' ? 'healthy' : 'running';
 }
 
 function describeLastCrash(crashes: CrashReport | undefined): string | null {

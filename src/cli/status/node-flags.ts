@@ -53,7 +53,7 @@ export function reportWithNodeFlags<Report extends ReportMessages>(
 /**
  * Matches the text after a command that is meant for another node: `"e2d status" there says why`.
  */
-const elsewhere = /^[^"]*" (there|on)\b/;
+const otherNodePattern = /^[^"]*" (there|on)\b/;
 
 /**
  * A command starts a line, or follows a quote, a colon or `$(`. Elsewhere the same words are prose,
@@ -97,7 +97,7 @@ export function addNodeFlags(text: string, { commands, flags }: Caller): string 
     // `e2d replay FILE` reads only that file.
     if (words === 'replay' && /^ [^-]/.test(rest)) return line;
     // `$(e2d endpoints)` appears inside a command for another node.
-    const isElsewhere = text[at - 1] === '(' || elsewhere.test(rest);
+    const isElsewhere = text[at - 1] === '(' || otherNodePattern.test(rest);
     const [present = ''] = /^[^"]*/.exec(rest) ?? [];
     const known = byWords.get(words)?.flags ?? {};
     const applicable = [...given].filter(

@@ -11,13 +11,13 @@ import { headline, nodeOfStartingLearner } from './describe-cluster.ts';
 import { detailLines, factLines, withRule } from './facts.ts';
 
 /** Renders one screen: the verdict, the members, labelled facts, and what needs attention. */
-export function renderStatus(report: StatusReport, screen = ownScreen()): string {
+export function renderStatus(report: StatusReport, screen = stdoutScreen()): string {
   const peers = peerLines(report.peers.filter((peer) => !isCoveredByMembers(peer, report)));
   return renderPage(report, [peers, factLines(report)], screen);
 }
 
 /** Also shows all peers, the node's state, and the details of snapshots and certificates. */
-export function renderVerboseStatus(report: StatusReport, screen = ownScreen()): string {
+export function renderVerboseStatus(report: StatusReport, screen = stdoutScreen()): string {
   const blocks = [peerLines(report.peers), factLines(report), detailLines(report)];
   return renderPage(report, blocks, screen);
 }
@@ -42,7 +42,7 @@ function isCoveredByMembers(peer: PeerReport, { members }: StatusReport): boolea
 }
 
 /** Renders only the verdict, the next step and warnings, for probes and scripts. */
-export function renderHealth(report: StatusReport, screen = ownScreen()): string {
+export function renderHealth(report: StatusReport, screen = stdoutScreen()): string {
   const lines = [headline(report), ...attentionLines(report)];
   return colourByHealth(lines, report, screen);
 }
@@ -64,7 +64,7 @@ export function renderProgress(report: StatusReport): string {
   return `${sanitize(headline(report))}\n  ${sanitize(why)}`;
 }
 
-function ownScreen(): Pick<Screen, 'colour'> {
+function stdoutScreen(): Pick<Screen, 'colour'> {
   return screenOf({ stream: process.stdout, env: process.env });
 }
 

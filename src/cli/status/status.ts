@@ -14,7 +14,7 @@ import { renderHealth, renderProgress, renderStatus, renderVerboseStatus } from 
 import { watchCluster } from './watch-cluster.ts';
 
 /** The comparison is slow, because every member hashes its keys. */
-const comparisonMs = 15_000;
+const comparisonTimeoutMs = 15_000;
 const waitMs = { atMost: 300_000, betweenChecks: 500 };
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -43,7 +43,7 @@ export async function run(invocation: Invocation): Promise<number> {
 
 async function compare(invocation: Invocation): Promise<number> {
   const { node, timeoutMs } = await resolveTargetNode(invocation);
-  const comparison = await askMembers(node, { timeoutMs: Math.max(timeoutMs, comparisonMs) });
+  const comparison = await askMembers(node, { timeoutMs: Math.max(timeoutMs, comparisonTimeoutMs) });
   const isJson = isOn('json', invocation);
   const render = isOn('check', invocation) ? renderVerdict : renderComparison;
   const text = isJson ? JSON.stringify(comparison, null, 2) : render(comparison);

@@ -17,12 +17,12 @@ const checksBeforeSplit = 3;
  */
 export async function watchCluster(invocation: Invocation): Promise<number> {
   const { node, timeoutMs } = await resolveTargetNode(invocation);
-  let split = 0;
+  let splitChecks = 0;
   for (;;) {
     const found = await askMembers(node, { timeoutMs, isBrief: true }).catch(ignoreTransient);
     const isSplit = found !== null && found.differences.length > 0;
-    split = isSplit ? split + 1 : 0;
-    if (isSplit && split >= checksBeforeSplit) {
+    splitChecks = isSplit ? splitChecks + 1 : 0;
+    if (isSplit && splitChecks >= checksBeforeSplit) {
       invocation.terminal.out(renderVerdict(found));
       return 1;
     }

@@ -6,13 +6,16 @@ import { oneLineStatus } from '../status/render.ts';
 /** The last notification sent to systemd, with its monotonic time. */
 export interface LastNotification {
   readonly isReady: boolean;
+  /** The text of `STATUS=`. */
   readonly words: string;
   readonly atMs: number;
 }
 
 /** The node state to report to systemd. */
 export interface ServiceStatus {
+  /** True if the local etcd is healthy. */
   readonly serves: boolean;
+  /** The text for `STATUS=`. */
   readonly words: string;
   /**
    * True if the statechart has stopped receiving events, although etcd is probed every few seconds.
@@ -60,7 +63,7 @@ export function nextNotification(
   ];
 }
 
-/** Removes ages, so that `n3 silent for 4m` does not count as a change a minute later. */
-function withoutAges(words: string): string {
-  return words.replaceAll(/\b(\d+(ms|[smhdy]))+\b/g, '');
+/** Removes ages, so that `n3 unreachable for 4m` does not count as a change a minute later. */
+function withoutAges(text: string): string {
+  return text.replaceAll(/\b(\d+(ms|[smhdy]))+\b/g, '');
 }

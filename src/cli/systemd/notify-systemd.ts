@@ -36,9 +36,9 @@ export function sendToSystemd(
   let last: LastNotification = { isReady: false, words: '', atMs: Number.NEGATIVE_INFINITY };
   const poll = async (signal: AbortSignal): Promise<number> => {
     const serviceStatus = serviceStatusOf(node.status(), node.quietMs());
-    const now = { ...serviceStatus, words: complete(serviceStatus.words) };
+    const current = { ...serviceStatus, words: complete(serviceStatus.words) };
     const nowMs = clock.nowMs();
-    const notification = nextNotification(last, now, { nowMs, everyMs });
+    const notification = nextNotification(last, current, { nowMs, everyMs });
     if (notification.length > 0) {
       try {
         await promisify(execFile)('systemd-notify', notification, {
@@ -51,8 +51,8 @@ export function sendToSystemd(
         return retryAfterMs;
       }
       // With `isStalled`, the notification did not reset the watchdog.
-      const atMs = now.isStalled ? last.atMs : nowMs;
-      last = { isReady: last.isReady || now.serves, words: now.words, atMs };
+      const atMs = current.isStalled ? last.atMs : nowMs;
+      last = { isReady: last.isReady || current.serves, words: current.words, atMs };
     }
     return last.isReady ? pollIntervalMs.ready : pollIntervalMs.starting;
   };
