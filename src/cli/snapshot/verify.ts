@@ -20,7 +20,7 @@ import { inStore, type StoreSession } from './session.ts';
 
 interface Verdict {
   readonly id: string;
-  /** True if the snapshot passed. Null if it cannot be verified here, which is not a failure. */
+  /** True if the snapshot passed. Null if it cannot be verified here, although it may be intact. */
   readonly sound: boolean | null;
   /** The message for the operator. */
   readonly sentence: string;
