@@ -5,8 +5,8 @@ import type { StateValue } from 'xstate';
  */
 export function statePath(value: StateValue): string {
   if (typeof value === 'string') return value;
-  const parts = Object.entries(value).map(([name, below]) => {
-    const rest = below === undefined ? '' : statePath(below);
+  const parts = Object.entries(value).map(([name, child]) => {
+    const rest = child === undefined ? '' : statePath(child);
     return rest === '' ? name : `${name}.${rest}`;
   });
   return parts.length === 1 ? (parts[0] ?? '') : `(${parts.join(' ')})`;

@@ -79,7 +79,10 @@ export interface WaitReport {
   readonly sentence: string;
   /** What an operator can do, as text. Null while the wait is expected to end automatically. */
   readonly command: string | null;
-  /** The same as data, the safest first. Without a `command`, they apply if the wait lasts. */
+  /**
+   * The same remedies in structured form, the safest first. Without a `command`, they apply if the
+   * wait lasts.
+   */
   readonly remedies?: readonly Remedy[];
 }
 
@@ -270,6 +273,10 @@ export interface CertificateReport {
 export interface SnapshotReport {
   /** The backup store's URL without secrets, or null if it is unknown. */
   readonly storeUrl: string | null;
+  /**
+   * `idle`: this node does not take the snapshots. `resting`: it waits for the next one. `taken`:
+   * it checks whether retention is due. `thinning`: it prunes old snapshots.
+   */
   readonly state: 'idle' | 'resting' | 'taking' | 'taken' | 'thinning' | 'failing';
   readonly last: LastSnapshotReport | null;
   /** The number of consecutive failed attempts. `fault` is the latest error message. */
@@ -291,12 +298,12 @@ export interface SnapshotReport {
   /** True if the last restore test is older than twice that interval. */
   readonly proofOverdue: boolean;
   /**
-   * The age of the cluster's newest snapshot in the backup store, whichever node took it.
-   * `provenAgeMs` is the age of the newest restore-tested one. Each is null if there is none. Both
-   * are absent until this node has read the backup store, and in reports of earlier versions.
+   * The age of the cluster's newest snapshot in the backup store, whichever node took it. It and
+   * `provenAgeMs` are null if there is no such snapshot. Both are absent until this node has read
+   * the backup store, and in reports of earlier versions.
    */
   readonly newestAgeMs?: number | null;
-  /** The time since a snapshot last passed a restore test. */
+  /** The age of the newest snapshot that has passed a restore test. */
   readonly provenAgeMs?: number | null;
   /** The time since this node last read the backup store. */
   readonly storeReadMs?: number;
@@ -330,7 +337,7 @@ export interface BackupHealthReport {
   readonly limitMs: number;
   /** The newest revision that can be restored; null if none is known. */
   readonly restorableRevision: number | null;
-  /** The age of the figure itself, on a node that only reads the backup store now and then. */
+  /** The age of `behindMs` itself, on a node that only polls the backup store. */
   readonly checkedAgoMs: number;
 }
 

@@ -24,14 +24,15 @@ export function ownPeerUrls({ settings }: ClusterView): readonly string[] {
  * Returns the migration state to save for the next start. The saved state is kept while this member
  * is a learner or is not listed.
  */
-function ownListing(context: ClusterView<'tlsListing'>): TlsListing | null {
-  const own = ownMember(context);
-  if (own === undefined || own.learner) return context.tlsListing;
-  return listingOf(own, context.observation?.members ?? [], ownPeerUrls(context));
+function listingToSave(context: ClusterView<'tlsListing'>): TlsListing | null {
+  const member = ownMember(context);
+  if (member === undefined || member.learner) return context.tlsListing;
+  return listingOf(member, context.observation?.members ?? [], ownPeerUrls(context));
 }
 
+/** Tells whether the migration state differs from the saved one. */
 export function listingIsNew(context: MigrationContext): boolean {
-  return JSON.stringify(ownListing(context)) !== JSON.stringify(context.tlsListing);
+  return JSON.stringify(listingToSave(context)) !== JSON.stringify(context.tlsListing);
 }
 
 /**
@@ -39,14 +40,14 @@ export function listingIsNew(context: MigrationContext): boolean {
  * an adopted etcd that still listens with the flags of an earlier start.
  */
 export function schemesAreOutdated(context: MigrationContext): boolean {
-  const own = ownMember(context);
-  if (own === undefined || own.learner || context.outdatedFlags !== null) return false;
-  return quorumIsHeld(context) && isListedWithOtherSchemes(own, ownPeerUrls(context));
+  const member = ownMember(context);
+  if (member === undefined || member.learner || context.outdatedFlags !== null) return false;
+  return quorumIsHeld(context) && isListedWithOtherSchemes(member, ownPeerUrls(context));
 }
 
 export function listingRequest(context: MigrationContext): EffectInput<'rememberListing'> {
   return {
-    tlsListing: ownListing(context),
+    tlsListing: listingToSave(context),
     ...because(
       'S1',
       'the next start must know which URL schemes the other members use for this node',
@@ -54,6 +55,7 @@ export function listingRequest(context: MigrationContext): EffectInput<'remember
   };
 }
 
+/** Returns the membership change that updates this member's peer URLs. */
 export function relistRequest(context: MigrationContext): EffectInput<'changeMembership'> {
   const { clientUrl } = context.settings;
   const peerUrls = ownPeerUrls(context);

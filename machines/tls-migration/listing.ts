@@ -20,16 +20,16 @@ export interface TlsListing {
  * is correct whether or not that change succeeds.
  */
 export function listingOf(
-  own: Member,
+  localMember: Member,
   members: readonly Member[],
   desired: readonly string[],
 ): TlsListing | null {
   const isRequested = desired.length > 1;
   if (!isRequested && tlsProgressMessage(members.map(progressOf)) === null) return null;
   return {
-    ownPeerUrls: own.peerUrls.filter((url) => desired.includes(url)),
+    ownPeerUrls: localMember.peerUrls.filter((url) => desired.includes(url)),
     others: members
-      .filter(({ id }) => id !== own.id)
+      .filter(({ id }) => id !== localMember.id)
       .map((member) => ({ ...progressOf(member), clientUrls: member.clientUrls })),
   };
 }
@@ -41,8 +41,8 @@ export function isListedWithOtherSchemes(
   { peerUrls }: Pick<Member, 'peerUrls'>,
   desired: readonly string[],
 ): boolean {
-  const isHere = peerUrls.every((url) => desired.some((one) => isSameAddress(one, url)));
-  return isHere && !hasSameUrls(peerUrls, desired);
+  const hasSameAddress = peerUrls.every((url) => desired.some((one) => isSameAddress(one, url)));
+  return hasSameAddress && !hasSameUrls(peerUrls, desired);
 }
 
 /** Compares lists of URLs, ignoring their order and the case of the scheme. */

@@ -22,9 +22,9 @@ export interface MemberProgress {
  * because both kinds of URL are set by the same start of etcd.
  */
 export function progressOf({ id, name, peerUrls, clientUrls }: Member): MemberProgress {
-  return { name: name || id, standing: standing() };
+  return { name: name || id, standing: progress() };
 
-  function standing(): TlsProgress {
+  function progress(): TlsProgress {
     if (!peerUrls.some(isSecure)) return 'plain';
     if (peerUrls.every(isSecure)) return 'done';
     return clientUrls.some(isSecure) ? 'switched' : 'prepared';
@@ -47,13 +47,13 @@ export function tlsProgressMessage(members: readonly MemberProgress[]): string |
     return names.length === 0 ? [] : [{ step, names }];
   });
   const [earliest] = found;
-  if (earliest === undefined || (found.length === 1 && isEnd(earliest.step))) return null;
+  if (earliest === undefined || (found.length === 1 && isFirstOrLast(earliest.step))) return null;
   const listed = found.map(({ step, names }) => `${names.join(', ')} ${progressLabels[step]}`);
   return `TLS migration: ${listed.join('; ')}. ${nextStep(earliest)}`;
 }
 
 /** Before and after the migration, every member uses a single scheme. */
-function isEnd(step: TlsProgress): boolean {
+function isFirstOrLast(step: TlsProgress): boolean {
   return step === 'plain' || step === 'done';
 }
 
@@ -61,15 +61,15 @@ function isEnd(step: TlsProgress): boolean {
  * Returns the next step for the members that are furthest behind, because the others wait for them.
  */
 function nextStep({ step, names }: { step: TlsProgress; names: readonly string[] }): string {
-  const who = names.join(', ');
+  const nameList = names.join(', ');
   switch (step) {
     case 'plain':
-      return `Next: restart ${who} with --tls-migration=prepare, one at a time`;
+      return `Next: restart ${nameList} with --tls-migration=prepare, one at a time`;
     case 'prepared':
-      return `Next: restart ${who} with --tls-migration=switch, one at a time`;
+      return `Next: restart ${nameList} with --tls-migration=switch, one at a time`;
     default:
       return (
-        `Clients can still use plain HTTP. Switch all clients to https, then restart ${who} ` +
+        `Clients can still use plain HTTP. Switch all clients to https, then restart ${nameList} ` +
         'without --tls-migration, one at a time'
       );
   }

@@ -26,15 +26,15 @@ export function refuseStep(
   identity: Identity | null,
   listing: TlsListing | null,
 ): RefusedStep | null {
-  const isBound = identity !== null && (identity.memberId !== null || identity.plan !== null);
-  if (!isBound || !isSameAddress(identity.peerUrl, peerUrl)) return null;
+  const hasCluster = identity !== null && (identity.memberId !== null || identity.plan !== null);
+  if (!hasCluster || !isSameAddress(identity.peerUrl, peerUrl)) return null;
   if (isRestoredAlone(identity)) return refuseDroppedTls(identity.peerUrl, peerUrl);
-  const refusal = hasTls ? null : refusePlain(listing);
+  const refusal = hasTls ? null : refuseWithoutTls(listing);
   if (refusal !== null || identity.peerUrl === peerUrl) return refusal;
-  const known = listing?.ownPeerUrls ?? [identity.peerUrl];
-  const step = isSecure(peerUrl) ? refuseTls(known, listing) : refuseReturnToHttp(known);
+  const ownUrls = listing?.ownPeerUrls ?? [identity.peerUrl];
+  const problem = isSecure(peerUrl) ? refuseTls(ownUrls, listing) : refuseReturnToHttp(ownUrls);
   const isAlone = identity.requiredSize === 1 && (listing?.others.length ?? 0) === 0;
-  return step !== null && isAlone ? refuseSkippedSteps(peerUrl) : step;
+  return problem !== null && isAlone ? refuseSkippedSteps(peerUrl) : problem;
 }
 
 /** Forgotten TLS flags must not expose the restored data to clients without a certificate. */
@@ -66,8 +66,8 @@ function refuseSkippedSteps(peerUrl: string): RefusedStep {
       };
 }
 
-function refuseTls(known: readonly string[], listing: TlsListing | null): RefusedStep | null {
-  if (!known.some(isSecure)) {
+function refuseTls(ownUrls: readonly string[], listing: TlsListing | null): RefusedStep | null {
+  if (!ownUrls.some(isSecure)) {
     return {
       sentence:
         'The other members connect to this node only over plain HTTP, so it cannot switch to ' +
@@ -86,8 +86,8 @@ function refuseTls(known: readonly string[], listing: TlsListing | null): Refuse
       };
 }
 
-function refuseReturnToHttp(known: readonly string[]): RefusedStep | null {
-  return known.some((url) => !isSecure(url))
+function refuseReturnToHttp(ownUrls: readonly string[]): RefusedStep | null {
+  return ownUrls.some((url) => !isSecure(url))
     ? null
     : {
         sentence: 'The other members connect to this node only over TLS.',
@@ -97,7 +97,7 @@ function refuseReturnToHttp(known: readonly string[]): RefusedStep | null {
       };
 }
 
-function refusePlain(listing: TlsListing | null): RefusedStep | null {
+function refuseWithoutTls(listing: TlsListing | null): RefusedStep | null {
   const secure = namesAt(listing, ['switched', 'done']);
   return secure === null
     ? null

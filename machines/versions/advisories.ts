@@ -10,7 +10,7 @@ export interface Advisory {
   readonly source: string;
 }
 
-const published = (id: string) => `https://github.com/etcd-io/etcd/security/advisories/${id}`;
+const advisoryUrl = (id: string) => `https://github.com/etcd-io/etcd/security/advisories/${id}`;
 
 /** The advisories for the versions that e2d runs, the most severe first. */
 export const advisories: readonly Advisory[] = [
@@ -35,7 +35,7 @@ export const advisories: readonly Advisory[] = [
     sentence:
       'with authentication enabled, an unauthorized client may list members, raise alarms and ' +
       'use leases',
-    source: published('GHSA-q8m4-xhhv-38mg'),
+    source: advisoryUrl('GHSA-q8m4-xhhv-38mg'),
   },
   {
     id: 'CVE-2026-73499',
@@ -46,7 +46,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.7.0', before: '3.7.1' },
     ],
     sentence: 'a user with read access to one key may watch all keys after it',
-    source: published('GHSA-xg4h-6gfc-h4m8'),
+    source: advisoryUrl('GHSA-xg4h-6gfc-h4m8'),
   },
   {
     id: 'CVE-2026-73500',
@@ -58,7 +58,7 @@ export const advisories: readonly Advisory[] = [
     ],
     sentence:
       'any client that reaches a TLS port may exhaust etcd’s resources with idle connections',
-    source: published('GHSA-6vch-q96h-7gc3'),
+    source: advisoryUrl('GHSA-6vch-q96h-7gc3'),
   },
   {
     id: 'CVE-2026-59818',
@@ -69,7 +69,7 @@ export const advisories: readonly Advisory[] = [
     ],
     sentence:
       'with --listen-client-http-urls, etcd accepts certificates that --client-crl-file revokes',
-    source: published('GHSA-3wh4-j44w-pg92'),
+    source: advisoryUrl('GHSA-3wh4-j44w-pg92'),
   },
   {
     id: 'CVE-2026-33343',
@@ -80,7 +80,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.6.0', before: '3.6.9' },
     ],
     sentence: 'a user may access any key through a nested transaction',
-    source: published('GHSA-rfx7-8w68-q57q'),
+    source: advisoryUrl('GHSA-rfx7-8w68-q57q'),
   },
   {
     id: 'CVE-2026-44283',
@@ -92,7 +92,7 @@ export const advisories: readonly Advisory[] = [
     ],
     sentence:
       'a user may read a key’s previous value, or attach a lease, through a write in a transaction',
-    source: published('GHSA-x35m-3gp4-4fh5'),
+    source: advisoryUrl('GHSA-x35m-3gp4-4fh5'),
   },
   {
     id: 'CVE-2023-32082',
@@ -102,7 +102,7 @@ export const advisories: readonly Advisory[] = [
       { since: '3.5.0', before: '3.5.9' },
     ],
     sentence: 'a user may learn the names of keys that are attached to a lease',
-    source: published('GHSA-3p4g-rcw5-8298'),
+    source: advisoryUrl('GHSA-3p4g-rcw5-8298'),
   },
 ];
 

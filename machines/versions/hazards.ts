@@ -31,6 +31,7 @@ type HazardHandling = 'blocks' | 'detours' | 'warns' | 'notes';
 /** A known problem when one etcd version follows another, or runs alongside it. */
 export interface UpgradeHazard extends KnownProblem {
   readonly operation: 'upgrade';
+  /** How e2d handles this hazard. */
   readonly answer: HazardHandling;
   /** The versions of the etcd that last ran on the data, or runs in another member. */
   readonly from: VersionRange;

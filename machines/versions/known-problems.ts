@@ -40,7 +40,7 @@ export function knownProblemsOf(version: string): readonly Finding[] {
       sources,
     }));
   });
-  const ended = endsOfLife
+  const endOfLife = endsOfLife
     .filter(({ minor }) => minor === minorOf(version))
     .map(({ minor, since, source, successor }) => ({
       id: null,
@@ -49,7 +49,7 @@ export function knownProblemsOf(version: string): readonly Finding[] {
       sources: [source],
       sentence: `etcd ${minor} reached end of life on ${since}, and gets no bug or security fixes`,
     }));
-  return [...ended, ...vulnerabilities, ...bugs];
+  return [...endOfLife, ...vulnerabilities, ...bugs];
 }
 
 /** Returns the bugs of a version that clients must avoid. */
@@ -74,7 +74,7 @@ export function nearestSafeVersion(
   newestOf: (minor: string) => string | null,
 ): string | null {
   const [major, minor] = minorOf(version).split('.').map(Number);
-  const nearest = [0, 1, 2].map((further) => newestOf(`${major}.${Number(minor) + further}`));
+  const nearest = [0, 1, 2].map((offset) => newestOf(`${major}.${Number(minor) + offset}`));
   const hasNoKnownProblems = (one: string | null) =>
     one !== null && knownProblemsOf(one).length === 0;
   return nearest.find(hasNoKnownProblems) ?? null;

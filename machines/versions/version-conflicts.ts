@@ -17,8 +17,9 @@ export interface ClusterVersions {
 }
 
 /**
- * S23: checks a version before etcd starts on existing data. etcd upgrades one minor version at a
- * time, and never downgrades at startup: https://etcd.io/docs/latest/upgrades/upgrading-etcd/
+ * S23: checks version `own` before it starts on data that version `last` used. etcd upgrades one
+ * minor version at a time, and never downgrades at startup:
+ * https://etcd.io/docs/latest/upgrades/upgrading-etcd/
  */
 export function versionConflictWithData(own: string, last: string): VersionConflict | null {
   const step = stepBetween(last, own);
@@ -39,8 +40,8 @@ export function versionConflictWithData(own: string, last: string): VersionConfl
 /**
  * Returns the version of the data for the purpose of starting version `own` on it. This is normally
  * the version of the last etcd that was started there. An older etcd may follow while the cluster
- * version in the data is still its own, because a newer etcd migrates the data only once all
- * members run it, and may never have served. The exception is 3.4, which cannot read what 3.5
+ * version in the data is not newer than that etcd, because a newer etcd migrates the data only once
+ * all members run it, and may never have served. The exception is 3.4, which cannot read what 3.5
  * writes from its first start if authentication is enabled.
  */
 export function versionOfData(
@@ -53,8 +54,8 @@ export function versionOfData(
 }
 
 /**
- * S23: checks a version before a running member changes to it. etcd migrates its data to a newer
- * minor version once all members run that version. Until then, a member can be rolled back.
+ * S23: checks version `own` before a running member changes to it. etcd migrates its data to a
+ * newer minor version once all members run that version. Until then, a member can be rolled back.
  */
 export function versionConflictOfMember(
   own: string,
@@ -65,7 +66,7 @@ export function versionConflictOfMember(
   return versionConflictWithData(own, last ?? running);
 }
 
-/** S23: checks a version before the cluster is asked to admit an etcd without data. */
+/** S23: checks version `own` before the cluster is asked to admit an etcd without data. */
 export function versionConflictWithCluster(
   own: string,
   { cluster, members }: ClusterVersions,
@@ -114,18 +115,18 @@ export function minorOf(version: string): string {
 }
 
 function skipsMinorVersion(
-  where: string,
+  situation: string,
   { own, from }: { own: string; from: string },
 ): VersionConflict {
   const [major, minor] = numbersOf(from);
   return {
-    sentence: `${where}, and etcd ${own} is more than one minor version newer`,
+    sentence: `${situation}, and etcd ${own} is more than one minor version newer`,
     remedy: `upgrade every member to etcd ${major}.${minor + 1} first`,
   };
 }
 
-function hazardConflict({ sentence, remedy }: Hazard, what: string): VersionConflict {
-  return { sentence: `${what}: ${sentence}`, remedy };
+function hazardConflict({ sentence, remedy }: Hazard, summary: string): VersionConflict {
+  return { sentence: `${summary}: ${sentence}`, remedy };
 }
 
 /** Returns the known hazard when one version follows the other or runs alongside it, or null. */

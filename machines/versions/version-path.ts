@@ -24,36 +24,36 @@ export function versionPathBetween(
     refusal: { rule: 'S23', sentence: message },
   });
   const versions: string[] = [];
-  let now = from;
-  while (now !== to) {
-    const minors = stepBetween(now, to);
-    const [major, minor] = minorOf(now).split('.').map(Number);
+  let current = from;
+  while (current !== to) {
+    const minors = stepBetween(current, to);
+    const [major, minor] = minorOf(current).split('.').map(Number);
     const adjacentMinor = `${major}.${Number(minor) + Math.sign(minors)}`;
     const next = Math.abs(minors) > 1 ? newestOf(adjacentMinor) : to;
     if (next === null)
       return refused(
         `the change must pass through etcd ${adjacentMinor}, but no release of it is known`,
       );
-    if (minors < 0 && !hasDowngrade(now, next))
-      return refused(downgradeUnsupportedMessage(now, next));
-    const newestPatch = newestOf(minorOf(now));
-    const isHazard = hazardBetween(now, next) !== null;
+    if (minors < 0 && !hasDowngrade(current, next))
+      return refused(downgradeUnsupportedMessage(current, next));
+    const newestPatch = newestOf(minorOf(current));
+    const isHazard = hazardBetween(current, next) !== null;
     if (
       isHazard &&
-      (newestPatch === null || hazardBetween(newestPatch, next) !== null || newestPatch === now)
+      (newestPatch === null || hazardBetween(newestPatch, next) !== null || newestPatch === current)
     ) {
-      const conflict = versionConflictWithData(next, now);
+      const conflict = versionConflictWithData(next, current);
       return refused(
-        conflict?.sentence ?? `etcd ${now} cannot be changed directly to etcd ${next}`,
+        conflict?.sentence ?? `etcd ${current} cannot be changed directly to etcd ${next}`,
       );
     }
-    now = isHazard && newestPatch !== null ? newestPatch : next;
-    versions.push(now);
+    current = isHazard && newestPatch !== null ? newestPatch : next;
+    versions.push(current);
   }
   return { versions };
 }
 
 function downgradeUnsupportedMessage(from: string, to: string): string {
-  const [now, next] = [minorOf(from), minorOf(to)];
-  return `etcd ${now} does not support a downgrade to etcd ${next}`;
+  const [current, next] = [minorOf(from), minorOf(to)];
+  return `etcd ${current} does not support a downgrade to etcd ${next}`;
 }

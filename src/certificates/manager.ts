@@ -46,14 +46,14 @@ export interface KnownMembers {
 
 /** Manages the certificate files of a real host. */
 export class FileCertificateManager implements CertificateManager {
-  readonly #parts: CertificateManagerDeps;
+  readonly #deps: CertificateManagerDeps;
   /** The CAs that the running etcd was started with, or null if unknown. */
   #etcdCas: TrustedCas | null = null;
   #problem: string | null = null;
   #renewals = 0;
 
-  constructor(parts: CertificateManagerDeps) {
-    this.#parts = parts;
+  constructor(deps: CertificateManagerDeps) {
+    this.#deps = deps;
   }
 
   /** Must be called for every etcd that is started or adopted. */
@@ -61,6 +61,7 @@ export class FileCertificateManager implements CertificateManager {
     this.#etcdCas = caCertificates;
   }
 
+  /** The CAs that the running etcd was started with, or null if unknown. */
   get inEtcd(): TrustedCas | null {
     return this.#etcdCas;
   }
@@ -70,7 +71,7 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   readings$(): Observable<CertificateReading> {
-    const { watch, follower } = this.#parts;
+    const { watch, follower } = this.#deps;
     const demand$ = follower.demand$.pipe(distinctUntilChanged<RotationDemand>(isDeepStrictEqual));
     return combineLatest([watch.checks$, demand$]).pipe(
       // A reading takes seconds while a member is unreachable, so stale demands must not queue up.
@@ -85,7 +86,7 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   async publish(member: OwnMember, signal: AbortSignal): Promise<never> {
-    const { follower, user } = this.#parts;
+    const { follower, user } = this.#deps;
     const userTasks = user === null ? [] : [keepUserRegistered(user, member, signal)];
     return Promise.race([follower.run(signal), ...userTasks]);
   }
@@ -96,12 +97,12 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   follow(work: RotationWork): Promise<void> {
-    return this.#parts.follower.follow(work);
+    return this.#deps.follower.follow(work);
   }
 
   /** S14: with invalid files, etcd would not restart, or its peers would reject it. */
   async examineTrust(members: readonly Member[], signal: AbortSignal): Promise<TrustReport> {
-    const { tls, cluster, clock } = this.#parts;
+    const { tls, cluster, clock } = this.#deps;
     const [tlsProblem] = await tlsProblems(tls, cluster().urls, clock.wallTime());
     const report = await examineTrust(members, { tls, inEtcd: this.#etcdCas, signal });
     if (tlsProblem === undefined) return report;
@@ -114,7 +115,7 @@ export class FileCertificateManager implements CertificateManager {
    * (S1).
    */
   async #read(rotation: RotationDemand): Promise<CertificateReading | null> {
-    const { tls } = this.#parts;
+    const { tls } = this.#deps;
     try {
       const [due, inFiles] = await Promise.all([
         dueForRenewal(this.#renewalInputs()),
@@ -122,7 +123,7 @@ export class FileCertificateManager implements CertificateManager {
       ]);
       this.#problem = null;
       const inEtcd = this.#etcdCas === null ? unknownTrust(rotation) : digestOf(this.#etcdCas);
-      const needsCare = this.#parts.watch.warnings().length > 0 ? { needsCare: true as const } : {};
+      const needsCare = this.#deps.watch.warnings().length > 0 ? { needsCare: true as const } : {};
       const reading = { due, rotation, inFiles: digestOf(inFiles), inEtcd, ...needsCare };
       const hasCaChanged = inEtcd !== null && inEtcd !== reading.inFiles;
       return hasCaChanged && (await this.#wouldLackQuorum())
@@ -141,7 +142,7 @@ export class FileCertificateManager implements CertificateManager {
    * old ones.
    */
   async #wouldLackQuorum(): Promise<boolean> {
-    const { cluster, tls, clock } = this.#parts;
+    const { cluster, tls, clock } = this.#deps;
     const { urls, others, size } = cluster();
     const problems = await tlsProblems(tls, urls, clock.wallTime());
     if (problems.some(isPermanentProblem)) return true;
@@ -152,7 +153,7 @@ export class FileCertificateManager implements CertificateManager {
   }
 
   #renewalInputs() {
-    const { tls, caKeyFile, clock } = this.#parts;
+    const { tls, caKeyFile, clock } = this.#deps;
     return { tls, caKeyFile, now: clock.wallTime() };
   }
 }

@@ -51,18 +51,18 @@ function nodeCertificates({
  * Returns the roles whose certificate is past two thirds of its lifetime and can be extended here.
  * Also includes certificates that are not valid yet, because the clock was ahead at their renewal.
  */
-export async function dueForRenewal(parts: RenewalInputs): Promise<readonly string[]> {
-  return (await certificatesDue(parts)).map(({ role }) => role);
+export async function dueForRenewal(inputs: RenewalInputs): Promise<readonly string[]> {
+  return (await certificatesDue(inputs)).map(({ role }) => role);
 }
 
 /**
  * Renews certificates that expired while e2d was down, or that are not valid yet, so that they do
  * not lock the node out. Returns their roles. Other problems are left to the TLS checks.
  */
-export async function renewExpired(parts: RenewalInputs): Promise<readonly string[]> {
-  const due = await certificatesDue(parts).catch((): readonly (Leaf & ValidityPeriod)[] => []);
-  const invalidRoles = due.filter((one) => !isValid(one, parts.now)).map(({ role }) => role);
-  await renewCertificates(invalidRoles, parts);
+export async function renewExpired(inputs: RenewalInputs): Promise<readonly string[]> {
+  const due = await certificatesDue(inputs).catch((): readonly (Leaf & ValidityPeriod)[] => []);
+  const invalidRoles = due.filter((one) => !isValid(one, inputs.now)).map(({ role }) => role);
+  await renewCertificates(invalidRoles, inputs);
   return invalidRoles;
 }
 
@@ -71,9 +71,9 @@ export async function renewExpired(parts: RenewalInputs): Promise<readonly strin
  * renew, because the CA key is not available or the CA expires no later than they do.
  */
 export async function renewalTimes(
-  parts: Omit<RenewalInputs, 'now'>,
+  inputs: Omit<RenewalInputs, 'now'>,
 ): Promise<ReadonlyMap<string, Date>> {
-  const leaves = await certificatesDue({ ...parts, now: maxDate });
+  const leaves = await certificatesDue({ ...inputs, now: maxDate });
   return new Map(leaves.map((leaf) => [leaf.path, renewalTimeOf(leaf)]));
 }
 
@@ -86,17 +86,17 @@ type ValidityPeriod = Pick<Certificate, 'notBefore' | 'notAfter'>;
  * Returns the certificates that are due. Skips those whose CA expires no later than they do,
  * because renewal would not extend them.
  */
-async function certificatesDue(parts: RenewalInputs): Promise<readonly (Leaf & ValidityPeriod)[]> {
-  if (parts.caKeyFile === null) return [];
+async function certificatesDue(inputs: RenewalInputs): Promise<readonly (Leaf & ValidityPeriod)[]> {
+  if (inputs.caKeyFile === null) return [];
   const due: (Leaf & ValidityPeriod)[] = [];
-  for (const leaf of nodeCertificates(parts.tls)) {
+  for (const leaf of nodeCertificates(inputs.tls)) {
     const pem = await readPemText(leaf.path);
     const [certificate] = readCertificates(pem);
     if (certificate === undefined) continue;
     const { notBefore, notAfter } = certificate;
-    const isNotYetValid = notBefore > parts.now;
-    if (!isNotYetValid && parts.now < renewalTimeOf(certificate)) continue;
-    const ca = await openCaFor(leaf, parts);
+    const isNotYetValid = notBefore > inputs.now;
+    if (!isNotYetValid && inputs.now < renewalTimeOf(certificate)) continue;
+    const ca = await openCaFor(leaf, inputs);
     if (!ca?.hasSigned(pem)) continue;
     if (isNotYetValid || ca.notAfter > notAfter) due.push({ ...leaf, notBefore, notAfter });
   }
@@ -111,10 +111,10 @@ async function certificatesDue(parts: RenewalInputs): Promise<readonly (Leaf & V
  */
 export async function renewCertificates(
   roles: readonly string[],
-  parts: RenewalInputs,
+  inputs: RenewalInputs,
 ): Promise<void> {
-  for (const leaf of nodeCertificates(parts.tls).filter(({ role }) => roles.includes(role))) {
-    const ca = await openCaFor(leaf, parts);
+  for (const leaf of nodeCertificates(inputs.tls).filter(({ role }) => roles.includes(role))) {
+    const ca = await openCaFor(leaf, inputs);
     if (ca === null) {
       throw new E2dError(`This node does not have the private key of ${leaf.caFile}.`, {
         code: 'E2D_PKI_AUTHORITY',
@@ -125,7 +125,7 @@ export async function renewCertificates(
     // During a CA rotation, the file may already hold a certificate from the new CA.
     if (!ca.hasSigned(old)) continue;
     const trusted = await readPemText(leaf.caFile);
-    const { certificate } = ca.reissue(old, { trusted, now: parts.now });
+    const { certificate } = ca.reissue(old, { trusted, now: inputs.now });
     await refuseKeyMismatch(certificate, leaf);
     const content = replaceLeaf(old, certificate);
     await writeFiles([{ path: leaf.path, content, kind: 'certificate' }]);

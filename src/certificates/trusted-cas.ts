@@ -114,8 +114,8 @@ async function probeMembers(
   { tls, signal }: TlsProbeOptions,
 ): Promise<readonly TlsProbeResult[]> {
   const [asClient, asPeer] = await Promise.all([
-    shown(tls.caCertFile, tls.client),
-    shown(tls.peerCaCertFile, tls.peer),
+    readCredentials(tls.caCertFile, tls.client),
+    readCredentials(tls.peerCaCertFile, tls.peer),
   ]);
   const dials = members.flatMap(({ id, peerUrls, clientUrls }) => [
     ...peerUrls.map((url) => ({ id, url, own: asPeer, asks: true })),
@@ -134,7 +134,10 @@ interface TlsCredentials {
   readonly issuers: readonly string[];
 }
 
-async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promise<TlsCredentials> {
+async function readCredentials(
+  caFile: string,
+  { certFile, keyFile }: KeyPairFiles,
+): Promise<TlsCredentials> {
   const [ca, cert, key] = await Promise.all([
     readTlsFile(caFile),
     readTlsFile(certFile),
@@ -144,6 +147,7 @@ async function shown(caFile: string, { certFile, keyFile }: KeyPairFiles): Promi
 }
 
 interface Dial extends Pick<TlsProbeResult, 'id' | 'url'> {
+  /** This node's CA, certificate and key for the connection. */
   readonly own: TlsCredentials;
   /** Whether to wait for an HTTP response. A client port may serve only gRPC. */
   readonly asks: boolean;
@@ -156,10 +160,13 @@ interface Dial extends Pick<TlsProbeResult, 'id' | 'url'> {
  * etcd restarts. In TLS 1.2 the rejection comes during the handshake, but the member's certificate
  * is already available at the `keylog` event.
  */
-function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsProbeResult> {
+function dial(
+  { id, url, own: credentials, asks }: Dial,
+  signal: AbortSignal,
+): Promise<TlsProbeResult> {
   const { port } = new URL(url);
   const host = hostOf(url);
-  const { issuers, ...files } = own;
+  const { issuers, ...files } = credentials;
   return new Promise((done) => {
     let caCertificates: readonly string[] | null = null;
     const options = { host, port, path: '/version', agent: false, signal };
@@ -180,7 +187,7 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
       if (!(socket instanceof TLSSocket)) return;
       socket.on('keylog', () => {
         caCertificates ??= validatingCas(socket.getPeerCertificate(true), {
-          ca: own.ca,
+          ca: credentials.ca,
           host,
         });
       });
@@ -203,11 +210,11 @@ function dial({ id, url, own, asks }: Dial, signal: AbortSignal): Promise<TlsPro
  * invalid or has not been presented yet. Node has not verified it this early in the handshake.
  */
 function validatingCas(
-  shown: DetailedPeerCertificate | null,
+  presented: DetailedPeerCertificate | null,
   { ca, host }: { readonly ca: Buffer; readonly host: string },
 ): readonly string[] | null {
   const pem = Buffer.from(
-    derOf(shown)
+    derOf(presented)
       .map((der) => toPem('CERTIFICATE', der))
       .join(''),
   );
@@ -221,10 +228,10 @@ function validatingCas(
   return problems.length === 0 ? issuersOf(ca, pem) : null;
 }
 
-function derOf(shown: Partial<DetailedPeerCertificate> | null | undefined): readonly Buffer[] {
-  const { raw, issuerCertificate: issuer } = shown ?? {};
+function derOf(presented: Partial<DetailedPeerCertificate> | null | undefined): readonly Buffer[] {
+  const { raw, issuerCertificate: issuer } = presented ?? {};
   if (raw === undefined) return [];
-  return issuer === shown ? [raw] : [raw, ...derOf(issuer)];
+  return issuer === presented ? [raw] : [raw, ...derOf(issuer)];
 }
 
 /** Returns the fingerprints of the CAs in a certificate's chain. */

@@ -23,6 +23,7 @@ export function userOf(certificate: Buffer | undefined): string {
 }
 
 export interface UserRegistrationDeps {
+  /** Returns the CA, certificate and key that e2d currently uses as an etcd client. */
   readonly shown: () => EndpointTls;
   /** The local etcd's server key (PEM), which authenticates the entry. */
   readonly serverKey: () => Promise<Buffer>;
@@ -43,7 +44,7 @@ const timeoutMs = 2_000;
  * which is noticed here first.
  */
 export function keepUserRegistered(
-  { shown, serverKey, own, clock, log }: UserRegistrationDeps,
+  { shown: clientTls, serverKey, own: localEtcd, clock, log }: UserRegistrationDeps,
   member: OwnMember,
   signal: AbortSignal,
 ): Promise<never> {
@@ -51,12 +52,12 @@ export function keepUserRegistered(
   let checkedAtMs = 0;
   let lastWarning = '';
   const check = async () => {
-    const user = userOf(shown().certificate);
+    const user = userOf(clientTls().certificate);
     if (user !== registered || clock.nowMs() - checkedAtMs >= recheckIntervalMs) {
       try {
         const request = { user, node: member.name, bounds: { signal, timeoutMs } };
         const key = { serverKey: await serverKey() };
-        const isNew = await registerE2dUser(own, member.id, { ...request, ...key });
+        const isNew = await registerE2dUser(localEtcd, member.id, { ...request, ...key });
         if (isNew || user !== registered) {
           log.info({ user }, "Registered the CN of e2d's client certificate with the cluster.");
         }

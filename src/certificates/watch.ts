@@ -52,20 +52,21 @@ interface FileState extends WatchedFile {
 export class CertificateWatch {
   readonly #files: readonly WatchedFile[];
   readonly #tls: TlsFiles;
-  readonly #parts: CertificateWatchDeps;
+  readonly #deps: CertificateWatchDeps;
   #clientTls: EndpointTls = {};
   #fileStates: readonly FileState[] = [];
   /** When this node starts renewing each file automatically. Null while none is close to expiry. */
   #renewals: ReadonlyMap<string, Date> | null = null;
+  /** The expiry stage that was last logged for each file; -1 if the file was unreadable. */
   #stages = new Map<string, number | null>();
   /** The problem with the files since they last changed, or null. */
   #loadProblem: string | null = null;
   #poller: { readonly stop: () => void } | null = null;
   readonly #checks = new ReplaySubject<void>(1);
 
-  private constructor(tls: TlsFiles, parts: CertificateWatchDeps) {
+  private constructor(tls: TlsFiles, deps: CertificateWatchDeps) {
     this.#tls = tls;
-    this.#parts = parts;
+    this.#deps = deps;
     const roles = [
       ['ca', tls.caCertFile, null],
       ['server', tls.server.certFile, tls.caCertFile],
@@ -82,15 +83,15 @@ export class CertificateWatch {
    * Reads the files and starts watching them. An unreadable file throws `E2D_TLS_FILE` now, but
    * causes only a warning later.
    */
-  static async start(tls: TlsFiles, parts: CertificateWatchDeps): Promise<CertificateWatch> {
-    const watch = new CertificateWatch(tls, parts);
+  static async start(tls: TlsFiles, deps: CertificateWatchDeps): Promise<CertificateWatch> {
+    const watch = new CertificateWatch(tls, deps);
     watch.#clientTls = (await endpointTls(tls)).tls ?? {};
     await watch.refresh();
     const poll = async () => {
       await watch.refresh();
       return checkDelayMs(watch.#fileStates);
     };
-    const { clock } = parts;
+    const { clock } = deps;
     watch.#poller = startPolling(poll, { clock, firstAfterMs: checkDelayMs(watch.#fileStates) });
     return watch;
   }
@@ -104,7 +105,7 @@ export class CertificateWatch {
   readonly shown = (): EndpointTls => this.#clientTls;
 
   report(): readonly CertificateReport[] {
-    const now = this.#parts.clock.wallTime();
+    const now = this.#deps.clock.wallTime();
     return this.#fileStates.flatMap(({ role, path, certificates }) => {
       const expiry = expiryOf(certificates, now);
       const leaf = certificates[0];
@@ -115,7 +116,7 @@ export class CertificateWatch {
   }
 
   warnings(): readonly string[] {
-    const now = this.#parts.clock.wallTime();
+    const now = this.#deps.clock.wallTime();
     // A file that is renewed automatically needs no operator action.
     const messages = this.#fileStates
       .filter((fileState) => !this.#isAutoRenewed(fileState, now))
@@ -141,7 +142,7 @@ export class CertificateWatch {
   }
 
   async #reloadAndLog(): Promise<void> {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     const loadProblem = await this.#reload();
     if (loadProblem === null) log.info('Loaded the renewed certificates.');
     else if (loadProblem !== this.#loadProblem) log.warn(loadProblem);
@@ -154,7 +155,7 @@ export class CertificateWatch {
    * immediately, even if they are for another host.
    */
   async #reload(): Promise<string | null> {
-    const { urls, clock } = this.#parts;
+    const { urls, clock } = this.#deps;
     try {
       await checkClientTls(this.#tls, clock.wallTime());
       this.#clientTls = (await endpointTls(this.#tls)).tls ?? {};
@@ -173,7 +174,7 @@ export class CertificateWatch {
 
   /** Warns once at each stage as a certificate approaches expiry. */
   #logExpiryStages(): void {
-    const now = this.#parts.clock.wallTime();
+    const now = this.#deps.clock.wallTime();
     for (const fileState of this.#fileStates) {
       const { path, certificates, problem } = fileState;
       const expiry = expiryOf(certificates, now);
@@ -182,7 +183,7 @@ export class CertificateWatch {
       this.#stages.set(path, stage);
       const message = this.#warningFor(fileState, now);
       const level = this.#isAutoRenewed(fileState, now) ? 'info' : 'warn';
-      if (message !== null) this.#parts.log[level](`${message}.`);
+      if (message !== null) this.#deps.log[level](`${message}.`);
     }
   }
 
@@ -190,12 +191,12 @@ export class CertificateWatch {
    * Runs only when a certificate is close to expiry, because opening a CA loads the signing code.
    */
   async #readRenewals(): Promise<void> {
-    const now = this.#parts.clock.wallTime();
+    const now = this.#deps.clock.wallTime();
     const isAnyNearExpiry = this.#fileStates.some(({ certificates }) =>
       isNearExpiry(certificates, now),
     );
     if (!isAnyNearExpiry || this.#renewals !== null) return;
-    const { caKeyFile } = this.#parts;
+    const { caKeyFile } = this.#deps;
     this.#renewals = await renewalTimes({ tls: this.#tls, caKeyFile }).catch(() => new Map());
   }
 
@@ -210,7 +211,7 @@ export class CertificateWatch {
     if (problem !== null || expiry === null) return problem;
     const signedBy = this.#fileStates.find((one) => one.path === caFile) ?? null;
     const renewedFrom = this.#renewals?.get(path) ?? null;
-    const { caKeyFile } = this.#parts;
+    const { caKeyFile } = this.#deps;
     const expiring = { path, certificates, signedBy, renewedFrom, caKeyFile };
     return expiryWarning(path, expiry, expiryAdvice(expiring, now));
   }
@@ -220,8 +221,8 @@ function isNearExpiry(certificates: readonly Certificate[], now: Date): boolean 
   return (expiryOf(certificates, now)?.stage ?? null) !== null;
 }
 
-function checkDelayMs(fileState: readonly FileState[]): number {
-  const lifetimesMs = fileState
+function checkDelayMs(states: readonly FileState[]): number {
+  const lifetimesMs = states
     .flatMap(({ certificates }) => certificates.slice(0, 1))
     .map(({ notBefore, notAfter }) => notAfter.getTime() - notBefore.getTime());
   const desiredMs = Math.min(...lifetimesMs) / checksPerLifetime;
@@ -238,6 +239,6 @@ async function read(file: WatchedFile): Promise<FileState> {
   }
 }
 
-function fingerprintsOf(fileState: readonly FileState[]): string {
-  return fileState.flatMap(({ certificates }) => certificates.map((one) => one.fingerprint)).join();
+function fingerprintsOf(states: readonly FileState[]): string {
+  return states.flatMap(({ certificates }) => certificates.map((one) => one.fingerprint)).join();
 }

@@ -21,7 +21,7 @@ const keepNothingPolicy = { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null };
  * create and, without `force`, the best snapshot of a lineage, which retention also keeps.
  */
 export function checkDeletion(request: DeletionRequest): void {
-  const { entries, wanted, nowMs, force, forced } = request;
+  const { entries, wanted, nowMs, force, forced: command } = request;
   for (const entry of wanted) {
     if (entry.kind !== 'e2d')
       throw snapshotKeptError(entry.id, 'e2d did not create it, and only reads it.');
@@ -36,7 +36,7 @@ export function checkDeletion(request: DeletionRequest): void {
     });
     const verdict = verdicts.find(({ id }) => id === entry.id);
     if (verdict?.keep === true)
-      throw snapshotKeptError(entry.id, verdict.reason, `To remove it anyway, run: ${forced}`);
+      throw snapshotKeptError(entry.id, verdict.reason, `To remove it anyway, run: ${command}`);
   }
 }
 

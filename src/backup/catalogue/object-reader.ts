@@ -39,9 +39,9 @@ export class ObjectReader<Value> {
     const cached = this.#cache.get(key);
     if (cached !== undefined) return cached;
     const first = await this.#fetch(key, bounds);
-    const reading = first.ok || !first.isBroken ? first : await this.#fetch(key, bounds);
-    if (reading.ok) this.#cache.set(key, reading);
-    return reading;
+    const result = first.ok || !first.isBroken ? first : await this.#fetch(key, bounds);
+    if (result.ok) this.#cache.set(key, result);
+    return result;
   }
 
   async #fetch(key: string, bounds: Bounds): Promise<ReadResult<Value>> {

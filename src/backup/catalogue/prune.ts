@@ -64,9 +64,9 @@ export async function pruneStore(
   // would look orphaned.
   const changeLogs = await listChangeLogs(objects, lineage, { signal });
   const { entries, names, problems, unfinished } = await catalogue.list({ signal });
-  const latest = asLatest ? snapshotsByLineage(entries).get(lineage)?.[0]?.record.retention : null;
+  const policy = asLatest ? snapshotsByLineage(entries).get(lineage)?.[0]?.record.retention : null;
   const chained = new Set(changeLogs.keys());
-  const plan = planRetention({ ...request, policy: latest ?? request.policy, entries, chained });
+  const plan = planRetention({ ...request, policy: policy ?? request.policy, entries, chained });
   const toRemove = [
     ...plan.verdicts.filter(({ keep }) => !keep),
     ...(await findAbandonedUploads({ entries, unfinished }, objects, request)),
@@ -111,10 +111,10 @@ export async function pruneStore(
 function earliestRestorePoint(
   { verdicts, unchained }: RetentionPlan,
   entries: readonly SnapshotEntry[],
-  chained: ReadonlySet<string>,
+  idsWithLog: ReadonlySet<string>,
 ): Pick<PruneReport, 'reachableFrom'> {
   const keepsChangeLog = ({ id, keep }: Verdict) =>
-    keep && chained.has(id) && !unchained.includes(id);
+    keep && idsWithLog.has(id) && !unchained.includes(id);
   const oldestId = verdicts.filter(keepsChangeLog).at(-1)?.id;
   const reachableFrom = entries.find(({ id }) => id === oldestId)?.takenAt;
   return reachableFrom === undefined ? {} : { reachableFrom };
@@ -147,18 +147,18 @@ async function findAbandonedUploads(
   const reader = new ObjectReader(objects, uploadMarkerSchema);
   const newestFirst = snapshotsByLineage(entries).get(lineage) ?? [];
   const old = unfinished.filter(({ id }) => {
-    const parts = parseSnapshotId(id);
-    if (parts === null || inProgress?.has(id) === true) return false;
-    const upload = { takenAt: utcSeconds(parts.takenAtMs) };
-    const laterSnapshots = newestFirst.filter(({ record }) => record.revision >= parts.revision);
+    const parsedId = parseSnapshotId(id);
+    if (parsedId === null || inProgress?.has(id) === true) return false;
+    const upload = { takenAt: utcSeconds(parsedId.takenAtMs) };
+    const laterSnapshots = newestFirst.filter(({ record }) => record.revision >= parsedId.revision);
     return (agesOf([...laterSnapshots, upload], nowMs).get(upload) ?? 0) > ABANDONED_AFTER_MS;
   });
   const abandoned = await inParallel(
     old,
     async ({ id, uploadMarker }, workerSignal) => {
       const bounds = { signal: workerSignal };
-      const reading = await reader.read(uploadMarker, bounds);
-      if (!reading.ok || reading.value.lineage !== lineage) return [];
+      const markerResult = await reader.read(uploadMarker, bounds);
+      if (!markerResult.ok || markerResult.value.lineage !== lineage) return [];
       const currentObjects = await objects.list(`${id}/`, bounds);
       const completionKeys = [recordKey(id), metaKey(id)];
       if (currentObjects.some(({ key }) => completionKeys.includes(key))) return [];

@@ -52,7 +52,7 @@ export interface UnfinishedUpload {
 /**
  * Checks the marker, and rejects if this is not the expected backup store. Resolves to the newest
  * snapshot previously seen there, so that its loss can be detected, or to null if none is recorded.
- * `holds` checks whether the backup store has a snapshot.
+ * `hasSnapshot` checks whether the backup store has a snapshot.
  */
 export type VerifyStoreIdentity = (
   mark: Listing['mark'],
@@ -113,7 +113,7 @@ export class Catalogue {
   readonly #verifyIdentity: VerifyStoreIdentity;
   readonly #cachedListing: CachedObjectListing;
 
-  /** Listing fails if `recognise` rejects the backup store. */
+  /** Listing fails if `verifyIdentity` rejects the backup store. */
   constructor(store: OpenStore, verifyIdentity: VerifyStoreIdentity = async () => null) {
     this.store = store;
     this.#verifyIdentity = verifyIdentity;
@@ -144,7 +144,7 @@ export class Catalogue {
     const found = directoriesOf(objects);
     const directories = found.filter(({ id }) => !isUnsafeName(id));
     const readings = await inParallel(
-      directories.flatMap(shown),
+      directories.flatMap(asSnapshotDirectory),
       (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
       { atMost: READ_CONCURRENCY, signal },
     );
@@ -320,8 +320,8 @@ function isUnsafeName(id: string): boolean {
 }
 
 function unsafeNameMessage({ id }: Directory): string {
-  const shown = JSON.stringify(sanitize(truncateText(id, MAX_ID_LENGTH)));
-  return `Ignoring a directory whose name is not a valid snapshot ID: ${shown}.`;
+  const printableName = JSON.stringify(sanitize(truncateText(id, MAX_ID_LENGTH)));
+  return `Ignoring a directory whose name is not a valid snapshot ID: ${printableName}.`;
 }
 
 /** A valid time is after 0, which means unset, and before the year 10,000. */
@@ -355,14 +355,14 @@ function directoriesOf(objects: readonly StoredObject[]): Directory[] {
   return [...directories].map(([id, files]) => ({ id, files }));
 }
 
-function shown({ id, files }: Directory): SnapshotDirectory[] {
+function asSnapshotDirectory({ id, files }: Directory): SnapshotDirectory[] {
   const [record, meta] = [files.get(RECORD_FILE), files.get(META_FILE)];
   return record === undefined && meta === undefined ? [] : [{ id, files, record, meta }];
 }
 
 function unfinishedUpload(directory: Directory): UnfinishedUpload[] {
   const uploadMarker = directory.files.get(UPLOAD_MARKER_FILE);
-  return uploadMarker === undefined || shown(directory).length > 0
+  return uploadMarker === undefined || asSnapshotDirectory(directory).length > 0
     ? []
     : [{ id: directory.id, uploadMarker }];
 }

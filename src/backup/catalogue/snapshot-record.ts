@@ -35,6 +35,7 @@ export const snapshotRecordSchema = z.object({
       snapshotId: z.string(),
       revision: count,
       replaces: z.string().exactOptional(),
+      /** Set for an offline "e2d snapshot restore". */
       isByHand: z.literal(true).exactOptional(),
       leftBehind: z.string().exactOptional(),
     })
@@ -45,6 +46,7 @@ export const snapshotRecordSchema = z.object({
   ordinal: count.default(0),
   members: z.array(memberSchema),
   requiredSize: z.int().positive(),
+  /** A fingerprint of etcd's users and roles. */
   usersMark: z.string().exactOptional(),
   settings: z.object({ flags: z.record(z.string(), z.string()) }).exactOptional(),
   etcdVersion: z.string(),

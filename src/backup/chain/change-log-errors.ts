@@ -31,11 +31,11 @@ export class DamagedSegmentError extends BrokenChangeLogError {
   readonly damage: Damage;
 
   constructor(damage: Damage, options: Partial<Pick<Details, 'remedy' | 'cause'>> = {}) {
-    const { safe, last, what } = damage;
-    const lost = `revisions ${safe + 1} to ${last} cannot be restored`;
+    const { safe: lastGoodRevision, last, what } = damage;
+    const lost = `revisions ${lastGoodRevision + 1} to ${last} cannot be restored`;
     super(`The change log is damaged, so ${lost}: ${what}.`, {
-      lastGoodRevision: safe,
-      remedy: `The newest revision that this change log can restore is ${safe}.`,
+      lastGoodRevision,
+      remedy: `The newest revision that this change log can restore is ${lastGoodRevision}.`,
       ...options,
     });
     this.damage = damage;

@@ -42,6 +42,7 @@ export interface StoredChangeLog extends ChangeLog {
   readonly key: SnapshotKey | null;
   /** The size of all stored segments, including redundant ones. */
   readonly storedBytes: number;
+  /** The objects that compaction made from the segments. */
   readonly merged: readonly MergedObject[];
 }
 

@@ -47,19 +47,19 @@ export interface CompactorDeps {
 
 /**
  * Merges the segments of one change log in levels. S6: it only adds objects, each with one write,
- * so a crash loses nothing. S18: a new compactor finds its place from a listing.
+ * so a crash loses nothing. S18: a new compactor reads its progress from a listing.
  */
 export class Compactor {
-  readonly #parts: CompactorDeps;
+  readonly #deps: CompactorDeps;
   readonly #directory: string;
   /** What has not been merged into the next level yet, in order of revision. */
   #pending: readonly Source[] = [];
   /** The key of the last segment that was listed. */
   #listedUpTo: string | null = null;
 
-  constructor(parts: CompactorDeps) {
-    this.#parts = parts;
-    this.#directory = changeLogDirectoryOf(parts.start);
+  constructor(deps: CompactorDeps) {
+    this.#deps = deps;
+    this.#directory = changeLogDirectoryOf(deps.start);
   }
 
   /** The number of segments that are not merged yet. */
@@ -71,7 +71,7 @@ export class Compactor {
   async run({ signal, maxMerges }: Bounds & { readonly maxMerges: number }): Promise<void> {
     await this.#list({ signal });
     for (let merges = 0; merges < maxMerges; merges += 1) {
-      const sources = this.#due();
+      const sources = this.#nextMergeSources();
       if (sources === undefined) return;
       const merged = await this.#merge(sources, { signal });
       this.#pending = this.#pending.filter((source) => !sources.includes(source));
@@ -81,7 +81,7 @@ export class Compactor {
 
   async #list({ signal }: Bounds): Promise<void> {
     const after = this.#listedUpTo === null ? {} : { after: this.#listedUpTo };
-    const found = await this.#parts.objects.list(this.#directory, { signal, ...after });
+    const found = await this.#deps.objects.list(this.#directory, { signal, ...after });
     const sources = found.flatMap(({ key, sizeBytes: storedBytes }): Source[] => {
       const name = key.slice(this.#directory.length);
       const [merged, segmentName] = [parseMergedName(name), parseSegmentName(name)];
@@ -105,7 +105,7 @@ export class Compactor {
   }
 
   /** Returns the sources of the next merge. Higher levels go first, so that none piles up. */
-  #due(): readonly Source[] | undefined {
+  #nextMergeSources(): readonly Source[] | undefined {
     for (let level = topLevel - 1; level >= 0; level -= 1) {
       const sources = this.#pending.filter((source) => source.level === level);
       if (sources.length >= sourcesPerMerge) return sources.slice(0, sourcesPerMerge);
@@ -115,7 +115,7 @@ export class Compactor {
 
   /** Returns null if none of the sources can be read. */
   async #merge(sources: readonly Source[], bounds: Bounds): Promise<Source | null> {
-    const { objects, key: encryptionKey, onStored } = this.#parts;
+    const { objects, key: encryptionKey, onStored } = this.#deps;
     const level = (sources[0]?.level ?? 0) + 1;
     // A third copy of the data would save a restore too little to be worth its space.
     const hasCopies =
@@ -151,7 +151,7 @@ export class Compactor {
   }
 
   async #read(source: Source, hasCopies: boolean, bounds: Bounds): Promise<MergedContent> {
-    const { objects, key } = this.#parts;
+    const { objects, key } = this.#deps;
     if (source.segment !== undefined) return this.#readSegment(source.segment, hasCopies, bounds);
     const stored = await objects.read(source.key, bounds);
     return hasCopies
@@ -161,7 +161,7 @@ export class Compactor {
 
   /** Indexes a segment, and checks it against the running hash in its name. */
   async #readSegment(segment: Segment, hasCopies: boolean, bounds: Bounds): Promise<MergedContent> {
-    const { objects, start, key } = this.#parts;
+    const { objects, start, key } = this.#deps;
     const keys = key === null ? [] : [key];
     const fits = segment.storedBytes <= maxCopyBytes;
     const bytes = fits ? Buffer.concat(await readAllChunks(objects, segment.key, bounds)) : null;
@@ -182,7 +182,7 @@ export class Compactor {
     signal.throwIfAborted();
     if (isMissingError(error)) return null;
     if (isStoreOrMachineError(error)) throw error;
-    this.#parts.onProblem(`Change log compaction skipped "${key}": ${textOf(error)}`);
+    this.#deps.onProblem(`Change log compaction skipped "${key}": ${textOf(error)}`);
     return null;
   }
 }

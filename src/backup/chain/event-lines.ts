@@ -118,10 +118,10 @@ const REVISION = /^\{"revision":([1-9]\d{0,14}),"seenMs":([1-9]\d{0,14})\}$/;
  * Returns null for all other lines.
  */
 function parseCommonLine(text: string): SegmentLine | null {
-  const seen = REVISION.exec(text);
-  if (seen !== null) {
-    const toMs = Number(seen[2]);
-    return { kind: 'revision', revision: Number(seen[1]), seen: { fromMs: toMs, toMs } };
+  const match = REVISION.exec(text);
+  if (match !== null) {
+    const toMs = Number(match[2]);
+    return { kind: 'revision', revision: Number(match[1]), seen: { fromMs: toMs, toMs } };
   }
   const [, key, value = '', create, version, leaseId] = PUT.exec(text) ?? [];
   if (key === undefined) return null;

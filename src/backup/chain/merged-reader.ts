@@ -63,12 +63,12 @@ export class MergedReader {
     );
   }
 
-  /** Asks the highest level first, and lower levels about the segments that remain unknown. */
+  /** Searches the highest level first, then lower levels for the segments that remain unknown. */
   async #search(segments: readonly Segment[], filter: KeyFilter) {
     const verdicts = new Map<Segment, boolean>();
     const byName = new Map(segments.map((segment) => [fileNameOf(segment), segment]));
     let isStoreFailing = false;
-    const ask = async ({ key }: MergedObject, signal: AbortSignal) => {
+    const searchObject = async ({ key }: MergedObject, signal: AbortSignal) => {
       if (isStoreFailing) return;
       const index = await this.#objects
         .read(key, { signal })
@@ -88,7 +88,7 @@ export class MergedReader {
       const useful = this.#merged.filter(
         (merged) => merged.level === level && unknown.some((one) => isWithin(merged, one)),
       );
-      await inParallel(useful, ask, { atMost: indexConcurrency, signal: this.#signal });
+      await inParallel(useful, searchObject, { atMost: indexConcurrency, signal: this.#signal });
     }
     return verdicts;
   }

@@ -32,26 +32,27 @@ export interface ReadChangeLogOptions extends Bounds {
  */
 export async function* readChangeLog(
   objects: ObjectStore,
-  chain: StoredChangeLog,
-  { signal, from, to = chain.end.revision, filter, ...options }: ReadChangeLogOptions,
+  log: StoredChangeLog,
+  { signal, from, to = log.end.revision, filter, ...options }: ReadChangeLogOptions,
 ): AsyncGenerator<StoredRevision> {
-  const { start, key } = chain;
+  const { start, key } = log;
   const keys = key === null ? [] : [key];
-  const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
+  const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
   // S1: if another node stored the same revisions, the two copies must match.
   const agrees = (hash: RunningHash) =>
     !marks.has(hash.revision) || marks.get(hash.revision) === hash.point.mark;
   let { hash = from === undefined ? RunningHash.from(start, key) : null } = options;
   const after = from === undefined ? start.revision : from.first - 1;
-  const inRange = chain.segments.filter(({ first }) => first > after && first <= to);
-  const merged = await mergedReaderOf(objects, chain, { signal });
+  const inRange = log.segments.filter(({ first }) => first > after && first <= to);
+  const merged = await mergedReaderOf(objects, log, { signal });
   const wanted = merged && filter ? await merged.select(inRange, filter, to) : inRange;
   for await (const fetched of merged?.fetch(wanted) ??
     fetchOriginals(objects, wanted, { signal })) {
     const { segment, open } = fetched;
-    const safe = segment.first - 1;
-    if (hash?.revision !== safe) hash = null;
-    // A copy moves the hash to the segment's end at once, so it cannot serve a part of a segment.
+    const lastGoodRevision = segment.first - 1;
+    if (hash?.revision !== lastGoodRevision) hash = null;
+    // A merged copy advances the hash to the segment's end in one step, so it is used only if the
+    // whole segment is needed.
     const copy = segment.last <= to ? await merged?.verify(fetched, hash, agrees) : null;
     if (copy) {
       signal.throwIfAborted();
@@ -60,7 +61,7 @@ export async function* readChangeLog(
       continue;
     }
     const damagedError = (what: string, cause?: unknown) =>
-      new DamagedSegmentError({ safe, last: chain.last, what }, { cause });
+      new DamagedSegmentError({ safe: lastGoodRevision, last: log.last, what }, { cause });
     let stored = await open();
     try {
       if (hash === null) {

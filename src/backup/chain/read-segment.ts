@@ -125,8 +125,8 @@ class SegmentParser {
 
 /**
  * Returns the running hash before a segment, according to its header, and closes the stream. Only
- * reading the segment verifies the value: no other hash leads to the mark in the segment's name.
- * Throws the same errors as `readSegment`.
+ * reading the segment verifies the value: no other starting hash produces the hash prefix in the
+ * segment's name. Throws the same errors as `readSegment`.
  */
 export async function hashBefore(
   { first }: Pick<SegmentName, 'first'>,

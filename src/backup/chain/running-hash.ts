@@ -2,6 +2,7 @@ import { createHash, createHmac, type Hash, hash as hashOf } from 'node:crypto';
 import type { ChainPoint, SegmentName } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 
+/** A mark is the first digits of a running hash. Segment names contain marks. */
 const markDigits = 16;
 const digestBytes = 32;
 /** Most revisions are smaller. One call hashes them several times faster than a `Hash` does. */
@@ -57,7 +58,7 @@ export class RunningHash {
     return this.#revision === last && this.point.mark === after;
   }
 
-  /** Takes over the state of a hash that has read further. */
+  /** Copies the state of a hash that has read further. */
   moveTo(other: RunningHash): this {
     [this.#revision, this.#digest, this.#pending] = [other.#revision, other.#digest, null];
     return this;

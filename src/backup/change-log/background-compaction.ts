@@ -12,7 +12,7 @@ const runTimeoutMs = 10 * 60_000;
  * cluster costs nothing. S19: a failure is logged, and the next run tries again.
  */
 export class BackgroundCompaction {
-  readonly #parts: CompactorDeps;
+  readonly #deps: CompactorDeps;
   readonly #signal: AbortSignal;
   #compactor: Compactor | null = null;
   #segmentsUntilRun = sourcesPerMerge;
@@ -20,8 +20,8 @@ export class BackgroundCompaction {
   #isFailing = false;
 
   /** Aborting `signal` stops it. */
-  constructor(parts: CompactorDeps, signal: AbortSignal) {
-    this.#parts = parts;
+  constructor(deps: CompactorDeps, signal: AbortSignal) {
+    this.#deps = deps;
     this.#signal = signal;
   }
 
@@ -31,7 +31,7 @@ export class BackgroundCompaction {
     if (this.#segmentsUntilRun > 0 || this.#isRunning || this.#signal.aborted) return;
     [this.#isRunning, this.#segmentsUntilRun] = [true, sourcesPerMerge];
     try {
-      this.#compactor ??= new (await import('../chain/compactor.ts')).Compactor(this.#parts);
+      this.#compactor ??= new (await import('../chain/compactor.ts')).Compactor(this.#deps);
       const signal = deadline(runTimeoutMs, this.#signal);
       await this.#compactor.run({ signal, maxMerges: maxMergesPerRun });
       // The next run is due as soon as the remaining segments are enough for a merge.
@@ -40,7 +40,7 @@ export class BackgroundCompaction {
     } catch (error) {
       if (this.#isFailing || this.#signal.aborted) return;
       this.#isFailing = true;
-      this.#parts.onProblem(
+      this.#deps.onProblem(
         `Change log compaction failed and will be retried. No data is at risk: ${textOf(error)}`,
       );
     } finally {

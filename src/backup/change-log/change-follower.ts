@@ -47,7 +47,7 @@ type FollowedLog = Pick<LogStart, 'start' | 'key' | 'anchor' | 'coveredMs'>;
 
 /** Watches all changes in etcd and writes them to segments. */
 export class ChangeFollower {
-  readonly #parts: FollowerDeps;
+  readonly #deps: FollowerDeps;
   readonly #log: FollowedLog;
   readonly #times: CommitTimes;
   readonly #leases: LeaseTimes;
@@ -65,21 +65,22 @@ export class ChangeFollower {
   #newestHeaderRevision = 0;
   /** True once this watch has shown that etcd's history is the stored one. */
   #isVerified = false;
+  /** True if this etcd version can omit deletions from a watch. See `losesDeletions`. */
   #losesDeletions = false;
   /** The first revision that may lack deletions, until that has been ruled out. */
-  #suspectRevision: number | null = null;
+  #uncheckedRevision: number | null = null;
   /** Serializes operations on the segment. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: FollowerDeps, log: FollowedLog) {
+  constructor(deps: FollowerDeps, log: FollowedLog) {
     const { anchor, coveredMs } = log;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#log = log;
     this.#anchor = anchor;
     this.#hash = new RunningHash(anchor.before);
     this.#times = new CommitTimes({ revision: anchor.after.revision, atMs: coveredMs });
-    this.#leases = new LeaseTimes(parts.endpoint);
-    this.#hashes = new LiveHashes(parts.endpoint, parts.clock);
+    this.#leases = new LeaseTimes(deps.endpoint);
+    this.#hashes = new LiveHashes(deps.endpoint, deps.clock);
   }
 
   /** The end of the last complete segment, and when its last revision was seen. */
@@ -93,17 +94,19 @@ export class ChangeFollower {
    */
   isStoredUpTo({ revision }: ChainPoint): boolean {
     const isEnd = this.#isVerified && revision === this.#anchor.after.revision;
-    return isEnd && this.#parts.spool.isStored(this.#log.start.snapshotId);
+    return isEnd && this.#deps.spool.isStored(this.#log.start.snapshotId);
   }
 
-  /** Takes a linearizable read of etcd's revision. Throws if the change log cannot be continued. */
+  /**
+   * Records a linearizable read of etcd's revision. Throws if the change log cannot be continued.
+   */
   async noteRead(read: RevisionRead, signal: AbortSignal): Promise<void> {
     const isStalled = this.#times.newest > this.#lastRevision;
     if (read.revision >= this.#anchor.after.revision) this.#times.note(read);
     this.#requireNoLostSegment();
     // If all events of the newest revision were dropped, the watch sends nothing at all.
     if (!isStalled || !this.#losesDeletions) return;
-    await requireUncompacted(this.#parts.endpoint, this.#lastRevision + 1, signal).catch(
+    await requireUncompacted(this.#deps.endpoint, this.#lastRevision + 1, signal).catch(
       (error) => {
         if (error instanceof CompactedError) throw error;
       },
@@ -116,31 +119,31 @@ export class ChangeFollower {
    */
   async follow(signal: AbortSignal): Promise<void> {
     // A lagging member would otherwise appear to have been rolled back.
-    await this.#parts.endpoint.linearizableRead({ signal });
+    await this.#deps.endpoint.linearizableRead({ signal });
     return this.#followUpTo(Number.POSITIVE_INFINITY, signal);
   }
 
   /** Follows up to the member's current revision, which needs no quorum. Throws like `follow`. */
   async catchUp(signal: AbortSignal): Promise<void> {
-    const { revision } = await this.#parts.endpoint.status({ signal });
+    const { revision } = await this.#deps.endpoint.status({ signal });
     if (revision > this.#anchor.after.revision) await this.#followUpTo(revision, signal);
   }
 
   async #followUpTo(revision: number, signal: AbortSignal): Promise<void> {
     this.#hash = new RunningHash(this.#anchor.before);
     this.#lastRevision = this.#hash.revision;
-    [this.#isVerified, this.#suspectRevision] = [false, null];
-    this.#losesDeletions = losesDeletions((await this.#parts.endpoint.status({ signal })).version);
+    [this.#isVerified, this.#uncheckedRevision] = [false, null];
+    this.#losesDeletions = losesDeletions((await this.#deps.endpoint.status({ signal })).version);
     // Some leases may have been recorded only in a segment that was discarded.
     this.#leases.forget();
     const controller = new AbortController();
     const watchSignal = anySignal([signal, controller.signal]);
     // Each segment has a timer that listens to this signal, even if the segment fills up early.
     setMaxListeners(0, watchSignal);
-    const end = (error: unknown) => controller.abort(error);
-    this.#parts.watchForEnd(watchSignal).catch(end);
+    const abort = (error: unknown) => controller.abort(error);
+    this.#deps.watchForEnd(watchSignal).catch(abort);
     try {
-      await this.#watch(revision, watchSignal, end);
+      await this.#watch(revision, watchSignal, abort);
     } catch (error) {
       controller.signal.throwIfAborted();
       throw error;
@@ -150,14 +153,14 @@ export class ChangeFollower {
     }
   }
 
-  async #watch(upTo: number, signal: AbortSignal, end: (error: unknown) => void): Promise<void> {
-    const { endpoint, spool } = this.#parts;
+  async #watch(upTo: number, signal: AbortSignal, abort: (error: unknown) => void): Promise<void> {
+    const { endpoint, spool } = this.#deps;
     const responses = await endpoint.watch({ from: this.#lastRevision + 1, signal });
     let hasStarted = false;
     for await (const response of responses) {
       if (!hasStarted) this.#onWatchStarted(response);
       hasStarted = true;
-      await this.#serialize(() => this.#handleResponse(response, signal, end));
+      await this.#serialize(() => this.#handleResponse(response, signal, abort));
       if (spool.isFull || (this.#lastRevision >= upTo && !this.#isPartial)) return;
     }
   }
@@ -170,13 +173,13 @@ export class ChangeFollower {
       const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
       throw new ChangeLogDivergedError(`the cluster was rolled back: ${detail}`);
     }
-    this.#parts.onProgress(after.revision, 0);
+    this.#deps.onProgress(after.revision, 0);
   }
 
   async #handleResponse(
     response: WatchResponse,
     signal: AbortSignal,
-    end: (error: unknown) => void,
+    abort: (error: unknown) => void,
   ): Promise<void> {
     if (response.events.length > 0 && !this.#isPartial) await this.#checkResponse(response, signal);
     for (const { revision, events } of byRevision(response.events)) {
@@ -190,7 +193,7 @@ export class ChangeFollower {
       this.#isPartial = true;
       if (revision <= this.#anchor.after.revision) this.#rehashEvents(revision, events);
       else {
-        this.#open ??= await this.#openSegment(signal, end);
+        this.#open ??= await this.#openSegment(signal, abort);
         await this.#write(this.#open, { revision, events }, signal);
       }
     }
@@ -210,18 +213,18 @@ export class ChangeFollower {
     if (!this.#losesDeletions) return;
     const next = this.#lastRevision + 1;
     const isReadBack = revision > next || next <= this.#newestHeaderRevision;
-    if (isReadBack || next <= this.#times.newest) this.#suspectRevision ??= next;
-    if (isReadBack || next >= this.#times.newest) await this.#clearSuspect(signal);
+    if (isReadBack || next <= this.#times.newest) this.#uncheckedRevision ??= next;
+    if (isReadBack || next >= this.#times.newest) await this.#ruleOutLostDeletions(signal);
   }
 
-  async #clearSuspect(signal: AbortSignal): Promise<void> {
-    if (this.#suspectRevision === null) return;
-    await requireUncompacted(this.#parts.endpoint, this.#suspectRevision, signal);
-    this.#suspectRevision = null;
+  async #ruleOutLostDeletions(signal: AbortSignal): Promise<void> {
+    if (this.#uncheckedRevision === null) return;
+    await requireUncompacted(this.#deps.endpoint, this.#uncheckedRevision, signal);
+    this.#uncheckedRevision = null;
   }
 
   #requireNoLostSegment(): void {
-    if (!this.#parts.spool.lost.has(this.#log.start.snapshotId)) return;
+    if (!this.#deps.spool.lost.has(this.#log.start.snapshotId)) return;
     throw new ChangeLogEndedError('a segment was lost before it could be stored');
   }
 
@@ -254,19 +257,19 @@ export class ChangeFollower {
   }
 
   /** Starts a segment, which is closed after the delay. */
-  async #openSegment(signal: AbortSignal, end: (error: unknown) => void): Promise<OpenSegment> {
+  async #openSegment(signal: AbortSignal, abort: (error: unknown) => void): Promise<OpenSegment> {
     this.#verify();
     this.#requireNoLostSegment();
     const before = { revision: this.#hash.revision, digest: this.#hash.digest };
-    const writer = await this.#parts.spool.files.begin(this.#log.start, this.#hash);
+    const writer = await this.#deps.spool.files.begin(this.#log.start, this.#hash);
     const open = { writer, before };
-    this.#closeLater(open, signal).catch(end);
+    this.#closeLater(open, signal).catch(abort);
     return open;
   }
 
   /** While earlier segments are waiting for upload, this segment stays open until it is full. */
   async #closeLater(open: OpenSegment, signal: AbortSignal): Promise<void> {
-    const { clock, delayMs, spool } = this.#parts;
+    const { clock, delayMs, spool } = this.#deps;
     await pause(delayMs, clock, signal);
     await spool.emptied(this.#log.start.snapshotId, { signal });
     await this.#serialize(async () => {
@@ -278,9 +281,9 @@ export class ChangeFollower {
 
   async #close(signal: AbortSignal): Promise<void> {
     if (this.#open === null) return;
-    await this.#clearSuspect(signal);
+    await this.#ruleOutLostDeletions(signal);
     const { writer, before } = this.#open;
-    const { spool, onProgress } = this.#parts;
+    const { spool, onProgress } = this.#deps;
     const { start, key } = this.#log;
     const closed = await writer.close();
     const { last, seenMs } = closed.name;
@@ -310,7 +313,7 @@ export class ChangeFollower {
   }
 
   #nowMs(): number {
-    return this.#parts.clock.wallTime().getTime();
+    return this.#deps.clock.wallTime().getTime();
   }
 }
 

@@ -23,13 +23,14 @@ const retryMs = 2_000;
 export interface ChangeLogDeps {
   readonly snapshotId: string;
   readonly endpoint: EtcdEndpoint;
-  /** Given while the snapshot is not in the backup store yet. */
+  /** Set while the snapshot is not in the backup store yet. */
   readonly start?: LogStart;
   readonly clock: Clock;
   readonly delayMs: number;
   readonly spool: ChangeSpool;
   readonly records: RecordQueue;
   readonly open: () => Promise<StoreView>;
+  /** Called if etcd's history differs from this change log, as it does after a rollback. */
   readonly onAbandoned: () => void;
   readonly onProblem: (message: string) => void;
 }
@@ -50,14 +51,14 @@ export class ChangeLog {
   onChange: () => void = () => undefined;
   /** The last revision of this change log that is known to be in the backup store. */
   storedRevision = 0;
-  readonly #parts: ChangeLogDeps;
+  readonly #deps: ChangeLogDeps;
   readonly #stopController = new AbortController();
   #running: Promise<unknown> | null = null;
   #session: LogSession | null = null;
 
-  constructor(parts: ChangeLogDeps) {
-    this.#parts = parts;
-    this.snapshotId = parts.snapshotId;
+  constructor(deps: ChangeLogDeps) {
+    this.#deps = deps;
+    this.snapshotId = deps.snapshotId;
   }
 
   /** Follows etcd until `stop`, or until the change log cannot be continued. */
@@ -98,7 +99,7 @@ export class ChangeLog {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, spool, onProblem, onAbandoned } = this.#parts;
+    const { clock, spool, onProblem, onAbandoned } = this.#deps;
     for (;;) {
       try {
         this.#session ??= await this.#openSession(signal);
@@ -119,14 +120,14 @@ export class ChangeLog {
   }
 
   #restoreLimitOf(error: unknown): Pick<LogState, 'restorableUpTo'> {
-    if (this.#parts.spool.lost.has(this.snapshotId)) return { restorableUpTo: this.storedRevision };
+    if (this.#deps.spool.lost.has(this.snapshotId)) return { restorableUpTo: this.storedRevision };
     const restorableUpTo = error instanceof ChangeLogEndedError ? error.restorableUpTo : undefined;
     return restorableUpTo === undefined ? {} : { restorableUpTo };
   }
 
   async #recordGap(error: unknown, signal: AbortSignal): Promise<void> {
     if (!(error instanceof CompactedError) || this.#session === null) return;
-    const { records, clock } = this.#parts;
+    const { records, clock } = this.#deps;
     const { log, follower } = this.#session;
     const [{ point }, upTo] = [follower.end, error.oldestRevision - 1];
     // In this case only the last segment was compacted. It was needed only for comparison.
@@ -136,11 +137,11 @@ export class ChangeLog {
   }
 
   async #openSession(signal: AbortSignal): Promise<LogSession> {
-    const { snapshotId, endpoint, clock, delayMs, spool, records, open } = this.#parts;
+    const { snapshotId, endpoint, clock, delayMs, spool, records, open } = this.#deps;
     await spool.prepare();
     const view = await open();
     const log =
-      this.#parts.start ?? (await findLogStart(view, snapshotId, { files: spool.files, signal }));
+      this.#deps.start ?? (await findLogStart(view, snapshotId, { files: spool.files, signal }));
     this.storedRevision = Math.max(this.storedRevision, log.anchor.after.revision);
     let { storedBytes } = log;
     const storedRevision = () => (spool.isHeld(snapshotId) ? null : this.storedRevision);
@@ -165,8 +166,8 @@ export class ChangeLog {
       log,
     );
     const onUsersChanged = () => this.#update(usersChanged);
-    const parts = { endpoint, clock, delayMs, log, follower, records, onUsersChanged };
-    const coverage = new CoverageWatch(parts);
+    const deps = { endpoint, clock, delayMs, log, follower, records, onUsersChanged };
+    const coverage = new CoverageWatch(deps);
     return { log, follower, coverage };
   }
 

@@ -50,6 +50,7 @@ export class ChangeSpool {
     this.#segments = [...this.#segments, segment];
   }
 
+  /** Keeps a snapshot's segments from being uploaded until `release`. */
   hold(snapshotId: string): void {
     this.#held.add(snapshotId);
   }

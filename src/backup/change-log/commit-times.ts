@@ -7,7 +7,7 @@ export interface RevisionRead {
   readonly atMs: number;
 }
 
-/** A revision that is known to have arrived within this time is dated by its arrival alone. */
+/** If a revision is known to be at most this old on arrival, that counts as its commit time. */
 const accuracyMs = 1_000;
 const maxReads = 10_000;
 
@@ -33,8 +33,8 @@ export class CommitTimes {
   }
 
   /**
-   * Dates a revision that arrives now. A delayed revision (frozen process, slow disk, lagging
-   * member) gets a time span, because no recent read predates it.
+   * Returns the commit time of a revision that arrives now. A delayed revision (frozen process,
+   * slow disk, lagging member) gets a time span, because no recent read predates it.
    */
   spanOf(revision: number, { toMs, isLate }: { toMs: number; isLate: boolean }): WriteTimeRange {
     while ((this.#reads[1]?.revision ?? revision) < revision) this.#reads.shift();

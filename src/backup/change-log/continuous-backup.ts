@@ -31,7 +31,7 @@ interface ContinuousBackupDeps {
 
 export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
 
-/** The cluster whose change log a stopping node completes although it was not writing it. */
+/** Identifies the cluster when a stopping node completes a change log that another node wrote. */
 export interface LogOwner {
   readonly lineage: string;
   readonly endpoint: EtcdEndpoint;
@@ -42,7 +42,7 @@ export interface LogOwner {
  * is followed, uploaded and completed.
  */
 export class ContinuousBackup {
-  readonly #parts: ContinuousBackupDeps;
+  readonly #deps: ContinuousBackupDeps;
   readonly #spool: ChangeSpool;
   readonly #records: RecordQueue;
   readonly #usage: StoreUsageMeter;
@@ -54,20 +54,20 @@ export class ContinuousBackup {
   #abandonedId: string | null = null;
   readonly #compactions = new WeakMap<ChangeLog, BackgroundCompaction>();
 
-  constructor(parts: ContinuousBackupDeps) {
-    this.#parts = parts;
-    this.#spool = new ChangeSpool(parts.files);
-    this.#usage = new StoreUsageMeter(parts.clock);
+  constructor(deps: ContinuousBackupDeps) {
+    this.#deps = deps;
+    this.#spool = new ChangeSpool(deps.files);
+    this.#usage = new StoreUsageMeter(deps.clock);
     this.#records = new RecordQueue({
-      objects: async () => (await parts.open()).catalogue.store.objects,
+      objects: async () => (await deps.open()).catalogue.store.objects,
       isHeld: (snapshotId) => this.#spool.isHeld(snapshotId),
       onStored: (sizeBytes) => this.#usage.note(sizeBytes),
     });
   }
 
   /**
-   * Emits once it follows, and whenever more segments are ready for upload. It never completes: if
-   * the change log cannot be continued, the last emission says why.
+   * Emits when the watch has started, and whenever more segments are ready for upload. It never
+   * completes: if the change log cannot be continued, the last emission says why.
    */
   follow(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint'>): Observable<FollowedChanges> {
     return new Observable((subscriber) => {
@@ -100,8 +100,8 @@ export class ContinuousBackup {
         const { snapshotId } = snapshot.start;
         void this.#early?.discard();
         const log = this.#createLog({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
-        const parts = { clock: this.#parts.clock, spool: this.#spool, records: this.#records };
-        early = new EarlyChangeLog(log, parts);
+        const deps = { clock: this.#deps.clock, spool: this.#spool, records: this.#records };
+        early = new EarlyChangeLog(log, deps);
         this.#early = early;
       });
       early?.discardUnlessAdoptedSoon();
@@ -128,7 +128,7 @@ export class ContinuousBackup {
     // Upload the spooled segments first, because etcd may not respond in time.
     await this.store(signal);
     if (owner !== undefined) {
-      const entry = await findLatestLogBase(await this.#parts.open(), { ...owner, signal });
+      const entry = await findLatestLogBase(await this.#deps.open(), { ...owner, signal });
       this.#log = entry && this.#createLog({ snapshotId: entry.id, endpoint: owner.endpoint });
     }
     await this.#log?.catchUp(signal);
@@ -157,7 +157,7 @@ export class ContinuousBackup {
   }
 
   async #store(signal: AbortSignal): Promise<StoredChanges | null> {
-    const { clock, config, open } = this.#parts;
+    const { clock, config, open } = this.#deps;
     const { objects } = (await open()).catalogue.store;
     // A restore must know of changed users before it sees the segments after the change.
     if (this.#records.hasWarning) await this.#records.flush(signal);
@@ -178,15 +178,15 @@ export class ContinuousBackup {
   /** Never delays an upload. The compaction stops with the change log's watch. */
   #compact(log: ChangeLog, { start, key }: WrittenSegment, objects: ObjectStore): void {
     const onStored = (sizeBytes: number) => this.#usage.note(sizeBytes);
-    const parts = { objects, start, key, onStored, onProblem: this.#parts.onProblem };
+    const deps = { objects, start, key, onStored, onProblem: this.#deps.onProblem };
     const compaction =
-      this.#compactions.get(log) ?? new BackgroundCompaction(parts, log.stopSignal);
+      this.#compactions.get(log) ?? new BackgroundCompaction(deps, log.stopSignal);
     this.#compactions.set(log, compaction);
     void compaction.noteSegment();
   }
 
   #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
-    const { clock, config, open, onProblem } = this.#parts;
+    const { clock, config, open, onProblem } = this.#deps;
     return new ChangeLog({
       ...request,
       clock,

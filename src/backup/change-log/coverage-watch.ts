@@ -27,18 +27,22 @@ interface CoverageDeps {
   readonly onUsersChanged: () => void;
 }
 
-/** Reads etcd's revision alongside the watch, and records what segments cannot show. */
+/**
+ * Reads etcd's revision alongside the watch, and records what segments cannot show: idle periods,
+ * and changes of users or roles.
+ */
 export class CoverageWatch {
-  readonly #parts: CoverageDeps;
+  readonly #deps: CoverageDeps;
   /** Null once users or roles have changed. */
   #users: UsersWatch | null;
+  /** The last point at which users and roles were known to be unchanged. */
   #usersSameAt: ChainPoint;
   /** The end of the change log at the last segment or idle record, and its monotonic time. */
   #covered: { readonly revision: number; readonly atMs: number };
 
-  constructor(parts: CoverageDeps) {
-    const { endpoint, log, clock, follower } = parts;
-    this.#parts = parts;
+  constructor(deps: CoverageDeps) {
+    const { endpoint, log, clock, follower } = deps;
+    this.#deps = deps;
     this.#users = log.users.haveChanged ? null : new UsersWatch(endpoint, log.usersMark, clock);
     this.#usersSameAt = log.users.sameAt;
     this.#covered = { revision: follower.end.point.revision, atMs: Number.NEGATIVE_INFINITY };
@@ -46,7 +50,7 @@ export class CoverageWatch {
 
   /** Throws if the follower finds that the change log cannot be continued. */
   watch(signal: AbortSignal): Promise<never> {
-    const { clock, records } = this.#parts;
+    const { clock, records } = this.#deps;
     let retryAtMs = Number.NEGATIVE_INFINITY;
     const check = async () => {
       const isDue = this.#isIdleRecordDue();
@@ -63,11 +67,11 @@ export class CoverageWatch {
   /** Writes a last idle record, if there is quorum and every revision is stored. */
   async finish(signal: AbortSignal): Promise<void> {
     await this.#check(true, { signal, timeoutMs: finalReadTimeoutMs });
-    await this.#parts.records.flush(signal);
+    await this.#deps.records.flush(signal);
   }
 
   #isIdleRecordDue(): boolean {
-    const { clock, delayMs, follower } = this.#parts;
+    const { clock, delayMs, follower } = this.#deps;
     const { point, seenMs } = follower.end;
     const nowMs = clock.nowMs();
     if (point.revision !== this.#covered.revision) {
@@ -82,7 +86,7 @@ export class CoverageWatch {
 
   /** Returns true if it has queued an idle record. */
   async #check(isIdleRecordDue: boolean, options: CallOptions & { signal: AbortSignal }) {
-    const { endpoint, follower, clock } = this.#parts;
+    const { endpoint, follower, clock } = this.#deps;
     const [atMs, { point }] = [this.#wallMs(), follower.end];
     const status = await endpoint
       .linearizableRead(options)
@@ -105,14 +109,14 @@ export class CoverageWatch {
   #recordUsersChanged(): void {
     this.#users = null;
     this.#record({ ...this.#usersSameAt, kind: 'users', atMs: this.#wallMs() });
-    this.#parts.onUsersChanged();
+    this.#deps.onUsersChanged();
   }
 
   #record(record: CoverageRecord): void {
-    this.#parts.records.add(this.#parts.log.start, record);
+    this.#deps.records.add(this.#deps.log.start, record);
   }
 
   #wallMs(): number {
-    return this.#parts.clock.wallTime().getTime();
+    return this.#deps.clock.wallTime().getTime();
   }
 }

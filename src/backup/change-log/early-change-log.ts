@@ -17,28 +17,28 @@ interface EarlyChangeLogDeps {
  * uploaded. Its segments stay in the spool until it is either adopted or discarded.
  */
 export class EarlyChangeLog {
-  readonly #parts: EarlyChangeLogDeps;
+  readonly #deps: EarlyChangeLogDeps;
   /** Null once it is adopted or discarded. */
   #log: ChangeLog | null;
   #timer: unknown;
 
-  constructor(log: ChangeLog, parts: EarlyChangeLogDeps) {
-    this.#parts = parts;
+  constructor(log: ChangeLog, deps: EarlyChangeLogDeps) {
+    this.#deps = deps;
     this.#log = log;
-    parts.spool.hold(log.snapshotId);
+    deps.spool.hold(log.snapshotId);
     log.run();
   }
 
   /** Hands over the running change log if it belongs to this snapshot. */
   adopt(snapshotId: string): ChangeLog | null {
     if (this.#log?.snapshotId !== snapshotId) return null;
-    this.#parts.spool.release(snapshotId);
+    this.#deps.spool.release(snapshotId);
     return this.#detach();
   }
 
   discardUnlessAdoptedSoon(): void {
     if (this.#log === null) return;
-    this.#timer = this.#parts.clock.setTimeout(() => void this.discard(), adoptWithinMs);
+    this.#timer = this.#deps.clock.setTimeout(() => void this.discard(), adoptWithinMs);
   }
 
   /** Does nothing if the change log has been adopted. */
@@ -46,14 +46,14 @@ export class EarlyChangeLog {
     const log = this.#detach();
     if (log === null) return;
     await log.stop();
-    this.#parts.records.discard(log.snapshotId);
-    await this.#parts.spool.discard(log.snapshotId);
+    this.#deps.records.discard(log.snapshotId);
+    await this.#deps.spool.discard(log.snapshotId);
   }
 
   #detach(): ChangeLog | null {
     const log = this.#log;
     this.#log = null;
-    if (this.#timer !== undefined) this.#parts.clock.clearTimeout(this.#timer);
+    if (this.#timer !== undefined) this.#deps.clock.clearTimeout(this.#timer);
     this.#timer = undefined;
     return log;
   }

@@ -37,15 +37,15 @@ interface ContinueOptions extends ClusterLookup {
  * snapshot was taken, on this node's monotonic clock. Returns null if a new snapshot is needed.
  */
 export async function findLogToContinue(
-  past: StoredLineageState,
-  now: Parameters<typeof newestToContinue>[1],
+  stored: StoredLineageState,
+  current: Parameters<typeof newestToContinue>[1],
   { snapshots, clock, ...cluster }: ContinueOptions,
 ): Promise<{ readonly record: SnapshotRecord; readonly atMs: number } | null> {
-  if (past.newest === null || isBehind(now, past.newest.record)) return null;
+  if (stored.newest === null || isBehind(current, stored.newest.record)) return null;
   const newest = await findLatestLogBase(snapshots, cluster);
   const nowMs = clock.wallTime().getTime();
   const withinMs = snapshots.config.fullIntervalMs;
-  const record = newestToContinue({ ...past, newest }, now, { nowMs, withinMs });
+  const record = newestToContinue({ ...stored, newest }, current, { nowMs, withinMs });
   if (record === null) return null;
   return { record, atMs: clock.nowMs() - Math.max(0, nowMs - Date.parse(record.takenAt)) };
 }

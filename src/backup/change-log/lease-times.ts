@@ -2,6 +2,7 @@ import type { StoredEvent, StoredLease } from '../../../machines/backup/change-l
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
 
+/** The maximum number of concurrent TTL queries. */
 const atMost = 16;
 /** Evicting a lease is harmless: it is queried again. */
 const maxRememberedLeases = 100_000;

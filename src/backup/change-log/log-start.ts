@@ -37,6 +37,9 @@ export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
   readonly anchor: Anchor;
   /** The last time at which the cluster is known to have had no later revision than the anchor. */
   readonly coveredMs: number;
+  /**
+   * Whether users or roles have changed since the snapshot, and the last point without a change.
+   */
   readonly users: { readonly sameAt: ChainPoint; readonly haveChanged: boolean };
   readonly storedBytes: number;
 }
@@ -64,23 +67,23 @@ export async function findLogStart(
   if (await hasNewerLog(record, { listing, objects, signal })) {
     throw new ChangeLogSupersededError('a newer snapshot has a change log');
   }
-  const chain = await listChangeLog(objects, record, { keys, signal });
-  if (chain.breaks.some(({ kind }) => kind === 'forked')) {
+  const log = await listChangeLog(objects, record, { keys, signal });
+  if (log.breaks.some(({ kind }) => kind === 'forked')) {
     throw new ChangeLogEndedError(
       'the backup store has two different histories',
-      chain.end.revision,
+      log.end.revision,
     );
   }
   // Refilling a gap from etcd would leave the later segments looking like another history.
-  if (chain.breaks.length > 0)
-    throw new ChangeLogEndedError('a segment is missing from the backup store', chain.end.revision);
-  const { start, key, end, coverage, storedBytes } = chain;
+  if (log.breaks.length > 0)
+    throw new ChangeLogEndedError('a segment is missing from the backup store', log.end.revision);
+  const { start, key, end, coverage, storedBytes } = log;
   const { usersMark, takenAt } = record;
   const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });
-  const last = chain.segments.at(-1);
+  const last = log.segments.at(-1);
   const before = last && (await files.pointBefore(last, { objects, keys, signal }));
   const anchor = last && before ? { before, after: end, seenMs: last.seenMs } : empty.anchor;
-  const marks = new Map(chain.points.map(({ revision, mark }) => [revision, mark]));
+  const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
   const idle = coverage
     .filter(({ kind, revision, mark }) => kind === 'idle' && marks.get(revision) === mark)
     .filter(({ revision }) => revision <= end.revision)

@@ -19,12 +19,12 @@ interface QueuedRecord {
 
 /** Writes coverage records to the backup store, in order. */
 export class RecordQueue {
-  readonly #parts: QueueDeps;
+  readonly #deps: QueueDeps;
   #queued: readonly QueuedRecord[] = [];
   #flushing: Promise<void> | null = null;
 
-  constructor(parts: QueueDeps) {
-    this.#parts = parts;
+  constructor(deps: QueueDeps) {
+    this.#deps = deps;
   }
 
   /** True while a `users` or `gap` record waits. */
@@ -62,7 +62,7 @@ export class RecordQueue {
   }
 
   async #storeAll(signal: AbortSignal): Promise<void> {
-    const { objects, isHeld, onStored } = this.#parts;
+    const { objects, isHeld, onStored } = this.#deps;
     for (;;) {
       const next = this.#queued.find(({ start }) => !isHeld(start.snapshotId));
       if (next === undefined) return;

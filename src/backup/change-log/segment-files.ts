@@ -10,6 +10,7 @@ import { storeSegment, type WrittenSegment } from '../chain/store-segment.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
+/** A segment file that is being written. */
 export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
 
 /** The file operations on segments. */

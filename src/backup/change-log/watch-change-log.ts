@@ -26,10 +26,10 @@ interface WatchedChangeLog extends StoreView {
  * base snapshot is missing or failed its restore test, or because segments are missing.
  */
 export async function watchChangeLog(
-  chain: WatchedChangeLog,
+  log: WatchedChangeLog,
   { clock, signal }: Bounds & { readonly clock: Clock },
 ): Promise<never> {
-  const { catalogue, keys, snapshotId, storedRevision } = chain;
+  const { catalogue, keys, snapshotId, storedRevision } = log;
   for (;;) {
     // Read this before the pause, because new objects may take time to appear in a listing.
     const stored = storedRevision();
@@ -40,9 +40,9 @@ export async function watchChangeLog(
         await catalogue.list({ signal, isLatestEnough: true }),
         snapshotId,
       );
-      if (clock.nowMs() - chain.listedMs < listIntervalMs) continue;
+      if (clock.nowMs() - log.listedMs < listIntervalMs) continue;
       const { end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
-      chain.listedMs = clock.nowMs();
+      log.listedMs = clock.nowMs();
       if (end.revision >= stored) continue;
       throw new ChangeLogEndedError(
         `the segment after revision ${end.revision} is missing`,

@@ -17,7 +17,8 @@ export class UsersWatch {
   #queriedAtMs = Number.NEGATIVE_INFINITY;
 
   /**
-   * `mark` comes from the snapshot. If the snapshot has none, the first response is the baseline.
+   * `baseline` is the snapshot's fingerprint of users and roles. If the snapshot has none, the
+   * first response is the baseline.
    */
   constructor(
     endpoint: Pick<EtcdEndpoint, 'usersMark'>,

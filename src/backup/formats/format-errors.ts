@@ -1,6 +1,6 @@
 import { E2dError } from '../../errors/e2d-error.ts';
 
-/** Creates the error for corrupt stored data. `what` completes the message after a colon. */
+/** Creates the error for corrupt stored data. `reason` completes the message after a colon. */
 export function corruptError(reason: string, cause?: unknown): E2dError {
   return new E2dError(`The snapshot is damaged: ${reason}.`, {
     code: 'E2D_SNAPSHOT_CORRUPT',

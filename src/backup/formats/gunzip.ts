@@ -4,7 +4,7 @@ import { corruptError } from './format-errors.ts';
 import { inflate } from './inflate.ts';
 
 export const gzipMagic: Uint8Array = Uint8Array.of(0x1f, 0x8b);
-const header = 'its gzip header';
+const headerLabel = 'its gzip header';
 const maxHeaderTextBytes = 4096;
 const flags = { headerChecksum: 2, extra: 4, name: 8, comment: 16 };
 
@@ -43,22 +43,22 @@ export async function* gunzip(
 }
 
 async function skipHeader(reader: ChunkReader): Promise<void> {
-  const [first, second, method, flag = 0] = await reader.exactly(10, header);
+  const [first, second, method, flag = 0] = await reader.exactly(10, headerLabel);
   if (first !== gzipMagic[0] || second !== gzipMagic[1] || method !== 8 || flag > 31) {
     throw corruptError('it is not in gzip format');
   }
   if ((flag & flags.extra) !== 0) {
-    const length = Buffer.from(await reader.exactly(2, header)).readUInt16LE();
-    await reader.exactly(length, header);
+    const length = Buffer.from(await reader.exactly(2, headerLabel)).readUInt16LE();
+    await reader.exactly(length, headerLabel);
   }
   if ((flag & flags.name) !== 0) await skipText(reader);
   if ((flag & flags.comment) !== 0) await skipText(reader);
-  if ((flag & flags.headerChecksum) !== 0) await reader.exactly(2, header);
+  if ((flag & flags.headerChecksum) !== 0) await reader.exactly(2, headerLabel);
 }
 
 async function skipText(reader: ChunkReader): Promise<void> {
   for (let length = 0; length < maxHeaderTextBytes; length += 1) {
-    const [byte] = await reader.exactly(1, header);
+    const [byte] = await reader.exactly(1, headerLabel);
     if (byte === 0) return;
   }
   throw corruptError('its gzip header is too long');

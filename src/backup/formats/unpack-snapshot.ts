@@ -52,12 +52,12 @@ export async function unpackSnapshot(
 ): Promise<UnpackedSnapshot> {
   const { isScratch = false, expected } = options;
   const hashed = !isScratch || expected === undefined;
-  const passed = new ByteCounter({ hashed });
-  const reader = new ChunkReader(passed.of(chunksUntilAborted(source, options.signal)));
+  const counter = new ByteCounter({ hashed });
+  const reader = new ChunkReader(counter.of(chunksUntilAborted(source, options.signal)));
   try {
     const file = await PrivateFile.create(options.to);
     try {
-      const unpacked = await unpackInto(file, reader, { ...options, passed, hashed });
+      const unpacked = await unpackInto(file, reader, { ...options, passed: counter, hashed });
       options.signal.throwIfAborted();
       await (isScratch ? file.publishWithoutSync() : file.publish());
       return unpacked;
@@ -70,6 +70,7 @@ export async function unpackSnapshot(
 }
 
 interface UnpackContext extends UnpackOptions {
+  /** Counts the stored bytes as they are read. */
   readonly passed: ByteCounter;
   readonly hashed: boolean;
 }
@@ -79,7 +80,7 @@ async function unpackInto(
   reader: ChunkReader,
   context: UnpackContext,
 ): Promise<UnpackedSnapshot> {
-  const { passed, hashed, expected, onProgress } = context;
+  const { passed: counter, hashed, expected, onProgress } = context;
   const layers = new Layers({
     ...context,
     fits: hasBoltHeader,
@@ -90,10 +91,10 @@ async function unpackInto(
     check.add(chunk);
     if (check.bytes > layers.maxContentBytes) throw tooLargeError(layers.maxContentBytes);
     await file.write(chunk);
-    onProgress?.(passed.count);
+    onProgress?.(counter.count);
   }
-  const storedSha256 = hashed ? passed.sha256() : null;
-  const found = { ...check.finish(), storedBytes: passed.count, storedSha256 };
+  const storedSha256 = hashed ? counter.sha256() : null;
+  const found = { ...check.finish(), storedBytes: counter.count, storedSha256 };
   if (expected !== undefined) compare(found, expected);
   await checkDatabase(file, found.contentBytes);
   const compression = found.storedBytes < found.contentBytes ? 'gzip' : 'none';

@@ -15,7 +15,7 @@ interface ObservedRevision {
 }
 
 /** What this node has stored itself, and when, by the monotonic clock. */
-type OwnPoint = ObservedRevision & Pick<RestorePoint, 'snapshotId'>;
+type UploadedPoint = ObservedRevision & Pick<RestorePoint, 'snapshotId'>;
 
 type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 
@@ -34,8 +34,8 @@ export class BackupHealth {
   readonly #store: Pick<StoreWatch, 'restorePoints' | 'readOften'>;
   #lineage: string | null = null;
   #observations: ObservedRevision[] = [];
-  #followed: OwnPoint | null = null;
-  #ownerSinceMs: number | null = null;
+  #followed: UploadedPoint | null = null;
+  #writerSinceMs: number | null = null;
   #isLagLogged = false;
 
   constructor(
@@ -53,8 +53,8 @@ export class BackupHealth {
     if (context.identity.lineage !== this.#lineage)
       [this.#observations, this.#followed] = [[], null];
     this.#lineage = context.identity.lineage;
-    const isOwner = snapshotState(snapshot) !== 'idle';
-    this.#ownerSinceMs = isOwner ? (this.#ownerSinceMs ?? nowMs) : null;
+    const isBackupWriter = snapshotState(snapshot) !== 'idle';
+    this.#writerSinceMs = isBackupWriter ? (this.#writerSinceMs ?? nowMs) : null;
     const { followed } = context.changes ?? {};
     if (followed?.waits === false && followed.revision > 0) {
       this.#followed = {
@@ -79,26 +79,26 @@ export class BackupHealth {
     const limitMs = lagLimitMs(context);
     const read = this.#lastRead();
     const point = this.#newestPoint(context);
-    const known = { limitMs, restorableRevision: point?.revision ?? null, checkedAgoMs: 0 };
-    if (this.#observations.length === 0) return { ...known, behindMs: null };
+    const baseReport = { limitMs, restorableRevision: point?.revision ?? null, checkedAgoMs: 0 };
+    if (this.#observations.length === 0) return { ...baseReport, behindMs: null };
     const index = this.#observations.findIndex(({ revision }) => revision > (point?.revision ?? 0));
     const seenMs = this.#observations[index]?.atMs;
-    if (seenMs === undefined) return { ...known, behindMs: 0 };
+    if (seenMs === undefined) return { ...baseReport, behindMs: 0 };
     // Another node may have stored more since the last read, unless the backup was failing then.
-    const isOwner = nowMs - (this.#ownerSinceMs ?? nowMs) >= takeoverMs;
+    const isBackupWriter = nowMs - (this.#writerSinceMs ?? nowMs) >= takeoverMs;
     const isAsOfLastRead =
-      !isOwner && read !== null && !read.isOverdue && read.atMs - seenMs <= limitMs;
+      !isBackupWriter && read !== null && !read.isOverdue && read.atMs - seenMs <= limitMs;
     const checkedAgoMs = isAsOfLastRead ? nowMs - read.atMs : 0;
     const atLeastMs = Math.max(0, nowMs - checkedAgoMs - seenMs);
     if (index > 0 || (point === null && read !== null)) {
-      return { ...known, checkedAgoMs, behindMs: atLeastMs };
+      return { ...baseReport, checkedAgoMs, behindMs: atLeastMs };
     }
     // The write happened before this node began to watch, and after what is stored.
     const wallMs = this.#clock.wallTime().getTime() - checkedAgoMs;
     const atMostMs = Math.max(atLeastMs, wallMs - (point?.coveredMs ?? wallMs));
     const isConclusive =
       atLeastMs > limitMs || (point?.coveredMs !== undefined && atMostMs <= limitMs);
-    return { ...known, checkedAgoMs, behindMs: isConclusive ? atMostMs : null };
+    return { ...baseReport, checkedAgoMs, behindMs: isConclusive ? atMostMs : null };
   }
 
   /** Tells whether continuous backup is further behind than usual, or may be. */
@@ -113,12 +113,12 @@ export class BackupHealth {
     return read?.lineage === this.#lineage ? read : null;
   }
 
-  /** The newest revision that can be restored. Own uploads count until the next read. */
+  /** The newest revision that can be restored. This node's uploads count until the next read. */
   #newestPoint({ backup, changes }: NodeContext): Point | null {
     const read = this.#lastRead();
     const { last, proof } = backup;
     const { stored, ended } = changes ?? {};
-    const own = [last && { ...last, snapshotId: last.id }, stored, this.#followed]
+    const uploaded = [last && { ...last, snapshotId: last.id }, stored, this.#followed]
       .filter((one) => one !== null && one !== undefined)
       .filter(({ atMs }) => read === null || atMs >= read.atMs);
     const limits = new Map(read?.damaged);
@@ -128,7 +128,7 @@ export class BackupHealth {
       limits.set(ended.snapshotId, ended.restorableUpTo);
     }
     let newest: Point | null = null;
-    for (const point of [...(read?.points ?? []), ...own]) {
+    for (const point of [...(read?.points ?? []), ...uploaded]) {
       const revision = Math.min(point.revision, limits.get(point.snapshotId) ?? point.revision);
       if (revision > (newest?.revision ?? 0)) newest = { ...point, revision };
     }

@@ -31,6 +31,7 @@ export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
 
 /** Backup information that is not in the chart. */
 export interface BackupInputs {
+  /** The estimated monthly usage of the backup store. */
   readonly storing?: StoreUsageReport | undefined;
   readonly backupHealth?: BackupHealthReport | undefined;
 }
@@ -204,8 +205,8 @@ export function olderPeersWarning(context: NodeContext): string | null {
   );
 }
 
-function endedWarning(ended: string): string {
-  return `the change log restarts from a new snapshot: ${ended}`;
+function endedWarning(reason: string): string {
+  return `the change log restarts from a new snapshot: ${reason}`;
 }
 
 export function formatWholeSeconds(durationMs: number): string {

@@ -12,7 +12,7 @@ import { isReserved, type Selector } from './selector.ts';
 const watchTimeoutMs = 5_000;
 const pollMs = 500;
 
-interface Wait {
+interface WaitOptions {
   readonly etcd: Pick<EtcdEndpoint, 'transact' | 'watch'>;
   readonly timeoutMs: number;
   readonly onWait: (revision: number) => void;
@@ -25,7 +25,7 @@ interface Wait {
 export async function awaitBackupOfDeletions(
   selector: Selector,
   context: SearchContext,
-  { etcd, timeoutMs, onWait }: Wait,
+  { etcd, timeoutMs, onWait }: WaitOptions,
 ): Promise<BackupReader> {
   const { signal, snapshots } = context;
   let { backup } = context;
@@ -55,11 +55,14 @@ export async function awaitBackupOfDeletions(
   return backup;
 }
 
-/** Returns the last revision in a range that may have deleted or marked a selected key, or 0. */
+/**
+ * Returns the last revision in a range that may have deleted a selected key or marked it for
+ * deletion, or 0.
+ */
 async function lastDeletionIn(
   { first, last }: { readonly first: number; readonly last: number },
   selector: Selector,
-  etcd: Wait['etcd'],
+  etcd: WaitOptions['etcd'],
   signal: AbortSignal,
 ): Promise<number> {
   const done = new AbortController();

@@ -12,6 +12,7 @@ import type { ReadContext } from '../snapshots/keys-at.ts';
 import type { KeyChange } from './deletion.ts';
 import { isReserved, type Selector } from './selector.ts';
 
+/** `seeker` is the requester that is passed to the restore planner. */
 export type SearchContext = ReadContext & { readonly seeker: RestoreRequester };
 
 /** What happened to the selected keys between one snapshot and the next. */
@@ -26,6 +27,7 @@ export interface ChangesAfter {
   readonly revisions: readonly StoredRevision[] | undefined;
 }
 
+/** The part of a history from one snapshot to the revision `until`, or to the history's end. */
 export interface Span {
   readonly history: History;
   readonly snapshot: E2dEntry;
@@ -36,7 +38,11 @@ export interface Span {
 
 const maxKeptBytes = 128 * 1024 * 1024;
 
-/** Routine changes are those of keys with a lease, and of objects that controllers manage. */
+/**
+ * Reads the changes of the selected keys in a span. Routine changes are left out unless
+ * `countsRoutine` is set. They are those of keys with a lease, and of objects that controllers
+ * manage.
+ */
 export async function readChangesAfter(
   { history, snapshot, until, hadLease }: Span,
   selector: Selector,

@@ -35,12 +35,12 @@ export async function checkConflicts(
   options: RestoreOptions,
 ): Promise<void> {
   const { root } = options.selector;
-  const known = new Map<string, InspectedValue | undefined>();
+  const liveCache = new Map<string, InspectedValue | undefined>();
   const liveValue = async (key: string) => {
-    if (known.has(key)) return known.get(key);
+    if (liveCache.has(key)) return liveCache.get(key);
     const live = (await cluster.read([key])).get(key);
-    known.set(key, live && (await inspectValue(live.value)));
-    return known.get(key);
+    liveCache.set(key, live && (await inspectValue(live.value)));
+    return liveCache.get(key);
   };
   const check = { ...options, planned, cluster, root, liveValue };
   const objects = () =>
@@ -62,9 +62,9 @@ export async function checkConflicts(
   }
 }
 
-function futureValue(key: string, { planned, liveValue }: Check) {
-  const own = planned.get(key);
-  return own === undefined ? liveValue(key) : valueAfter(own);
+function valueAfterRestore(key: string, { planned, liveValue }: Check) {
+  const plannedKey = planned.get(key);
+  return plannedKey === undefined ? liveValue(key) : valueAfter(plannedKey);
 }
 
 /** One value that the API server cannot decrypt makes every list of its resource fail. */
@@ -109,7 +109,7 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
   if (isMarkedForDeletion(await check.liveValue(key))) {
     const message = `Kubernetes is still deleting the namespace ${namespace}. Wait until it is gone.`;
     refuseUnlessForced(planned, { reason: 'namespace-terminating', message }, check);
-  } else if ((await futureValue(key, check)) === undefined) {
+  } else if ((await valueAfterRestore(key, check)) === undefined) {
     const message = `The namespace ${namespace} does not exist. Create or restore it first.`;
     refuseUnlessForced(planned, { reason: 'namespace-missing', message }, check);
   }
@@ -117,20 +117,20 @@ async function checkNamespace(object: PlannedObject, check: Check): Promise<void
 
 async function checkServices(services: readonly PlannedObject[], check: Check): Promise<void> {
   if (services.length === 0) return;
-  const users = new Map<string, string>();
+  const usedBy = new Map<string, string>();
   for await (const [key, { value }] of check.cluster.scan(`${check.root}/${resources.services}/`)) {
-    const own = check.planned.get(key);
-    if (own !== undefined && isWritten(own)) continue;
+    const plannedKey = check.planned.get(key);
+    if (plannedKey !== undefined && isWritten(plannedKey)) continue;
     const { namespace, name } = parseObjectKey(key, check.root) ?? {};
     const { object } = await inspectValue(value);
-    for (const address of addressesOf(object)) users.set(address, `${namespace}/${name}`);
+    for (const address of addressesOf(object)) usedBy.set(address, `${namespace}/${name}`);
   }
   for (const { planned } of services) {
     const { object } = planned.stored;
     const addresses = addressesOf(object);
-    const conflicts = addresses.filter((address) => users.has(address));
+    const conflicts = addresses.filter((address) => usedBy.has(address));
     if (conflicts.length > 0) {
-      const uses = conflicts.map((one) => `Service ${users.get(one)} now uses its ${one}.`);
+      const uses = conflicts.map((one) => `Service ${usedBy.get(one)} now uses its ${one}.`);
       const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
       refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
     } else if (object === undefined) {
@@ -165,7 +165,7 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
     planned.warnings.push(`It is encrypted, so its volume was not checked. ${volumeWarning}`);
   }
   if (!name) return;
-  const volume = await futureValue(`${check.root}/${resources.volumes}/${name}`, check);
+  const volume = await valueAfterRestore(`${check.root}/${resources.volumes}/${name}`, check);
   const { spec, status } = volume?.object ?? {};
   const { uid, namespace, name: claimName } = spec?.claimRef ?? {};
   // A reference without a UID reserves the volume for a claim by name.
@@ -192,7 +192,7 @@ async function checkDefinition({ resource, planned }: PlannedObject, check: Chec
   const [group = '', plural] = resource.split('/');
   if (!group.includes('.') || /^api(extensions|registration)\.k8s\.io$/.test(group)) return;
   const key = `${check.root}/${resources.definitions}/${plural}.${group}`;
-  const definition = await futureValue(key, check);
+  const definition = await valueAfterRestore(key, check);
   if (definition !== undefined && !isMarkedForDeletion(definition)) return;
   planned.warnings.push(
     `Kubernetes serves it only after you install the CustomResourceDefinition ${plural}.${group}.`,

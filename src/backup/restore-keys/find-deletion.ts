@@ -25,7 +25,8 @@ export interface BeforeDeletion extends StoredValues {
 
 /**
  * Returns the selected keys as they were just before their most recent deletion began, or null if
- * the backup has no deletion. Throws `E2D_DELETION_UNKNOWN` if its start is uncertain.
+ * the backup has no deletion. Throws `E2D_DELETION_UNKNOWN` if its start is uncertain. `lived`
+ * lists the cluster's histories, the latest first.
  */
 export async function readBeforeDeletion(
   selector: Selector,
@@ -61,7 +62,7 @@ async function searchHistory(
   { countsRoutine, readsLeases }: SearchMode,
 ): Promise<BeforeDeletion | boolean> {
   const { namespace, root } = selector;
-  const ownKey = namespace === null ? null : namespaceKey(namespace, root);
+  const selectedNamespaceKey = namespace === null ? null : namespaceKey(namespace, root);
   let deletion: Deletion | undefined;
   let ignored: KeyChange | undefined;
   let markedRevision = Infinity;
@@ -73,7 +74,7 @@ async function searchHistory(
     ignored ??= after.ignored;
     for (const change of after.changes.toReversed()) {
       if (deletion !== undefined) deletion.addEarlier(change);
-      else if (isDeleting(change)) deletion = new Deletion(change, ownKey);
+      else if (isDeleting(change)) deletion = new Deletion(change, selectedNamespaceKey);
     }
     const { gap } = after;
     const isOldest = index === history.snapshots.length - 1;

@@ -50,6 +50,7 @@ export interface RestoreOptions {
   readonly force: boolean;
 }
 
+/** Tells whether the restore will write this key. */
 export function isWritten({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
   return verdict.action === 'create' || verdict.action === 'overwrite';
 }

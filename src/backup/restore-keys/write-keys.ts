@@ -32,7 +32,7 @@ function fitsInRequest(batch: readonly PlannedKey[]): boolean {
   return batch.length <= 1 || (batch.length <= maxOperations && bytes <= maxBatchBytes);
 }
 
-/** A transaction fails as a whole, so a failed one is halved until the key at fault is alone. */
+/** A transaction fails as a whole, so a failed one is halved until the failing key is isolated. */
 async function writeBatch(batch: readonly PlannedKey[], cluster: Cluster): Promise<void> {
   const [first] = batch;
   if (first === undefined) return;

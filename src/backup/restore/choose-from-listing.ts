@@ -52,15 +52,18 @@ export interface ChooseDeps extends ListingDeps, Pick<SnapshotSelection, 'foundF
   readonly failure: RepeatedFailure;
 }
 
-/** S4: pins what an operator's request names or, without one, the cluster's latest revision. */
+/**
+ * S4: chooses and verifies the restore point that an operator requested. Without a request, chooses
+ * the cluster's latest revision.
+ */
 export async function chooseFromListing(
   restoreRequest: OperatorRestoreRequest | null,
-  parts: ChooseDeps,
+  deps: ChooseDeps,
 ): Promise<ChosenSnapshot> {
-  const { backup } = parts;
+  const { backup } = deps;
   const name = restoreRequest?.snapshotId ?? null;
   const request = parseRestoreRequest(name ?? 'latest', backup.listing.entries);
-  const requester = { ...parts.seeker, mayFallBack: name === null };
+  const requester = { ...deps.seeker, mayFallBack: name === null };
   let lastPlan: RestorePlan | undefined;
   try {
     return await runWithPlan(
@@ -69,12 +72,12 @@ export async function chooseFromListing(
       async (plan) => {
         lastPlan = plan;
         const verified = await (restoreRequest === null
-          ? verifyAutomaticRestore(plan, parts)
-          : parts.admit(plan));
+          ? verifyAutomaticRestore(plan, deps)
+          : deps.admit(plan));
         const { entries } = backup.listing;
         const seenRevisions = [
           ...revisionsOf(entries),
-          parts.ownRevision,
+          deps.ownRevision,
           requester.lastSeen?.revision ?? 0,
         ];
         const choice = {
@@ -96,11 +99,11 @@ export async function chooseFromListing(
     )
       throw error;
     const { id } = lastPlan.entry;
-    throw await parts.failure.explain(error, lastPlan, async (revision) => {
+    throw await deps.failure.explain(error, lastPlan, async (revision) => {
       const earlier: RestoreRequest =
         revision === null ? { kind: 'snapshot', id } : { kind: 'revision', revision, from: id };
       return runWithPlan(backup, { request: earlier, seeker: requester }, async (plan) => {
-        await parts.admit({ ...plan, isPinned: false });
+        await deps.admit({ ...plan, isPinned: false });
         return nameOfPlan(plan);
       });
     });
@@ -112,17 +115,17 @@ const commandFor = (point: RestorePoint) => `"e2d restore ${shellQuote(nameOfPoi
 /** Adds the checks that a restore needs when no operator has asked for it. */
 async function verifyAutomaticRestore(
   plan: RestorePlan,
-  parts: ChooseDeps,
+  deps: ChooseDeps,
 ): Promise<ChosenSnapshot> {
   const { entry, skipped } = plan;
-  const { backup, foundFit, newestSeen, refuseWhileAnswering } = parts;
+  const { backup, foundFit, newestSeen, refuseWhileAnswering } = deps;
   if (entry.kind === 'e2d') {
     // The newest snapshot may list members that joined after the snapshot being restored.
     const [newest = entry] = historyOf(entry, backup.listing.entries).snapshots;
     for (const { record } of new Set([newest, entry])) await refuseWhileAnswering(record.members);
   }
-  const verified = await parts.admit(plan);
-  if (entry.kind !== 'e2d') await refuseWhileAnswering(await parts.membersIn(verified.choice));
+  const verified = await deps.admit(plan);
+  if (entry.kind !== 'e2d') await refuseWhileAnswering(await deps.membersIn(verified.choice));
   refuseUnconfirmed({
     id: entry.id,
     name: nameOfPlan(plan),
@@ -138,9 +141,9 @@ async function verifyAutomaticRestore(
  * newest snapshot is unusable now but was intact when this node last saw it, returns that ID
  * instead.
  */
-export async function findUsableSnapshot(parts: ListingDeps): Promise<string | null> {
-  const { backup, newestSeen, admit } = parts;
-  const requester = { ...parts.seeker, mayFallBack: true };
+export async function findUsableSnapshot(deps: ListingDeps): Promise<string | null> {
+  const { backup, newestSeen, admit } = deps;
+  const requester = { ...deps.seeker, mayFallBack: true };
   const { obstructed } = candidatesOf(backup.listing, backup.requester(requester));
   if (obstructed.some(({ id }) => id === newestSeen)) return newestSeen;
   let hasTriedNewest = false;

@@ -34,34 +34,35 @@ export interface ChooseDeps
  */
 export async function chooseFromStore(
   restoreRequest: OperatorRestoreRequest | null,
-  parts: ChooseDeps,
+  deps: ChooseDeps,
 ): Promise<ChosenSnapshot> {
-  const { dataDir, staging, snapshots, signal } = parts;
+  const { dataDir, staging, snapshots, signal } = deps;
   const end = await readDataEnd(join(dataDir, 'member')).catch(() => null);
   const backup = await BackupReader.open(snapshots, { signal });
   return chooseFromListing(restoreRequest, {
-    ...parts,
+    ...deps,
     backup,
     ownRevision: end?.revision ?? 0,
     failure: staging.failure,
-    admit: (plan) => admit(plan, backup, parts),
+    admit: (plan) => admit(plan, backup, deps),
     membersIn: (verified) => staging.membersIn(verified),
-    refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, parts),
+    refuseWhileAnswering: (members) => refuseWhileMembersRespond(members, deps),
   });
 }
 
 /** Prefetches the snapshot that another node is likely to choose. See `findUsableSnapshot`. */
 export async function fetchAhead(
-  parts: FetchDeps & Pick<ChooseDeps, 'seeker' | 'newestSeen'>,
+  deps: FetchDeps & Pick<ChooseDeps, 'seeker' | 'newestSeen'>,
 ): Promise<string | null> {
-  const backup = await BackupReader.open(parts.snapshots, parts);
-  return findUsableSnapshot({ ...parts, backup, admit: (plan) => admit(plan, backup, parts) });
+  const backup = await BackupReader.open(deps.snapshots, deps);
+  return findUsableSnapshot({ ...deps, backup, admit: (plan) => admit(plan, backup, deps) });
 }
 
-function admit(plan: RestorePlan, backup: BackupReader, parts: FetchDeps): Promise<ChosenSnapshot> {
-  const { staging, signal } = parts;
+/** Builds a plan's database in the staging directory, and verifies it. */
+function admit(plan: RestorePlan, backup: BackupReader, deps: FetchDeps): Promise<ChosenSnapshot> {
+  const { staging, signal } = deps;
   const fetchAndOpen = async () => {
-    const { sha256, warnings } = await fetchIntoStaging(parts, backup, plan);
+    const { sha256, warnings } = await fetchIntoStaging(deps, backup, plan);
     const choice = await staging.admit({ id: plan.entry.id, sha256 }, { signal });
     return { choice, passedOver: warnings };
   };
@@ -122,12 +123,12 @@ async function hashOf(path: string, signal: AbortSignal): Promise<string> {
  * S4: downloads the plan's snapshot and replays changes if the plan needs them. Rejects any content
  * that does not match the plan.
  */
-export async function fetchPlanned({ snapshot }: BootstrapPlan, parts: FetchDeps): Promise<void> {
-  const { staging, snapshots, signal } = parts;
+export async function fetchPlanned({ snapshot }: BootstrapPlan, deps: FetchDeps): Promise<void> {
+  const { staging, snapshots, signal } = deps;
   if (snapshot === undefined || (await staging.hasContent(snapshot.sha256))) return;
   const backup = await BackupReader.open(snapshots, { signal });
   const { sha256 } = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
-    fetchIntoStaging(parts, backup, plan),
+    fetchIntoStaging(deps, backup, plan),
   );
   if (sha256 !== snapshot.sha256) {
     throw new E2dError(`The content of snapshot ${snapshot.id} does not match the restore plan.`, {

@@ -57,7 +57,8 @@ async function probeLocalQuorum(
   if (status !== null) return status.leaderId === null ? 'lost' : 'unknown';
   if (pid === null) return 'lost';
   // Until it first finds a leader, etcd serves only its peers. An adopted etcd may have served
-  // clients before this e2d started, and be rejecting only us. Its other port shows which applies.
+  // clients before this e2d started, and be rejecting only this e2d. Its other port shows which
+  // applies.
   const { responds, serves } = await host.processActivity(pid);
   return !hasServed && responds && serves === false ? 'lost' : 'unknown';
 }

@@ -31,7 +31,7 @@ export function restoreSpaceForEntry(entry: SnapshotEntry, { withChanges = false
   return withChanges ? replaySpaceBytes(contentBytes) : 2 * contentBytes;
 }
 
-/** etcd preallocates its WAL, which also holds a portion of the changes. */
+/** etcd preallocates its WAL, which also holds a batch of changes. */
 const walBytes = 256 * 2 ** 20;
 
 /** Returns the disk space needed to replay changes onto a snapshot of this size. */

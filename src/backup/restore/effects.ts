@@ -48,8 +48,8 @@ export function restoreEffects(resources: NodeResources) {
 /** Writes this node's restore request to etcd, or checks that etcd holds another node's request. */
 export function confirmRestoreRequest(
   { plan, isOwn }: Omit<NodeEffects['vouchForOrder']['input'], 'reason'>,
-  own: EtcdEndpoint,
+  localEtcd: EtcdEndpoint,
   signal: AbortSignal,
 ): Promise<void> {
-  return (isOwn ? writeRestoreRequest : checkRestoreRequest)(own, plan, { signal });
+  return (isOwn ? writeRestoreRequest : checkRestoreRequest)(localEtcd, plan, { signal });
 }

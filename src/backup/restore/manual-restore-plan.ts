@@ -42,9 +42,9 @@ export interface ManualRestoreRevisions {
 }
 
 /**
- * S5: fixes the revision bump. When several members are restored one after another, all must start
- * at the same revision. The bump then ignores each member's local data, and any snapshots that the
- * first members have taken since.
+ * S5: determines the revision bump. When several members are restored one after another, all must
+ * start at the same revision. The bump then ignores each member's local data, and any snapshots
+ * that the first members have taken since.
  */
 export function withManualRevisionBump(
   { token, members, snapshot }: ManualPlanRequest,

@@ -42,6 +42,7 @@ import {
 } from './restore-source.ts';
 import { RestoreStaging } from './staging.ts';
 
+/** The dependencies of a manual restore. */
 export interface ManualRestoreParts {
   readonly config: NodeConfig;
   readonly binaries: EtcdBinaries;
@@ -58,7 +59,9 @@ export interface LocalState {
 }
 
 export interface FetchedRestore {
+  /** Identifies the exact content to restore. */
   readonly pinned: PinnedSnapshot;
+  /** The location of the backup store or file, for display. */
   readonly from: string;
   readonly facts: SnapshotFacts;
   /** When the last change after the snapshot was made, or null if there are no changes. */
@@ -74,15 +77,15 @@ export interface FetchedRestore {
  * afterwards.
  */
 export async function withManualRestore<T>(
-  parts: ManualRestoreParts,
+  deps: ManualRestoreParts,
   work: (restore: ManualRestore) => Promise<T>,
 ): Promise<T> {
-  const { dataDir, stateDir } = parts.config;
+  const { dataDir, stateDir } = deps.config;
   await assertOwnDirectory('data', dataDir);
   await ensureDataDir(dataDir);
   const lock = await acquireStateLock(stateDir);
   try {
-    const restore = await openRestore(parts);
+    const restore = await openRestore(deps);
     try {
       return await work(restore);
     } finally {
@@ -93,10 +96,10 @@ export async function withManualRestore<T>(
   }
 }
 
-async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
-  const { dataDir, stateDir } = parts.config;
+async function openRestore(deps: ManualRestoreParts): Promise<ManualRestore> {
+  const { dataDir, stateDir } = deps.config;
   const identity = await readIdentity(stateDir);
-  await refuseWhileEtcdRuns(parts.config, identity?.name ?? '');
+  await refuseWhileEtcdRuns(deps.config, identity?.name ?? '');
   const { data } = await inspectDataDir(dataDir);
   if (data.kind === 'unreadable' && !(await pathExists(join(dataDir, 'member')))) {
     throw new E2dError(`Cannot restore into ${dataDir}: ${data.problem}.`, {
@@ -109,9 +112,9 @@ async function openRestore(parts: ManualRestoreParts): Promise<ManualRestore> {
   const end = data.kind === 'readable' ? await readDataEnd(member).catch(() => null) : null;
   const revision = end?.revision ?? null;
   const members = await readMembersOrEmpty(join(member, 'snap', 'db'));
-  const peers = peersIfMember(await fetchCurrentMembers(members, parts), { ...parts, identity });
-  await refuseWhileServing(peers, parts);
-  return new ManualRestore(parts, { data, identity, revision }, peers);
+  const peers = peersIfMember(await fetchCurrentMembers(members, deps), { ...deps, identity });
+  await refuseWhileServing(peers, deps);
+  return new ManualRestore(deps, { data, identity, revision }, peers);
 }
 
 async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: string): Promise<void> {
@@ -126,18 +129,19 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
 }
 
 export class ManualRestore {
+  /** This node's data and identity before the restore. */
   readonly present: LocalState;
-  readonly #parts: ManualRestoreParts;
+  readonly #deps: ManualRestoreParts;
   readonly #staging: RestoreStaging;
   /** The members of this node's clusters, according to its data and to the snapshot. */
   #peers: readonly ClusterPeer[];
-  #isPinned = false;
+  #isCommitted = false;
 
-  constructor(parts: ManualRestoreParts, present: LocalState, peers: readonly ClusterPeer[]) {
-    this.#parts = parts;
-    this.present = present;
+  constructor(deps: ManualRestoreParts, localState: LocalState, peers: readonly ClusterPeer[]) {
+    this.#deps = deps;
+    this.present = localState;
     this.#peers = peers;
-    const { config, clock, binaries } = parts;
+    const { config, clock, binaries } = deps;
     this.#staging = new RestoreStaging({
       dataDir: config.dataDir,
       clock,
@@ -150,7 +154,7 @@ export class ManualRestore {
     requestedSource: ManualRestoreSource,
     progress: RestoreProgressCallbacks,
   ): Promise<FetchedRestore> {
-    const { signal, binaries } = this.#parts;
+    const { signal, binaries } = this.#deps;
     await this.#discard();
     await this.#staging.requireSpace(await restoreSpaceBytes(requestedSource));
     const to = join(this.#staging.directory, 'fetched');
@@ -158,9 +162,9 @@ export class ManualRestore {
     const { source, sha256, ...changes } = await fetchRestoreSource(requestedSource, request);
     const { identity } = this.present;
     const members = recordedMembers(source) ?? (await readMembersOrEmpty(to));
-    const now = await fetchCurrentMembers(members, this.#parts);
-    this.#peers = [...this.#peers, ...peersIfMember(now, { ...this.#parts, identity })];
-    await refuseWhileServing(this.#peers, this.#parts);
+    const currentMembers = await fetchCurrentMembers(members, this.#deps);
+    this.#peers = [...this.#peers, ...peersIfMember(currentMembers, { ...this.#deps, identity })];
+    await refuseWhileServing(this.#peers, this.#deps);
     const tool = snapshotTool(binaries);
     const status = await tool.status(to, { signal });
     const revisionBump = (await tool.canBump({ signal })) ? {} : { jumps: 0 };
@@ -185,7 +189,7 @@ export class ManualRestore {
    */
   leftOut(members: readonly NamedMember[]): readonly string[] {
     const { identity } = this.present;
-    return peersLeftOut(this.#peers, members, { ...this.#parts, identity });
+    return peersLeftOut(this.#peers, members, { ...this.#deps, identity });
   }
 
   /** Returns the revisions after the snapshot that the local data is known to have, or null. */
@@ -208,9 +212,9 @@ export class ManualRestore {
       readonly members: readonly NamedMember[];
     },
   ): Promise<{ readonly receipt: ManualRestoreReceipt; readonly path: string }> {
-    const { config, clock, signal, binaries } = this.#parts;
+    const { config, clock, signal, binaries } = this.#deps;
     // Check again, because the operator may have taken hours to confirm.
-    await refuseWhileServing(this.#peers, this.#parts);
+    await refuseWhileServing(this.#peers, this.#deps);
     const { dataDir, stateDir, requiredSize } = config;
     const { peerAdvertise: peerUrl } = config.urls;
     const { token, name, members } = target;
@@ -248,7 +252,7 @@ export class ManualRestore {
     await this.#staging.stage({ plan, name, peerUrl }, { signal });
     signal.throwIfAborted();
     await writeReceipt(stateDir, initialReceipt);
-    this.#isPinned = true;
+    this.#isCommitted = true;
     const nodeId = plan.members.find((member) => member.name === name)?.nodeId ?? '';
     await writeIdentity(stateDir, {
       nodeId,
@@ -282,7 +286,7 @@ export class ManualRestore {
    * staged for "e2d run" is kept.
    */
   async cleanUp(): Promise<void> {
-    if (!this.#isPinned) await this.#discard();
+    if (!this.#isCommitted) await this.#discard();
   }
 
   #discard(): Promise<void> {

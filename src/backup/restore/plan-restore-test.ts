@@ -25,9 +25,9 @@ export async function planRestoreTest(
   const refused = [...(isNewest || isNearest ? [latest] : []), ownLogPlan].find(
     (outcome) => outcome.kind === 'refusal' && outcome.reason === 'gap',
   );
-  const isOwn = ownLogPlan.kind === 'plan' && ownLogPlan.entry.id === id;
+  const startsFromEntry = ownLogPlan.kind === 'plan' && ownLogPlan.entry.id === id;
   return {
-    plan: isOwn ? { ...ownLogPlan, isPinned: false } : snapshotOnlyPlan(entry),
+    plan: startsFromEntry ? { ...ownLogPlan, isPinned: false } : snapshotOnlyPlan(entry),
     problem: refused?.kind === 'refusal' ? refusalToError(refused).message : null,
   };
 }

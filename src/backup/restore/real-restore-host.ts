@@ -21,6 +21,7 @@ interface RestoreHostDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
+  /** Selects the etcd version and its binaries. */
   readonly chosen: EtcdSelector;
   readonly disk: Pick<Host, 'readIdentity' | 'inspectData' | 'rememberMember'>;
   readonly staging: RestoreStaging;
@@ -29,27 +30,27 @@ interface RestoreHostDeps {
 }
 
 /** The part of the host that downloads, stages and installs a snapshot, and undoes a restore. */
-export function realRestoreHost(parts: RestoreHostDeps) {
-  const { config, clock, chosen, disk, staging, receipts } = parts;
+export function realRestoreHost(deps: RestoreHostDeps) {
+  const { config, clock, chosen: etcdSelector, disk, staging, receipts } = deps;
   const recordUndo = async (owner: DataOwner) => {
-    await chosen.followData();
+    await etcdSelector.followData();
     await disk.rememberMember(owner);
     return owner;
   };
   return {
-    chooseSnapshot: (request, signal) => choose(parts, request, signal),
+    chooseSnapshot: (request, signal) => choose(deps, request, signal),
     async fetchAhead(lineages, signal) {
-      await cleanStaging(parts, null);
+      await cleanStaging(deps, null);
       return fetchAhead({
-        ...(await openStoreForLineages(parts, lineages, signal)),
+        ...(await openStoreForLineages(deps, lineages, signal)),
         staging,
         signal,
       });
     },
-    stageSnapshot: (plan, signal) => stage(parts, plan, signal),
+    stageSnapshot: (plan, signal) => stage(deps, plan, signal),
     hasStaged: (plan) => staging.hasStaged(plan),
     discardStaged: (keep) => staging.discard(keep),
-    installSnapshot: (plan) => install(parts, plan),
+    installSnapshot: (plan) => install(deps, plan),
     async concludeRestore(record, etcd) {
       // The cluster does not depend on the receipt, so an unresponsive etcd is not an error.
       const status = await etcd.status().catch(() => null);
@@ -64,23 +65,23 @@ export function realRestoreHost(parts: RestoreHostDeps) {
 }
 
 async function choose(
-  parts: RestoreHostDeps,
-  { order, lineages, foundFit }: SnapshotChoiceRequest,
+  deps: RestoreHostDeps,
+  { order: restoreRequest, lineages, foundFit }: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {
-  const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = parts;
-  await cleanStaging(parts, null);
+  const { config, clock, log, endpoints, chosen: etcd, disk, staging, receipts } = deps;
+  await cleanStaging(deps, null);
   const local = { dataDir: config.dataDir, staging, signal };
-  if (order?.kind === 'rebuild' && order.snapshotId === null) {
+  if (restoreRequest?.kind === 'rebuild' && restoreRequest.snapshotId === null) {
     const binaries = await etcd.binaries(signal);
-    const revisionsSeen = async () => (await parts.snapshots?.memory.revisionsSeen(signal)) ?? [];
+    const revisionsSeen = async () => (await deps.snapshots?.memory.revisionsSeen(signal)) ?? [];
     const memberId = (await disk.readIdentity())?.memberId ?? null;
     return chooseOwnData({ ...local, memberId, binaries, revisionsSeen });
   }
-  const choice = await chooseForRequest(order, {
+  const choice = await chooseForRequest(restoreRequest, {
     ...local,
-    ...(await openStoreForLineages(parts, lineages, signal)),
-    memory: requireBackupStore(parts).memory,
+    ...(await openStoreForLineages(deps, lineages, signal)),
+    memory: requireBackupStore(deps).memory,
     clientUrl: config.urls.clientAdvertise,
     endpoints,
     foundFit,
@@ -94,38 +95,40 @@ async function choose(
 
 /** Opens the backup store to select a snapshot for a cluster with these lineages. */
 async function openStoreForLineages(
-  parts: RestoreHostDeps,
+  deps: RestoreHostDeps,
   lineages: readonly string[],
   signal: AbortSignal,
 ) {
-  const manager = requireBackupStore(parts);
+  const manager = requireBackupStore(deps);
   const snapshots = await manager.open();
   const requester = await manager.seeker(lineages, signal);
   return { snapshots, seeker: requester, newestSeen: (await manager.memory.newest())?.id ?? null };
 }
 
 async function stage(
-  parts: RestoreHostDeps,
+  deps: RestoreHostDeps,
   plan: BootstrapPlan,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, disk, staging } = parts;
+  const { config, disk, staging } = deps;
   const peerUrl = config.urls.peerAdvertise;
   const name = plan.members.find((member) => member.peerUrl === peerUrl)?.name ?? '';
   refuseDataInPlace(await disk.inspectData(), plan, config.dataDir);
   if (await staging.hasStaged(plan)) return;
-  await cleanStaging(parts, plan);
+  await cleanStaging(deps, plan);
   if (!(await staging.hasContent(plan.snapshot?.sha256 ?? ''))) {
     await fetchPlanned(plan, {
       staging,
-      snapshots: await requireBackupStore(parts).open(),
+      snapshots: await requireBackupStore(deps).open(),
       signal,
     });
   }
   await staging.stage({ plan, name, peerUrl }, { signal });
 }
 
-/** S4: removes staged files, except those of `plan` and of the plan that binds this node. */
+/**
+ * S4: removes staged files, except those of `plan` and of the plan that this node is committed to.
+ */
 async function cleanStaging(
   { disk, staging }: RestoreHostDeps,
   plan: BootstrapPlan | null,

@@ -12,6 +12,7 @@ export interface ReceiptManagerDeps {
   readonly onProblem: (message: string) => void;
 }
 
+/** Describes restored data that has just been installed on this node. */
 export interface Installed {
   readonly plan: BootstrapPlan;
   readonly node: string;
@@ -30,17 +31,17 @@ export interface Installed {
  * restore may have exited long before.
  */
 export class ReceiptManager {
-  readonly #parts: ReceiptManagerDeps;
-  #leftBehind: RestoreReceipt['leftBehind'] = null;
+  readonly #deps: ReceiptManagerDeps;
+  #discardedRevisions: RestoreReceipt['leftBehind'] = null;
   #warnings: readonly string[] = [];
 
-  constructor(parts: ReceiptManagerDeps) {
-    this.#parts = parts;
+  constructor(deps: ReceiptManagerDeps) {
+    this.#deps = deps;
   }
 
   /** Records the revisions that the restore request just accepted is known to discard. */
   expect(leftBehind: RestoreReceipt['leftBehind']): void {
-    this.#leftBehind = leftBehind;
+    this.#discardedRevisions = leftBehind;
   }
 
   /** Keeps the warnings about the restore that this node has chosen, for its receipt. */
@@ -54,7 +55,7 @@ export class ReceiptManager {
     if (snapshot === undefined) return;
     const movedAside = movedTo === null ? [] : [movedTo];
     // The command wrote a receipt before moving any data, and was then interrupted.
-    const existing = snapshot.isByHand ? await readReceipt(this.#parts.stateDir, lineage) : null;
+    const existing = snapshot.isByHand ? await readReceipt(this.#deps.stateDir, lineage) : null;
     if (existing !== null) {
       const installed = { installedAt: this.#now(), movedTo };
       return this.#write({ ...existing, ...installed, writtenAt: this.#now(), movedAside });
@@ -62,7 +63,7 @@ export class ReceiptManager {
     const { id, revision, replaces, isRebuild, copy } = snapshot;
     const kind = isRebuild ? 'rebuild' : replaces === undefined ? 'approve' : 'goBack';
     const safetySnapshot = kind === 'goBack' && coordinator === nodeId ? secured : null;
-    const discarded = coordinator === nodeId ? this.#leftBehind : null;
+    const discarded = coordinator === nodeId ? this.#discardedRevisions : null;
     await this.#write({
       version: 1,
       kind,
@@ -80,7 +81,7 @@ export class ReceiptManager {
       movedAside,
       ...(coordinator === nodeId && this.#warnings.length > 0 && { warnings: [...this.#warnings] }),
     });
-    this.#leftBehind = null;
+    this.#discardedRevisions = null;
     this.#warnings = [];
   }
 
@@ -91,7 +92,7 @@ export class ReceiptManager {
     { lineage, parent }: ClusterRecord,
     { clusterId, revision }: Pick<MemberStatus, 'clusterId' | 'revision'>,
   ): Promise<void> {
-    const existing = await readReceipt(this.#parts.stateDir, lineage);
+    const existing = await readReceipt(this.#deps.stateDir, lineage);
     if (existing === null) return;
     const { source, before } = existing;
     const from = source.lineage ?? parent?.lineage ?? null;
@@ -106,18 +107,18 @@ export class ReceiptManager {
 
   /** Returns the receipt of the restore that started a lineage, and its path, or null. */
   async read(lineage: string | null) {
-    const receipt = lineage === null ? null : await readReceipt(this.#parts.stateDir, lineage);
-    return receipt && { receipt, path: receiptPath(this.#parts.stateDir, receipt.after.lineage) };
+    const receipt = lineage === null ? null : await readReceipt(this.#deps.stateDir, lineage);
+    return receipt && { receipt, path: receiptPath(this.#deps.stateDir, receipt.after.lineage) };
   }
 
   async #write(receipt: RestoreReceipt): Promise<void> {
-    const { stateDir, onProblem } = this.#parts;
+    const { stateDir, onProblem } = this.#deps;
     await writeReceipt(stateDir, receipt).catch((error) =>
       onProblem(`Cannot write the restore receipt: ${textOf(error)}.`),
     );
   }
 
   #now(): string {
-    return utcSeconds(this.#parts.clock.wallTime().getTime());
+    return utcSeconds(this.#deps.clock.wallTime().getTime());
   }
 }

@@ -9,7 +9,10 @@ const count = z.number().nullable();
 
 const receiptSchema = z.object({
   version: z.literal(1),
-  /** The kind of restore request. `byHand` is an offline "e2d snapshot restore". */
+  /**
+   * `approve` replaces no data, `goBack` is a rollback, and `rebuild` follows a quorum loss.
+   * `byHand` is an offline "e2d snapshot restore".
+   */
   kind: z.enum(['approve', 'goBack', 'rebuild', 'byHand']),
   /** UTC, ISO 8601. */
   writtenAt: z.string(),

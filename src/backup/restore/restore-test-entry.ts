@@ -49,15 +49,15 @@ const maxOffsetSeconds = 30;
  */
 export async function restoreTestEntry(
   entry: SnapshotEntry,
-  parts: RestoreTestDeps,
+  deps: RestoreTestDeps,
 ): Promise<RestoreTestRecord> {
-  if (needsNewerEtcd(entry, parts.binaries.version)) refuseNewerSnapshot(entry, parts.binaries);
-  await requireRestoreTestSpace(entry, parts.workDir);
-  const restoreTest = await testWithFallback(entry, parts);
+  if (needsNewerEtcd(entry, deps.binaries.version)) refuseNewerSnapshot(entry, deps.binaries);
+  await requireRestoreTestSpace(entry, deps.workDir);
+  const restoreTest = await testWithFallback(entry, deps);
   // The latest result wins, so an inconclusive test must not clear an earlier failure.
   const keepsEarlierFailure = restoreTest.outcome === 'inconclusive' && defectOf(entry) !== null;
   if (entry.kind === 'e2d' && !keepsEarlierFailure)
-    await storeRestoreTestResult(entry.id, restoreTest, parts);
+    await storeRestoreTestResult(entry.id, restoreTest, deps);
   return restoreTest;
 }
 
@@ -65,9 +65,9 @@ export async function restoreTestEntry(
 async function storeRestoreTestResult(
   id: string,
   restoreTest: RestoreTestRecord,
-  parts: RestoreTestDeps,
+  deps: RestoreTestDeps,
 ): Promise<void> {
-  const { snapshots, clock, signal } = parts;
+  const { snapshots, clock, signal } = deps;
   const nowMs = clock.wallTime().getTime();
   for (let offsetSeconds = 0; ; offsetSeconds += 1) {
     try {
@@ -80,8 +80,8 @@ async function storeRestoreTestResult(
         },
       );
       return;
-    } catch (problem) {
-      if (!isAlreadyExistsError(problem) || offsetSeconds >= maxOffsetSeconds) throw problem;
+    } catch (error) {
+      if (!isAlreadyExistsError(error) || offsetSeconds >= maxOffsetSeconds) throw error;
     }
   }
 }
@@ -107,16 +107,16 @@ function reserveBytesFor(entry: SnapshotEntry): number {
 /** Tests the snapshot with its changes. If that test cannot finish, tests the snapshot alone. */
 async function testWithFallback(
   entry: SnapshotEntry,
-  parts: RestoreTestDeps,
+  deps: RestoreTestDeps,
 ): Promise<RestoreTestRecord> {
   const header = {
     version: 1 as const,
-    provenAt: utcSeconds(parts.clock.wallTime().getTime()),
-    etcdVersion: parts.binaries.version,
+    provenAt: utcSeconds(deps.clock.wallTime().getTime()),
+    etcdVersion: deps.binaries.version,
   };
-  const withChanges = await attempt(entry, parts, fetchForRestoreTest);
+  const withChanges = await attempt(entry, deps, fetchForRestoreTest);
   if (withChanges.isFinal) return { ...header, ...withChanges.found };
-  const { found } = await attempt(entry, parts, fetchSnapshotOnly);
+  const { found } = await attempt(entry, deps, fetchSnapshotOnly);
   if (found.outcome === 'failed') return { ...header, ...found };
   return { ...header, ...found, withoutChanges: withChanges.found.sentence };
 }
@@ -163,7 +163,7 @@ async function attempt(
       };
     }
     const message = `The restore test stopped with an error: ${textOf(problem).replace(/\.$/, '')}.`;
-    // A bug in e2d must not make a restore skip a snapshot that may be sound.
+    // A bug in e2d must not make a restore skip a snapshot that may be intact.
     return {
       found: { outcome: 'inconclusive', sentence: message, ...emptyResult },
       isFinal: false,
@@ -233,11 +233,11 @@ async function fetchForRestoreTest(
       measured: { ...workOf(entry.record.stored.sizeBytes, replayed), replayMs },
       checkMs: clock.nowMs() - endMs,
     };
-  } catch (thrown) {
+  } catch (error) {
     // A broken change log does not mean that the snapshot is bad.
-    if (!(thrown instanceof BrokenChangeLogError)) throw thrown;
+    if (!(error instanceof BrokenChangeLogError)) throw error;
     await rm(request.to, { force: true });
-    return { ...(await fetchSnapshotOnly(entry, request)), problem: thrown.message };
+    return { ...(await fetchSnapshotOnly(entry, request)), problem: error.message };
   }
 }
 

@@ -8,7 +8,7 @@ import { reportedRestoreTest } from '../snapshots/restore-test-status.ts';
 import { clearRestoreTestDir, restoreTestDirOf } from './restore-test-dir.ts';
 import { restoreTestEntry } from './restore-test-entry.ts';
 
-interface RestoreTestParts {
+interface RunRestoreTestDeps {
   readonly snapshots: OpenSnapshots;
   readonly stateDir: string;
   readonly clock: Clock;
@@ -18,7 +18,7 @@ interface RestoreTestParts {
 /** Restores a snapshot into a scratch directory, checks the result, and removes the directory. */
 export async function runRestoreTest(
   snapshotId: string,
-  { snapshots, stateDir, clock, binaries: findBinaries }: RestoreTestParts,
+  { snapshots, stateDir, clock, binaries: findBinaries }: RunRestoreTestDeps,
   signal: AbortSignal,
 ): Promise<SnapshotRestoreTest> {
   const { entries } = await snapshots.catalogue.list({ signal });
@@ -27,10 +27,10 @@ export async function runRestoreTest(
   await clearRestoreTestDir(stateDir);
   await mkdir(workDir, { recursive: true, mode: 0o700 });
   try {
-    const parts = { snapshots, workDir, clock, binaries, signal };
+    const deps = { snapshots, workDir, clock, binaries, signal };
     return reportedRestoreTest(
       snapshotId,
-      await restoreTestEntry(findEntry(entries, snapshotId), parts),
+      await restoreTestEntry(findEntry(entries, snapshotId), deps),
     );
   } finally {
     await clearRestoreTestDir(stateDir);

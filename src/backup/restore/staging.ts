@@ -39,18 +39,19 @@ export interface StagingDeps {
  * use it. After a crash it is downloaded again, whatever its file name says (S4).
  */
 export class RestoreStaging {
-  readonly #parts: StagingDeps;
+  readonly #deps: StagingDeps;
   /** The SHA-256 of each content file that this process has added. */
   readonly #contents = new Set<string>();
   /** The same files, keyed by the name of their source. */
   readonly #bySource = new Map<string, StagedContent>();
   #progress: string | null = null;
   readonly directory: string;
+  /** Tracks repeated failures of an automatic restore. */
   readonly failure = new RepeatedFailure();
 
-  constructor(parts: StagingDeps) {
-    this.#parts = parts;
-    this.directory = join(parts.dataDir, 'restoring');
+  constructor(deps: StagingDeps) {
+    this.#deps = deps;
+    this.directory = join(deps.dataDir, 'restoring');
   }
 
   /** Describes how far a long download or replay has got. Null if none is running. */
@@ -63,9 +64,9 @@ export class RestoreStaging {
     fetch: (progress: RestoreProgressCallbacks) => Promise<T>,
   ): Promise<T> {
     const { reportFetchProgress } = await import('./fetch-progress.ts');
-    const progress = reportFetchProgress(snapshotBytes, this.#parts.clock, (message) => {
+    const progress = reportFetchProgress(snapshotBytes, this.#deps.clock, (message) => {
       this.#progress = message;
-      this.#parts.onProgress?.(message);
+      this.#deps.onProgress?.(message);
     });
     return fetch(progress).finally(() => {
       this.#progress = null;
@@ -90,7 +91,7 @@ export class RestoreStaging {
     { sha256, id }: Pick<PinnedSnapshot, 'sha256' | 'id'>,
     bounds: { readonly signal: AbortSignal },
   ): Promise<PinnedSnapshot> {
-    const tool = snapshotTool(await this.#parts.binaries(bounds.signal));
+    const tool = snapshotTool(await this.#deps.binaries(bounds.signal));
     try {
       const { revision } = await tool.status(this.#contentPath(sha256), bounds);
       return { id, sha256, revision, ...((await tool.canBump(bounds)) ? {} : { jumps: 0 }) };
@@ -126,13 +127,13 @@ export class RestoreStaging {
   }
 
   binaries(signal: AbortSignal): Promise<EtcdBinaries> {
-    return this.#parts.binaries(signal);
+    return this.#deps.binaries(signal);
   }
 
   /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
   async requireSpace(bytes: number): Promise<void> {
     await this.ensureDirectory();
-    await requireDiskSpace({ directory: this.#parts.dataDir, bytes, operation: 'the restore' });
+    await requireDiskSpace({ directory: this.#deps.dataDir, bytes, operation: 'the restore' });
   }
 
   /**
@@ -158,7 +159,7 @@ export class RestoreStaging {
     await this.requireSpace(size);
     const partialDir = `${staged}.part`;
     await rm(partialDir, { recursive: true, force: true });
-    const tool = snapshotTool(await this.#parts.binaries(signal, copy?.etcdVersion));
+    const tool = snapshotTool(await this.#deps.binaries(signal, copy?.etcdVersion));
     await tool.restore({
       file,
       dataDir: partialDir,
@@ -182,7 +183,7 @@ export class RestoreStaging {
 
   /** S3: moves the current data aside, and installs the staged data in its place. */
   async install(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }> {
-    const { dataDir, clock } = this.#parts;
+    const { dataDir, clock } = this.#deps;
     const [from, to] = [join(this.#stagedPath(plan), 'member'), join(dataDir, 'member')];
     if (!(await exists(from))) {
       throw new E2dError(
@@ -207,7 +208,7 @@ export class RestoreStaging {
    * happened after staging. Returns null if there was nothing to move.
    */
   async #findMovedAsideData(plan: BootstrapPlan): Promise<string | null> {
-    const { dataDir } = this.#parts;
+    const { dataDir } = this.#deps;
     const { mtimeMs } = await stat(this.#stagedPath(plan));
     const stagedAtMs = Math.floor(mtimeMs / 1_000) * 1_000;
     const latest = (await readdir(dataDir))

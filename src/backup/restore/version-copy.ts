@@ -48,11 +48,11 @@ const unblockTimeoutMs = 5_000;
 /** Chooses the requested snapshot, or the newest. See `chooseFromStore` and `chooseVersionCopy`. */
 export function chooseForRequest(
   restoreRequest: OperatorRestoreRequest | null,
-  parts: VersionCopyDeps,
+  deps: VersionCopyDeps,
 ): Promise<ChosenSnapshot> {
   return restoreRequest?.etcdVersion === undefined
-    ? chooseFromStore(restoreRequest, parts)
-    : chooseVersionCopy(restoreRequest, parts);
+    ? chooseFromStore(restoreRequest, deps)
+    : chooseVersionCopy(restoreRequest, deps);
 }
 
 /**
@@ -62,51 +62,51 @@ export function chooseForRequest(
  */
 async function chooseVersionCopy(
   restoreRequest: OperatorRestoreRequest,
-  parts: VersionCopyDeps,
+  deps: VersionCopyDeps,
 ): Promise<ChosenSnapshot> {
-  const { etcd, endpoints, clientUrl, signal } = parts;
-  const own = endpoints.at(clientUrl);
+  const { etcd, endpoints, clientUrl, signal } = deps;
+  const localEtcd = endpoints.at(clientUrl);
   const from = await etcd.binaries(signal);
   const to = await etcd.fetch(restoreRequest.etcdVersion ?? '', signal);
-  const blocker = await blockerToCopy(own, { signal });
+  const blocker = await blockerToCopy(localEtcd, { signal });
   if (blocker !== null) {
     const remedy = 'Nothing was changed. Fix this, then request the version again.';
     throw new E2dError(`${blocker}.`, { code: 'E2D_RESTORE_REFUSED', remedy });
   }
   try {
-    await lockClientsOut(own, { signal });
+    await lockClientsOut(localEtcd, { signal });
     const { id, ofRevision } = await storeCopy(restoreRequest.lineage ?? '', {
-      ...parts,
-      own,
+      ...deps,
+      own: localEtcd,
       from,
       to,
     });
-    const chosen = await chooseFromStore({ ...restoreRequest, snapshotId: id }, parts);
+    const chosen = await chooseFromStore({ ...restoreRequest, snapshotId: id }, deps);
     const copy = { etcdVersion: to.version, ofRevision };
     return { ...chosen, choice: { ...chosen.choice, jumps: 0, copy } };
   } catch (error) {
     // If this fails, the managing node unblocks them.
-    await readmitClients(own, { timeoutMs: unblockTimeoutMs }).catch(() => null);
+    await readmitClients(localEtcd, { timeoutMs: unblockTimeoutMs }).catch(() => null);
     throw error;
   }
 }
 
-async function storeCopy(lineage: string, parts: CopyDeps) {
-  const { own, staging, memory, signal } = parts;
-  const { sizeBytes } = await own.quotaUsage({ signal });
+async function storeCopy(lineage: string, deps: CopyDeps) {
+  const { own: localEtcd, staging, memory, signal } = deps;
+  const { sizeBytes } = await localEtcd.quotaUsage({ signal });
   await staging.requireSpace(5 * sizeBytes);
   const path = join(staging.directory, 'last');
-  const last = await saveToFile({
-    source: snapshotSourceOf(own),
+  const finalSnapshot = await saveToFile({
+    source: snapshotSourceOf(localEtcd),
     path,
     compression: 'none',
     signal,
   });
-  const seenRevision = largest(await memory.revisionsSeen(signal), last.revision);
-  const request = { ...parts, file: path, seenRevision, workDir: staging.directory };
+  const seenRevision = largest(await memory.revisionsSeen(signal), finalSnapshot.revision);
+  const request = { ...deps, file: path, seenRevision, workDir: staging.directory };
   const { copyForVersion } = await import('./offline/copy-for-version.ts');
-  const id = await copyForVersion(request, (copy) => upload(copy, lineage, parts));
-  return { id, ofRevision: last.revision };
+  const id = await copyForVersion(request, (copy) => upload(copy, lineage, deps));
+  return { id, ofRevision: finalSnapshot.revision };
 }
 
 /**
@@ -116,12 +116,12 @@ async function storeCopy(lineage: string, parts: CopyDeps) {
 async function upload(
   copy: CopiedDatabase,
   lineage: string,
-  { own, snapshots, to, clock, signal }: CopyDeps,
+  { own: localEtcd, snapshots, to, clock, signal }: CopyDeps,
 ): Promise<string> {
   const { config, catalogue, encryptionKey }: OpenSnapshots = snapshots;
-  const cluster = await readClusterRecord(own, { signal });
+  const cluster = await readClusterRecord(localEtcd, { signal });
   const { id } = await saveSnapshot({
-    source: sourceOfCopy(copy, to.version, own),
+    source: sourceOfCopy(copy, to.version, localEtcd),
     store: catalogue.store,
     describe: {
       lineage,
@@ -145,10 +145,10 @@ async function upload(
 function sourceOfCopy(
   { file, revision }: CopiedDatabase,
   version: string,
-  own: EtcdEndpoint,
+  localEtcd: EtcdEndpoint,
 ): SnapshotSource {
   return {
-    ...snapshotSourceOf(own),
+    ...snapshotSourceOf(localEtcd),
     status: async () => ({ revision, raftTerm: 0, raftAppliedIndex: 0, version }),
     stream: async () => {
       const { size } = await stat(file);

@@ -36,7 +36,7 @@ export type RestoreRequester = Omit<Requester, 'keyIds'>;
 /** The etcd version of a requester that reads any snapshot, or checks the version itself. */
 export const anyEtcdVersion = '3.9999.0';
 
-type LogOwner = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
+type BaseSnapshot = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
 
 export interface ChangesOptions {
   /**
@@ -128,15 +128,15 @@ export class BackupReader {
       ...after,
     });
     const records = this.#listing.entries.filter(isE2dEntry).map(({ record }) => record);
-    const owners = new Map<string, LogOwner>();
+    const bases = new Map<string, BaseSnapshot>();
     for (const id of found.keys()) {
       const revision = parseSnapshotId(id)?.revision;
-      if (revision !== undefined) owners.set(id, { id, lineage, revision, encryptionKeyId: null });
+      if (revision !== undefined) bases.set(id, { id, lineage, revision, encryptionKeyId: null });
     }
     for (const record of records) {
-      if (record.lineage === lineage && record.id >= from) owners.set(record.id, record);
+      if (record.lineage === lineage && record.id >= from) bases.set(record.id, record);
     }
-    for (const owner of owners.values()) this.#buildLog(owner, found.get(owner.id) ?? []);
+    for (const base of bases.values()) this.#buildLog(base, found.get(base.id) ?? []);
     this.#listedFrom.set(lineage, from);
   }
 
@@ -148,12 +148,12 @@ export class BackupReader {
   }
 
   /** Without its key a log cannot be read, but its names still show how far it goes. */
-  #buildLog(owner: LogOwner, found: readonly StoredObject[]): StoredChangeLog {
+  #buildLog(base: BaseSnapshot, found: readonly StoredObject[]): StoredChangeLog {
     const { keys } = this.#store;
-    const hasKey = keys.some(({ id }) => id === owner.encryptionKeyId);
-    const log = buildChangeLog(hasKey ? owner : { ...owner, encryptionKeyId: null }, found, keys);
-    this.#logs.set(owner.id, log);
-    this.#everListed.set(owner.id, log);
+    const hasKey = keys.some(({ id }) => id === base.encryptionKeyId);
+    const log = buildChangeLog(hasKey ? base : { ...base, encryptionKeyId: null }, found, keys);
+    this.#logs.set(base.id, log);
+    this.#everListed.set(base.id, log);
     return log;
   }
 
@@ -178,7 +178,8 @@ export class BackupReader {
       const from = range.chain.segments.find(({ last }) => last >= range.first);
       if (log === undefined || from === undefined)
         throw new Error('The change log in the restore plan was never listed.');
-      // A log is checked from its snapshot on. A later part can only be checked against its names.
+      // A log is checked from its snapshot on. A read that starts later can only be checked against
+      // the segment names.
       const isFromStart = from.first === log.start.revision + 1;
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
       const mark = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';

@@ -33,7 +33,9 @@ export class ChangeLogTracker {
   /** The gaps that a complete listing has confirmed. */
   #gaps: ReadonlySet<string> = new Set();
 
-  /** `own` is the cluster's snapshots, newest first. Returns null if there is no change log. */
+  /**
+   * `snapshots` are the cluster's snapshots, newest first. Returns null if there is no change log.
+   */
   async refresh(
     objects: ObjectStore,
     snapshots: readonly E2dEntry[],
@@ -59,7 +61,7 @@ export class ChangeLogTracker {
     return this.#end;
   }
 
-  /** Undefined if no change log of this snapshot has been seen. */
+  /** Returns how far a snapshot's change log reaches, or undefined if none has been seen. */
   reachOf(snapshotId: string): LogExtent | undefined {
     return this.#extents.get(snapshotId);
   }

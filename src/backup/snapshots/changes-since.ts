@@ -33,7 +33,7 @@ export async function* changesSince(
   { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
   { selection = allKeys, until, ...hints }: ChangeFilter = {},
 ): AsyncGenerator<Step> {
-  const { snapshots, lineage, heir } = history;
+  const { snapshots, lineage, heir: next } = history;
   const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
   if (start === undefined) return;
   // An older snapshot's log can continue past `start`.
@@ -48,7 +48,7 @@ export async function* changesSince(
   const requester = backup.requester(seeker);
   const { contents } = backup;
   const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
-  const endMs = heir === undefined || until !== undefined ? Infinity : takenAtMs(heir) + 1_000;
+  const endMs = next === undefined || until !== undefined ? Infinity : takenAtMs(next) + 1_000;
   const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
   for (const step of changesAfter(after, history, contents, requester)) {
     if (until !== undefined && ('kind' in step ? step.from : step.first) > until) return;

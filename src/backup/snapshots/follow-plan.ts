@@ -176,8 +176,8 @@ export function refusalToError(
   const isNamed = request !== undefined && 'from' in request;
   const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
   const lineages = new Set(nearest.map(({ entry }) => entry.record.lineage));
-  const isInJump = request?.kind === 'revision' && lineages.size > 1;
-  const jump = isInJump ? ' A restore between them made the revision number jump.' : '';
+  const isInRevisionBump = request?.kind === 'revision' && lineages.size > 1;
+  const jump = isInRevisionBump ? ' A restore between them made the revision number jump.' : '';
   return new E2dError(`${message} ${describeNearestPoints(nearest)}${jump}`, {
     ...options,
     remedy:

@@ -53,11 +53,11 @@ export interface ManagerDeps extends ClusterProbes {
   readonly node: MarkerLocation;
 }
 
-/** Opens the node's backup store on first use, and shares it between the parts that use it. */
+/** Opens the node's backup store on first use, and shares it between the components that use it. */
 export class StoreManager implements SnapshotManager {
   readonly health: BackupHealth;
   readonly memory: StoreMemory;
-  readonly #parts: ManagerDeps;
+  readonly #deps: ManagerDeps;
   readonly #watch: StoreWatch;
   readonly #continuousBackup: ContinuousBackup;
   readonly #taker: SnapshotTaker;
@@ -66,26 +66,26 @@ export class StoreManager implements SnapshotManager {
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
   #loggedProblems: readonly string[] = [];
 
-  constructor(parts: ManagerDeps) {
-    this.#parts = parts;
+  constructor(deps: ManagerDeps) {
+    this.#deps = deps;
     const open = () => this.open();
-    const memory = new StoreMemory({ ...parts, open });
-    const files = segmentFilesIn(parts.stateDir);
-    const changes = new ContinuousBackup({ ...parts, open, files });
+    const memory = new StoreMemory({ ...deps, open });
+    const files = segmentFilesIn(deps.stateDir);
+    const changes = new ContinuousBackup({ ...deps, open, files });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
     this.#continuousBackup = changes;
-    this.#taker = new SnapshotTaker({ ...parts, open, memory, changes, onTaken });
-    this.#watch = new StoreWatch(parts, { open, remember: (record) => memory.remember(record) });
-    this.health = new BackupHealth(parts.clock, this.#watch);
-    void scheduleOf(parts).then((schedule) => {
+    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, onTaken });
+    this.#watch = new StoreWatch(deps, { open, remember: (record) => memory.remember(record) });
+    this.health = new BackupHealth(deps.clock, this.#watch);
+    void scheduleOf(deps).then((schedule) => {
       this.#schedule = schedule;
     });
   }
 
   /** Opens the backup store, or returns the open one. After a failure, the next call retries. */
   async open(): Promise<OpenSnapshots> {
-    const { config, node, onProblem } = this.#parts;
+    const { config, node, onProblem } = this.#deps;
     this.#opening ??= openSnapshots(config, (url) =>
       storeIdentityVerifier({ url, node, onProblem }),
     );
@@ -125,6 +125,7 @@ export class StoreManager implements SnapshotManager {
     return this.#schedule?.latestMs() ?? null;
   }
 
+  /** Tells whether new backups have stopped arriving although the cluster has new writes. */
   areMissed(): boolean {
     return this.#watch.isStalled;
   }
@@ -132,7 +133,7 @@ export class StoreManager implements SnapshotManager {
   /** Describes the cluster for which a snapshot is to be selected. */
   async seeker(lineages: readonly string[], signal: AbortSignal): Promise<RestoreRequester> {
     const lastSeen = await this.memory.newest();
-    const { version: etcdVersion } = await this.#parts.binaries(signal);
+    const { version: etcdVersion } = await this.#deps.binaries(signal);
     return { lineages, lastSeen, etcdVersion };
   }
 
@@ -142,16 +143,16 @@ export class StoreManager implements SnapshotManager {
     if (seen !== null) await this.#recordNewest(seen);
   }
 
-  async #recordNewest(seen: Parameters<StoreMemory['remember']>[0]): Promise<void> {
+  async #recordNewest(snapshot: Parameters<StoreMemory['remember']>[0]): Promise<void> {
     this.#watch.markListingStale();
-    await this.memory.remember(seen).catch((error) => this.#parts.onProblem(textOf(error)));
+    await this.memory.remember(snapshot).catch((error) => this.#deps.onProblem(textOf(error)));
   }
 
   async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
     const snapshots = await this.open();
     const listing = await snapshots.catalogue.list({ signal, withSuccessors: true });
     for (const error of listing.problems) {
-      if (!this.#loggedProblems.includes(error)) this.#parts.onProblem(error);
+      if (!this.#loggedProblems.includes(error)) this.#deps.onProblem(error);
     }
     this.#loggedProblems = listing.problems;
     const requester = await this.seeker(lineages, signal);
@@ -192,6 +193,7 @@ export class StoreManager implements SnapshotManager {
       : this.#continuousBackup.store(signal);
   }
 
+  /** Checks the backup store's identity, and returns its objects for access to `control/`. */
   async openControl(signal: AbortSignal): Promise<ObjectStore> {
     const { catalogue } = await this.open();
     await catalogue.mark({ signal });
@@ -200,7 +202,7 @@ export class StoreManager implements SnapshotManager {
 
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
     const { catalogue, config } = await this.open();
-    const { clock, onProblem } = this.#parts;
+    const { clock, onProblem } = this.#deps;
     const nowMs = clock.wallTime().getTime();
     const policy = config.retention;
     const report = await pruneStore(catalogue, { lineage, policy, nowMs, signal });
@@ -225,11 +227,11 @@ export class StoreManager implements SnapshotManager {
       snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage) ?? [];
     // A restore uses the change log, even if snapshots were taken after the one that started it.
     const base = ownSnapshots.filter(({ id }) => id === this.#continuousBackup.followedId);
-    return restoreTestStatus([...base, ...ownSnapshots], this.#parts.clock.wallTime());
+    return restoreTestStatus([...base, ...ownSnapshots], this.#deps.clock.wallTime());
   }
 
   async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
-    return runRestoreTest(snapshotId, { ...this.#parts, snapshots: await this.open() }, signal);
+    return runRestoreTest(snapshotId, { ...this.#deps, snapshots: await this.open() }, signal);
   }
 }
 

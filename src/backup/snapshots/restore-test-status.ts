@@ -7,8 +7,8 @@ import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
 
 /**
- * Returns a lineage's latest restore test result. `own` is its snapshots, newest first. The result
- * of the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
+ * Returns a lineage's latest restore test result. `snapshots` must be newest first. The result of
+ * the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
  */
 export function restoreTestStatus(snapshots: readonly E2dEntry[], now: Date): RestoreTestStatus {
   const newestId = snapshots[0]?.id ?? null;

@@ -10,21 +10,21 @@ interface ScheduleDeps {
 /** A snapshot schedule, which is polled to find out whether a snapshot is due. */
 export class SnapshotSchedule {
   readonly #expression: string;
-  readonly #parts: ScheduleDeps;
+  readonly #deps: ScheduleDeps;
   #nextMs: number;
   #latestMs: number | null = null;
 
-  constructor(expression: string, parts: ScheduleDeps) {
+  constructor(expression: string, deps: ScheduleDeps) {
     this.#expression = expression;
-    this.#parts = parts;
-    this.#nextMs = this.#nextRunAfter(parts.clock.wallTime());
+    this.#deps = deps;
+    this.#nextMs = this.#nextRunAfter(deps.clock.wallTime());
   }
 
   /**
    * Returns when the schedule last became due, on the monotonic clock, or null if it has not yet.
    */
   latestMs(): number | null {
-    const { clock, lateMs } = this.#parts;
+    const { clock, lateMs } = this.#deps;
     const now = clock.wallTime();
     if (now.getTime() >= this.#nextMs + lateMs) {
       this.#latestMs = clock.nowMs();

@@ -34,7 +34,7 @@ export class SnapshotTaker {
   secured: TakenSnapshot | null = null;
   /** The number of expired snapshots that the storage service does not allow to be deleted yet. */
   lockedCount = 0;
-  readonly #parts: TakerDeps;
+  readonly #deps: TakerDeps;
   readonly #lister = new PreSnapshotLister();
   /**
    * Settles once cancelled snapshots are gone from the backup store. Until then, one of them could
@@ -44,8 +44,8 @@ export class SnapshotTaker {
   /** The monotonic time at which etcd last failed to return a hash. */
   #hashFailedAtMs: number | null = null;
 
-  constructor(parts: TakerDeps) {
-    this.#parts = parts;
+  constructor(deps: TakerDeps) {
+    this.#deps = deps;
   }
 
   async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
@@ -61,26 +61,26 @@ export class SnapshotTaker {
   }
 
   async #take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
-    const snapshots = await this.#parts.open();
+    const snapshots = await this.#deps.open();
     const listing = await this.#lister.list(snapshots.catalogue, request.lineage, { signal });
-    if (listing.mark === null) await this.#parts.memory.markStore(signal);
-    const ownSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
-    const past = storedLineageState(listing, request.lineage);
+    if (listing.mark === null) await this.#deps.memory.markStore(signal);
+    const lineageSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
+    const lineageState = storedLineageState(listing, request.lineage);
     const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
     const { members } = await request.endpoint.memberList({ signal });
     const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
     const currentState = { ...status, raftIndex, members, encryptionKeyId };
-    const current = newestIfCurrent(past, currentState);
+    const current = newestIfCurrent(lineageState, currentState);
     if (current !== null && current.id !== request.replaces) {
       return { kind: 'skipped', ...this.#summaryOf(current) };
     }
-    const { clock, config, changes, onProblem, onTaken } = this.#parts;
+    const { clock, config, changes, onProblem, onTaken } = this.#deps;
     const continueOptions = { ...request, snapshots, listing, clock, signal };
     const continued =
-      request.mayContinue && (await findLogToContinue(past, currentState, continueOptions));
+      request.mayContinue && (await findLogToContinue(lineageState, currentState, continueOptions));
     if (continued)
       return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
-    const withHashKv = this.#isHashDue(ownSnapshots, request);
+    const withHashKv = this.#isHashDue(lineageSnapshots, request);
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
     const save = (extra: Pick<TakeRequest, 'onStarted'>) =>
@@ -93,7 +93,7 @@ export class SnapshotTaker {
     await onTaken(record);
     const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;
     const tooMany =
-      ownSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
+      lineageSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
     return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
   }
 
@@ -104,17 +104,17 @@ export class SnapshotTaker {
       raftIndex,
       electorate: votersKeyOf(members),
       storedBytes: stored.sizeBytes,
-      atMs: this.#parts.clock.nowMs(),
+      atMs: this.#deps.clock.nowMs(),
     };
   }
 
-  #isHashDue(ownSnapshots: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
+  #isHashDue(lineageSnapshots: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
     const failedAtMs = this.#hashFailedAtMs;
-    if (failedAtMs !== null && this.#parts.clock.nowMs() - failedAtMs < hashEveryMs) return false;
+    if (failedAtMs !== null && this.#deps.clock.nowMs() - failedAtMs < hashEveryMs) return false;
     // Until there is a segment, only the hash lets another node continue the change log.
     if (startsLog) return true;
-    const hashed = ownSnapshots.find(({ record }) => record.hashKv !== null);
-    const nowMs = this.#parts.clock.wallTime().getTime();
+    const hashed = lineageSnapshots.find(({ record }) => record.hashKv !== null);
+    const nowMs = this.#deps.clock.wallTime().getTime();
     // A snapshot can be dated in the future if a clock was wrong.
     return hashed === undefined || Math.abs(nowMs - Date.parse(hashed.takenAt)) >= hashEveryMs;
   }

@@ -20,10 +20,10 @@ type Remembered = Required<Pick<SeenSnapshot, 'id' | 'lineage' | 'revision'>> &
 
 /** What this machine remembers about its backup store: the store's id and newest snapshot (S1). */
 export class StoreMemory {
-  readonly #parts: MemoryDeps;
+  readonly #deps: MemoryDeps;
 
-  constructor(parts: MemoryDeps) {
-    this.#parts = parts;
+  constructor(deps: MemoryDeps) {
+    this.#deps = deps;
   }
 
   /** The newest snapshot of this cluster that this machine has seen in the backup store. */
@@ -45,21 +45,24 @@ export class StoreMemory {
     const rememberedRevisions: number[] = [];
     try {
       rememberedRevisions.push((await this.newest())?.revision ?? 0);
-      const { catalogue } = await this.#parts.open();
+      const { catalogue } = await this.#deps.open();
       const { entries } = await catalogue.list({ signal: listSignal });
       return [...revisionsOf(entries), ...rememberedRevisions];
     } catch (error) {
       signal.throwIfAborted();
-      this.#parts.onProblem(textOf(error));
+      this.#deps.onProblem(textOf(error));
       return rememberedRevisions;
     }
   }
 
-  /** Marks an unmarked store. A remembered id is reused, because absent nodes expect it too. */
+  /**
+   * Writes the marker to a backup store that has none. A remembered id is reused, because absent
+   * nodes expect it too.
+   */
   async markStore(signal: AbortSignal): Promise<void> {
-    const { catalogue } = await this.#parts.open();
+    const { catalogue } = await this.#deps.open();
     await markStore(catalogue.store.objects, { signal }, (await this.#knownStore())?.id);
-    // Reading the mark makes this machine remember it.
+    // Reading the marker makes this machine remember it.
     await catalogue.mark({ signal });
   }
 
@@ -68,7 +71,7 @@ export class StoreMemory {
   }
 
   async #storeIdentity() {
-    const { catalogue } = await this.#parts.open();
-    return { url: catalogue.store.objects.place, node: this.#parts.node };
+    const { catalogue } = await this.#deps.open();
+    return { url: catalogue.store.objects.place, node: this.#deps.node };
   }
 }

@@ -64,7 +64,7 @@ export interface ClusterProbes {
   readonly revision: () => Promise<number | null>;
 }
 
-/** Implements `ClusterNow.revision` by asking an etcd. */
+/** Implements `ClusterProbes.revision` by asking an etcd. */
 export function revisionOf(endpoint: EtcdEndpoint): Promise<number | null> {
   return endpoint.status({ timeoutMs: statusTimeoutMs }).then(
     ({ revision }) => revision,
@@ -86,6 +86,7 @@ interface WatchedStore {
 
 /** A cluster's stored snapshots, newest first, and when they were read. */
 interface LastStoreRead {
+  /** The snapshots of this cluster's lineage. */
   readonly own: readonly E2dEntry[];
   /** Null if there is no change log. */
   readonly changes: ChangesEnd | null;
@@ -99,7 +100,7 @@ interface LastStoreRead {
  * This class reports what each node sees there, before that node needs to restore.
  */
 export class StoreWatch {
-  readonly #parts: StoreWatchDeps;
+  readonly #deps: StoreWatchDeps;
   readonly #store: WatchedStore;
   readonly #stopController = new AbortController();
   readonly #arrivals: SnapshotArrivalWatch;
@@ -119,10 +120,10 @@ export class StoreWatch {
   #isFastPolling = false;
   #isListingStale = false;
 
-  constructor(parts: StoreWatchDeps, store: WatchedStore) {
-    this.#parts = parts;
+  constructor(deps: StoreWatchDeps, store: WatchedStore) {
+    this.#deps = deps;
     this.#store = store;
-    const { intervalMs, backupDelayMs } = parts.config;
+    const { intervalMs, backupDelayMs } = deps.config;
     this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
   }
 
@@ -140,7 +141,7 @@ export class StoreWatch {
   }
 
   warnings(): readonly string[] {
-    const { latest } = restoreTestStatus(this.#lastRead?.own ?? [], this.#parts.clock.wallTime());
+    const { latest } = restoreTestStatus(this.#lastRead?.own ?? [], this.#deps.clock.wallTime());
     return [
       ...[
         this.#wrongStoreWarning,
@@ -153,12 +154,12 @@ export class StoreWatch {
   }
 
   ages(): StoreAges {
-    return this.#lastRead === null ? {} : agesOf(this.#lastRead, this.#parts.clock);
+    return this.#lastRead === null ? {} : agesOf(this.#lastRead, this.#deps.clock);
   }
 
   restorePoints(): RestorePoints | null {
     if (this.#points === null) return null;
-    const ageMs = this.#parts.clock.nowMs() - this.#points.atMs;
+    const ageMs = this.#deps.clock.nowMs() - this.#points.atMs;
     return { ...this.#points, isOverdue: ageMs > this.#maxIntervalMs + 2 * retryIntervalMs };
   }
 
@@ -173,11 +174,11 @@ export class StoreWatch {
   }
 
   get #maxIntervalMs(): number {
-    return Math.min(this.#parts.config.intervalMs, maxCheckIntervalMs);
+    return Math.min(this.#deps.config.intervalMs, maxCheckIntervalMs);
   }
 
   async #poll(signal: AbortSignal): Promise<void> {
-    const { clock, onProblem } = this.#parts;
+    const { clock, onProblem } = this.#deps;
     let [pauseMs, dueMs] = [firstCheckDelayMs, 0];
     await pause(pauseMs, clock, signal);
     await pollUntilAborted(
@@ -201,27 +202,27 @@ export class StoreWatch {
   }
 
   async #check(signal: AbortSignal): Promise<void> {
-    const { clock, config } = this.#parts;
+    const { clock, config } = this.#deps;
     const startedMs = clock.nowMs();
     this.#isListingStale = false;
     const { catalogue } = await this.#store.open();
     const { entries, unknown } = await catalogue.list({ signal, isLatestEnough: true });
-    const lineage = await this.#parts.lineage();
+    const lineage = await this.#deps.lineage();
     if (lineage === null) return;
-    const own = snapshotsByLineage(entries).get(lineage) ?? [];
+    const snapshots = snapshotsByLineage(entries).get(lineage) ?? [];
     const changes =
       config.backupDelayMs === null
         ? null
-        : await this.#logTracker.refresh(catalogue.store.objects, own, { signal });
-    this.#lastRead = { own, changes, atMs: clock.nowMs() };
-    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(own, this.#logTracker) };
+        : await this.#logTracker.refresh(catalogue.store.objects, snapshots, { signal });
+    this.#lastRead = { own: snapshots, changes, atMs: clock.nowMs() };
+    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(snapshots, this.#logTracker) };
     const nowMs = clock.wallTime().getTime();
     this.#rollbackWarning = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
     this.#successorWarning = successorWarning(currentLineage(entries, lineage), lineage);
     const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
     const overdueMs = this.#arrivals.overdueMs({
       newest: latestProgress(newest?.record ?? null, changes),
-      revision: await this.#parts.revision(),
+      revision: await this.#deps.revision(),
       nowMs: clock.nowMs(),
     });
     this.#stalledWarning = overdueMs === null ? null : noNewSnapshotsWarning(catalogue, overdueMs);
@@ -234,12 +235,12 @@ export class StoreWatch {
 }
 
 function restorePointsOf(
-  own: readonly E2dEntry[],
+  snapshots: readonly E2dEntry[],
   logs: Pick<ChangeLogTracker, 'reachOf'>,
 ): Pick<RestorePoints, 'points' | 'damaged'> {
   const damaged = new Map<string, number>();
   const points: RestorePoint[] = [];
-  for (const entry of latestHistory(own)) {
+  for (const entry of latestHistory(snapshots)) {
     const { id, record, proof } = entry;
     const snapshotOnly = { revision: record.revision, coveredMs: takenAtMs(entry) };
     if (defectOf(entry) !== null) damaged.set(id, 0);
@@ -272,6 +273,7 @@ export function agesOf(
   };
 }
 
+/** Warns if a restore has replaced `own`, the lineage of this cluster. */
 function successorWarning(current: CurrentLineage, own: string): string | null {
   if (current.kind !== 'one' || current.lineage === null || current.lineage === own) return null;
   return (

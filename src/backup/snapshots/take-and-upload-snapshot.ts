@@ -23,6 +23,7 @@ export interface TakeRequest
   extends Pick<SnapshotRequest, 'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines'> {
   readonly clock: Pick<Clock, 'wallTime'>;
   readonly withHashKv: boolean;
+  /** A listing of the backup store, made before etcd is queried. */
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
   /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
   readonly abandonedId?: string | null;
@@ -96,7 +97,7 @@ export async function takeAndUploadSnapshot(
 export async function lastStoredChanges(
   { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
   {
-    seen,
+    seen: listing,
     lineage,
     trigger,
     abandonedId,
@@ -105,7 +106,7 @@ export async function lastStoredChanges(
 ): Promise<Pick<StoredLineageState, 'changes'>> {
   // An operator's command does not know whether the nodes run continuous backup.
   if (config.backupDelayMs === null && trigger !== 'request') return {};
-  const latest = latestHistory(snapshotsByLineage(seen.entries).get(lineage) ?? []);
+  const latest = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
   const records = latest.map(({ record }) => record);
   const changeLogs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
   const upTo = lastRevisionIn([...changeLogs.values()].flat());

@@ -65,8 +65,8 @@ async function openContainer(
   return new library.ContainerClient(`https://${host}/${bucket}`, credential, options);
 }
 
-function badConfigError(place: string, reason: string): E2dError {
-  return new E2dError(`Cannot open the backup store ${place}: ${reason}.`, {
+function badConfigError(storeUrl: string, reason: string): E2dError {
+  return new E2dError(`Cannot open the backup store ${storeUrl}: ${reason}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Pass --azure-account, or set AZURE_STORAGE_ACCOUNT.',
   });

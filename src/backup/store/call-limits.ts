@@ -36,9 +36,9 @@ export class FileCallLimiter {
    * `onLate` receives a result that arrives after the timeout.
    */
   make<T>(call: () => Promise<T>, onLate?: (result: T) => void): Promise<T> {
-    return new Promise((resolve, refuse) => {
-      const begin = () => this.#start(call, { resolve, refuse, onLate });
-      this.#enqueue({ begin, refuse, mustRun: false });
+    return new Promise((resolve, reject) => {
+      const begin = () => this.#start(call, { resolve, refuse: reject, onLate });
+      this.#enqueue({ begin, refuse: reject, mustRun: false });
     });
   }
 
@@ -47,9 +47,9 @@ export class FileCallLimiter {
    * later.
    */
   runEventually(call: () => Promise<void>): Promise<void> {
-    return new Promise((resolve, refuse) => {
-      const begin = () => this.#start(call, { resolve, refuse });
-      this.#enqueue({ begin, refuse, mustRun: true });
+    return new Promise((resolve, reject) => {
+      const begin = () => this.#start(call, { resolve, refuse: reject });
+      this.#enqueue({ begin, refuse: reject, mustRun: true });
     });
   }
 

@@ -15,6 +15,7 @@ export interface CheckResult extends Pick<StoreCheck, 'id' | 'title'> {
 }
 
 export interface StoreReport {
+  /** The backup store's location, for display. */
   readonly place: string;
   /** The worst result. */
   readonly result: 'passed' | 'warning' | 'failed';

@@ -61,11 +61,14 @@ export interface CloudFailure {
 export interface CloudService {
   /** Returns null if the response is not a listing. */
   page(request: PageRequest): Promise<Page | null>;
-  /** Reads an object. With `rest`, reads from that offset, if the object still has that version. */
+  /**
+   * Reads an object. With `resumeFrom`, reads from that offset, if the object still has that
+   * version.
+   */
   read(
     key: string,
     resumeFrom: { offset: number; version: string } | null,
-    to: Bounds,
+    bounds: Bounds,
   ): Promise<ObjectResponse>;
   begin(key: string, bounds: Bounds): Promise<ObjectUpload>;
   replace(key: string, bytes: Buffer, bounds: Bounds): Promise<void>;
@@ -193,12 +196,12 @@ export class CloudObjects implements ObjectStore {
         clearTimeout(timer);
       }
     };
-    const mayPass = (error: unknown) => {
+    const isTransient = (error: unknown) => {
       const { status, remedy } = this.#service.failureOf(error);
       if (error instanceof E2dError || remedy !== undefined) return false;
       return status === null || status === 408 || status === 429 || status >= 500;
     };
-    return withRetries(attempt, { signal, mayPass });
+    return withRetries(attempt, { signal, mayPass: isTransient });
   }
 
   async #call<T>(

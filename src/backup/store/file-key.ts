@@ -19,11 +19,11 @@ export function isKeyPart(name: string): boolean {
 /**
  * Splits a key into its parts. Throws if the key would escape the backup store or be hidden in it.
  */
-export function keyParts(key: string, place: string): readonly string[] {
+export function keyParts(key: string, storeUrl: string): readonly string[] {
   const parts = key.split('/');
   if (parts.every(isKeyPart)) return parts;
   throw storeError('failed', {
-    place,
+    place: storeUrl,
     doing: `use the key ${JSON.stringify(key)}`,
     detail: 'each part of a key must be a file name that does not start with a dot',
     remedy: 'Pass a snapshot ID from "e2d snapshot list".',

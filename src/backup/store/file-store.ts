@@ -117,7 +117,7 @@ class FileStore implements ObjectStore {
 
   async create(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds): Promise<true> {
     const doing = `write ${JSON.stringify(key)}`;
-    const guard: ErrorWrapper = (work) =>
+    const wrapErrors: ErrorWrapper = (work) =>
       work.catch((error: unknown) => {
         throw fileStoreError(error, this.place, doing);
       });
@@ -127,10 +127,10 @@ class FileStore implements ObjectStore {
     const { file } = temporary;
     try {
       await this.#removeStaleTemporaries(root, temporary);
-      await writeBody(file, body, { signal, guard });
-      await guard(file.close());
+      await writeBody(file, body, { signal, guard: wrapErrors });
+      await wrapErrors(file.close());
       signal.throwIfAborted();
-      await guard(
+      await wrapErrors(
         publish({ from: temporary.path, to: path, root: root.directory, link: this.#link }),
       );
       return true;

@@ -24,16 +24,17 @@ interface WalkOptions {
   readonly closed?: (directory: InaccessibleDirectory) => void;
   /** Only keys that sort after this one are visited. */
   readonly after?: string;
+  /** The subdirectory that the recursion has reached, relative to the walked directory. */
   readonly below?: string;
 }
 
 const STALE_TEMPORARY_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Yields the regular files in `folder` and in the subdirectories that `enter` accepts. Symbolic
+ * Yields the regular files in `directory` and in the subdirectories that `enter` accepts. Symbolic
  * links are neither followed nor yielded. Entries that disappear during the walk are skipped, but
- * `folder` itself must exist. `closed` is called for each unreadable subdirectory. Without it, such
- * a directory is an error.
+ * `directory` itself must exist. `closed` is called for each unreadable subdirectory. Without it,
+ * such a directory is an error.
  */
 export async function* filesUnder(
   directory: string,

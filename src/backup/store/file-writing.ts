@@ -102,7 +102,7 @@ export async function makeDirectory(directory: string): Promise<boolean> {
 export async function writeBody(
   file: OpenFile,
   body: AsyncIterable<Uint8Array>,
-  { signal, guard }: { readonly signal: AbortSignal; readonly guard: ErrorWrapper },
+  { signal, guard: wrapErrors }: { readonly signal: AbortSignal; readonly guard: ErrorWrapper },
 ): Promise<void> {
   const chunks = body[Symbol.asyncIterator]();
   let ended = false;
@@ -114,9 +114,9 @@ export async function writeBody(
     for (;;) {
       const chunk = await untilAborted(chunks.next(), signal);
       ended = chunk.done === true;
-      await guard(writing);
+      await wrapErrors(writing);
       if (chunk.done === true) break;
-      await guard(sync.before(chunk.value.length));
+      await wrapErrors(sync.before(chunk.value.length));
       sizeBytes += chunk.value.length;
       checksum.add(chunk.value);
       writing = writeAll(file, chunk.value);
@@ -129,7 +129,7 @@ export async function writeBody(
     // Do not wait, because a stalled body would never respond. Only the first error is reported.
     if (!ended) chunks.return?.().catch(() => undefined);
   }
-  const found = await guard(sync.finish());
+  const found = await wrapErrors(sync.finish());
   if (found.sizeBytes !== sizeBytes) {
     throw corruptError(`${sizeBytes} bytes were written, but ${found.sizeBytes} were read back`);
   }

@@ -118,13 +118,13 @@ class GoogleBucket implements CloudService {
 
   async read(
     key: string,
-    rest: { offset: number; version: string } | null,
+    resumeFrom: { offset: number; version: string } | null,
     { signal }: Bounds,
   ): Promise<ObjectResponse> {
     const { data: body, headers } = await this.ask<unknown>({
       path: this.pathOf(key),
-      params: { alt: 'media', ifGenerationMatch: rest?.version },
-      headers: rest === null ? {} : { range: `bytes=${rest.offset}-` },
+      params: { alt: 'media', ifGenerationMatch: resumeFrom?.version },
+      headers: resumeFrom === null ? {} : { range: `bytes=${resumeFrom.offset}-` },
       responseType: 'stream',
       signal,
     });

@@ -25,6 +25,7 @@ export interface Page {
 }
 
 export interface PagedService {
+  /** The backup store's location, for display. */
   readonly place: string;
   /** The prefix of all keys at the service: '' or one that ends with a slash. */
   readonly root: string;
@@ -77,12 +78,12 @@ class Listing {
   readonly sizes = new Map<string, number>();
   isInDirectoryOrder = false;
   readonly #service: PagedService;
-  readonly #doing: string;
+  readonly #action: string;
   readonly #bounds: ListBounds;
 
   constructor(service: PagedService, prefix: string, bounds: ListBounds) {
     this.#service = service;
-    this.#doing = `list "${prefix}"`;
+    this.#action = `list "${prefix}"`;
     this.#bounds = bounds;
   }
 
@@ -119,6 +120,6 @@ class Listing {
   }
 
   #failure(detail: string) {
-    return storeError('failed', { place: this.#service.place, doing: this.#doing, detail });
+    return storeError('failed', { place: this.#service.place, doing: this.#action, detail });
   }
 }

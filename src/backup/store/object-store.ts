@@ -11,6 +11,7 @@ export interface StoredObject {
   readonly problem?: string;
 }
 
+/** The options that every backup store call takes: a signal that cancels it. */
 export interface Bounds {
   readonly signal: AbortSignal;
 }

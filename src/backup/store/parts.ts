@@ -72,7 +72,7 @@ export async function* splitIntoParts(
   yield { number, bytes: current.subarray(0, filledBytes), isLast: true };
 }
 
-/** Yields `body`. Throws the reason of `signal` when it aborts, even while waiting for a piece. */
+/** Yields `body`. Throws the reason of `signal` when it aborts, even while waiting for a chunk. */
 export async function* abortable(
   body: AsyncIterable<Uint8Array>,
   signal: AbortSignal,

@@ -60,7 +60,7 @@ export class RenewingCredentials {
 
   /** The provider for the SDK. `memoized` tells the SDK to call it before every request. */
   get source(): CredentialSource & { readonly memoized: true } {
-    const source: CredentialSource = (given) => this.#current(given);
+    const source: CredentialSource = (providerOptions) => this.#current(providerOptions);
     return Object.assign(source, { memoized: true } as const);
   }
 
@@ -110,29 +110,29 @@ export class RenewingCredentials {
     return nowMs >= untilMs;
   }
 
-  async #current(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
+  async #current(providerOptions: Parameters<CredentialSource>[0]): Promise<Credentials> {
     const cached = this.#cached;
     const nowMs = this.#clock.nowMs();
     if (cached !== null && nowMs < cached.untilMs) return cached.credentials;
-    this.#renewing ??= this.#renew(given).finally(() => {
+    this.#renewing ??= this.#renew(providerOptions).finally(() => {
       this.#renewing = null;
     });
     return cached !== null && nowMs < cached.goodUntilMs ? cached.credentials : this.#renewing;
   }
 
   /** Rejects only if there are no current credentials. */
-  async #renew(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
+  async #renew(providerOptions: Parameters<CredentialSource>[0]): Promise<Credentials> {
     try {
-      this.#cached = this.#toCached(await this.#callProvider(given));
-    } catch (problem) {
+      this.#cached = this.#toCached(await this.#callProvider(providerOptions));
+    } catch (error) {
       // No new credentials are available now, but the current ones may still work.
-      if (this.#cached === null) throw problem;
+      if (this.#cached === null) throw error;
       this.#cached = { ...this.#cached, untilMs: this.#clock.nowMs() + minRenewalIntervalMs };
     }
     return this.#cached.credentials;
   }
 
-  async #callProvider(given: Parameters<CredentialSource>[0]): Promise<Credentials> {
+  async #callProvider(providerOptions: Parameters<CredentialSource>[0]): Promise<Credentials> {
     const nowMs = this.#clock.nowMs();
     // Back off, because each hung call may have left a process running.
     const pauseMs =
@@ -141,7 +141,7 @@ export class RenewingCredentials {
     this.#requestedAtMs = nowMs;
     this.#pendingCalls += 1;
     const response = this.#open()
-      .then((source) => source(given))
+      .then((source) => source(providerOptions))
       .finally(() => {
         this.#pendingCalls -= 1;
       });

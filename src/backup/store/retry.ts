@@ -20,7 +20,7 @@ export interface RetryOptions {
  * that nodes do not all hit a recovered backup store at once. Rejects with the last failure.
  */
 export async function withRetries<T>(work: () => Promise<T>, options: RetryOptions): Promise<T> {
-  const { signal, mayPass, attempts = 5, minMs = 200, maxMs = 5_000 } = options;
+  const { signal, mayPass: isTransient, attempts = 5, minMs = 200, maxMs = 5_000 } = options;
   let delays: IBackoffFactory<unknown> = new ExponentialBackoff({
     initialDelay: minMs,
     maxDelay: maxMs,
@@ -31,7 +31,7 @@ export async function withRetries<T>(work: () => Promise<T>, options: RetryOptio
       return await work();
     } catch (error) {
       signal.throwIfAborted();
-      if (attempt >= attempts || !mayPass(error)) throw error;
+      if (attempt >= attempts || !isTransient(error)) throw error;
     }
     const delay = delays.next(undefined);
     delays = delay;

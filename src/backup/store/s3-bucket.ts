@@ -26,6 +26,7 @@ type ServerSideEncryption = Pick<PutObjectCommandInput, 'ServerSideEncryption' |
 export class S3Bucket {
   readonly s3: S3;
   readonly name: string;
+  /** The backup store's location, for display. */
   readonly place: string;
   /** The server-side encryption to request for each new object. */
   readonly encryption: ServerSideEncryption;

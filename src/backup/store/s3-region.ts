@@ -6,7 +6,7 @@ import type { S3Location } from './store-url.ts';
 /** A machine outside of EC2 must not wait long for a service that is not there. */
 const METADATA_TIMEOUT_MS = 1_000;
 
-async function fromChain(): Promise<string | null> {
+async function regionFromConfig(): Promise<string | null> {
   const { S3Client } = await import('@aws-sdk/client-s3');
   await reloadAwsConfigFiles();
   const client = new S3Client({});
@@ -20,7 +20,7 @@ async function fromChain(): Promise<string | null> {
   }
 }
 
-async function fromInstance(place: string): Promise<string> {
+async function regionFromInstance(storeUrl: string): Promise<string> {
   const { MetadataService } = await import('@aws-sdk/ec2-metadata-service');
   const service = new MetadataService({
     httpOptions: { timeout: METADATA_TIMEOUT_MS },
@@ -30,7 +30,7 @@ async function fromInstance(place: string): Promise<string> {
   try {
     return (await service.request('latest/meta-data/placement/region', {})).trim();
   } catch (cause) {
-    throw new E2dError(`Cannot determine the region of ${place}.`, {
+    throw new E2dError(`Cannot determine the region of ${storeUrl}.`, {
       code: 'E2D_STORE_FAILED',
       remedy: 'Set --s3-region or AWS_REGION. The region is detected automatically only on EC2.',
       cause,
@@ -44,8 +44,8 @@ async function fromInstance(place: string): Promise<string> {
  * because such a service is rarely AWS and accepts any region.
  */
 export async function regionOf(location: S3Location, settings: S3Settings): Promise<string> {
-  const known = settings.region ?? (await fromChain()) ?? location.regionHint;
+  const known = settings.region ?? (await regionFromConfig()) ?? location.regionHint;
   if (known !== null) return known;
   const hasEndpoint = (settings.endpoint ?? location.endpoint) !== null;
-  return hasEndpoint ? 'us-east-1' : fromInstance(location.place);
+  return hasEndpoint ? 'us-east-1' : regionFromInstance(location.place);
 }

@@ -24,6 +24,7 @@ export interface StoreErrorDetails {
 
 interface ProblemDescription {
   readonly code: string;
+  /** The problem as a clause for the error message. */
   readonly is: string;
   readonly remedy: string;
 }
@@ -70,12 +71,12 @@ const problems: Readonly<Record<StoreProblem, ProblemDescription>> = {
  * Creates an `E2dError` for `problem`. Its message gives the location, the action and the cause.
  */
 export function storeError(problem: StoreProblem, details: StoreErrorDetails): E2dError {
-  const { code, is, remedy } = problems[problem];
+  const { code, is: summary, remedy } = problems[problem];
   const rawDetail = details.detail ?? (details.cause === undefined ? '' : textOf(details.cause));
   // Text from services and listings is untrusted.
   const detail = sanitize(truncateText(rawDetail, 500));
   const doing = sanitize(truncateText(details.doing, 1200));
-  const reason = detail === '' ? is : `${is} (${detail.replace(/\.$/, '')})`;
+  const reason = detail === '' ? summary : `${summary} (${detail.replace(/\.$/, '')})`;
   return new E2dError(`Backup store ${details.place}: cannot ${doing}: ${reason}.`, {
     code,
     remedy: details.remedy ?? remedy,

@@ -179,8 +179,8 @@ async function uploadData(
   const { cancel, bounds } = context;
   const { totalBytes, chunks } = await source.stream(bounds);
   const { place } = store.objects;
-  const passed = withStallGuard(chunks, { source, place, cancel, ...bounds });
-  const content = withProgress(passed, (doneBytes) =>
+  const guarded = withStallGuard(chunks, { source, place, cancel, ...bounds });
+  const content = withProgress(guarded, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
   const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
@@ -198,15 +198,15 @@ async function readBack(
   context: UploadContext,
 ): Promise<void> {
   const { store, onProgress } = context.options;
-  const passed = new ByteCounter();
+  const counter = new ByteCounter();
   const stored = withProgress(await store.objects.read(dataKey(id), context.bounds), (doneBytes) =>
     onProgress?.({ phase: 'checking', doneBytes, totalBytes: storedBytes }),
   );
-  for await (const _ of passed.of(stored)) context.bounds.signal.throwIfAborted();
-  if (passed.count !== storedBytes) {
-    throw corruptError(`${storedBytes} bytes were written, but ${passed.count} were read back`);
+  for await (const _ of counter.of(stored)) context.bounds.signal.throwIfAborted();
+  if (counter.count !== storedBytes) {
+    throw corruptError(`${storedBytes} bytes were written, but ${counter.count} were read back`);
   }
-  if (passed.sha256() !== storedSha256) {
+  if (counter.sha256() !== storedSha256) {
     throw corruptError(
       'the data read back from the backup store has a different SHA-256 from what was written',
     );
@@ -295,12 +295,12 @@ class Upload {
   async undo(problem: unknown): Promise<void> {
     if (this.#belongsToOtherUpload(problem)) return;
     const bounds = { signal: deadline(cleanupTimeoutMs) };
-    for (const [place, key] of this.#attempted.entries()) {
+    for (const [index, key] of this.#attempted.entries()) {
       try {
         // The store may ignore the signal.
         await untilAborted(this.#objects.remove(key, bounds), bounds.signal);
       } catch (failure) {
-        for (const leftoverKey of this.#attempted.slice(place))
+        for (const leftoverKey of this.#attempted.slice(index))
           this.#onLeftBehind?.(leftoverKey, failure);
         return;
       }

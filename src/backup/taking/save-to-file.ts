@@ -69,11 +69,11 @@ interface Written extends Pick<SavedFile, 'sizeBytes' | 'sha256'> {
 
 async function write(
   file: PrivateFile,
-  { source, path: place, compression, onProgress }: SaveToFileOptions,
+  { source, path, compression, onProgress }: SaveToFileOptions,
   bounds: Pick<StallGuardOptions, 'signal' | 'cancel'>,
 ): Promise<Written> {
   const { totalBytes, chunks } = await source.stream(bounds);
-  const guarded = withStallGuard(chunks, { source, place, ...bounds });
+  const guarded = withStallGuard(chunks, { source, place: path, ...bounds });
   const content = withProgress(guarded, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );

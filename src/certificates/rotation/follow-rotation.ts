@@ -55,7 +55,7 @@ const timeoutMs = 2_000;
  * is deleted. The chart decides when the work is done. The owner starts and stops this object.
  */
 export class RotationFollower {
-  readonly #parts: RotationFollowerDeps;
+  readonly #deps: RotationFollowerDeps;
   readonly #stop = new AbortController();
   readonly #demand$ = new BehaviorSubject<RotationDemand>(null);
   #queue: Promise<void> = Promise.resolve();
@@ -67,8 +67,8 @@ export class RotationFollower {
   #lastWarning = '';
   #hasWarnedRetiredCa = false;
 
-  constructor(parts: RotationFollowerDeps) {
-    this.#parts = parts;
+  constructor(deps: RotationFollowerDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -85,7 +85,7 @@ export class RotationFollower {
       await this.#pollAndLogErrors(signal);
       return this.#demand$.value === null ? idlePollMs : activePollMs;
     };
-    return pollUntilAborted(pollOnce, this.#parts.clock, signal);
+    return pollUntilAborted(pollOnce, this.#deps.clock, signal);
   }
 
   stop(): void {
@@ -98,13 +98,13 @@ export class RotationFollower {
   }
 
   async #poll(): Promise<void> {
-    const localMember = this.#parts.member();
+    const localMember = this.#deps.member();
     if (localMember === null) return;
-    const report = await readRotationReport(this.#parts.own, localMember.id, this.#bounds());
+    const report = await readRotationReport(this.#deps.own, localMember.id, this.#bounds());
     if (localMember.id !== this.#reportedBy) this.#finished = report?.finished;
     // A client may have deleted the report, and a rotation needs one from every member.
     if (report === null) this.#lastReport = null;
-    const requests = await readRotationRequest(this.#parts.own, this.#bounds());
+    const requests = await readRotationRequest(this.#deps.own, this.#bounds());
     await this.#report(localMember, requests.rotation);
     this.#demand$.next(await this.#demand(requests));
   }
@@ -118,8 +118,8 @@ export class RotationFollower {
   }
 
   async #follow(work: RotationWork): Promise<void> {
-    const { files, clock, log, access = disk } = this.#parts;
-    const requests = await readRotationRequest(this.#parts.own, this.#bounds());
+    const { files, clock, log, access = disk } = this.#deps;
+    const requests = await readRotationRequest(this.#deps.own, this.#bounds());
     const demand = await this.#demand(requests);
     if (requests.rotation !== null && demand?.work === work) {
       const { rotation, reissued } = requests;
@@ -148,7 +148,7 @@ export class RotationFollower {
 
   async #demand({ rotation, reissued }: RotationRequests): Promise<RotationDemand> {
     if (rotation === null) return null;
-    const { files, trustOfEtcd, access = disk } = this.#parts;
+    const { files, trustOfEtcd, access = disk } = this.#deps;
     const { trusted, certificates } = await readCertificateFacts(files, access);
     const ownProgress = readProgress({ trusted, certificates, etcd: trustOfEtcd() }, rotation);
     const isInstallDue = rotationWork(rotation.phase, ownProgress) === 'take-certificates';
@@ -156,22 +156,22 @@ export class RotationFollower {
       readCertificates(certificate)
         .slice(0, 1)
         .some(({ fingerprint }) => reissued.has(fingerprint));
-    const part = {
+    const localState = {
       hasFinished: this.#finished === rotation.id,
       isReissued: isInstallDue && certificates.some(isReissued),
     };
-    const isRetiredCaBack = isDroppedCaBack(rotation.phase, ownProgress, part);
+    const isRetiredCaBack = isDroppedCaBack(rotation.phase, ownProgress, localState);
     if (isRetiredCaBack && !this.#hasWarnedRetiredCa)
-      this.#parts.log.warn(retiredCaWarning(rotation, files));
+      this.#deps.log.warn(retiredCaWarning(rotation, files));
     this.#hasWarnedRetiredCa = isRetiredCaBack;
-    return rotationDemand(rotation.phase, ownProgress, part);
+    return rotationDemand(rotation.phase, ownProgress, localState);
   }
 
   async #report(
     localMember: { id: MemberId; name: string },
     rotation: Rotation | null,
   ): Promise<void> {
-    const { own, files, trustOfEtcd, reloadCertificates, clock, access = disk } = this.#parts;
+    const { own, files, trustOfEtcd, reloadCertificates, clock, access = disk } = this.#deps;
     const { problems: readProblems, ...facts } = await readCertificateFacts(files, access);
     if (rotation === null) this.#problems = [];
     const isFinished =
@@ -214,7 +214,7 @@ export class RotationFollower {
       if (signal.aborted || this.#demand$.value === null) return;
       const message = textOf(error);
       if (message !== this.#lastWarning) {
-        this.#parts.log.warn(`Cannot check the progress of the CA rotation: ${message}`);
+        this.#deps.log.warn(`Cannot check the progress of the CA rotation: ${message}`);
       }
       this.#lastWarning = message;
     }

@@ -27,6 +27,7 @@ export interface MemberProgress {
   readonly memberId: MemberId;
   /** The member's name, or its ID if it has no name yet. */
   readonly name: string;
+  /** The member's next step. It is `unheard` until the member has reported in the current phase. */
   readonly step: RotationStep | 'unheard';
   /** The progress that the member has reported. */
   readonly standing: RotationProgress | null;

@@ -87,31 +87,31 @@ export async function advanceRotation(
 ): Promise<RotationAction | { readonly kind: 'overtaken' | 'held' }> {
   const { rotation, revision, members, reports } = state;
   const currentTime = now();
-  const move = nextRotationAction(rotation, readMemberReports(state, currentTime));
-  if (move.kind === 'wait') return move;
-  if (move.kind === 'reissue') {
+  const action = nextRotationAction(rotation, readMemberReports(state, currentTime));
+  if (action.kind === 'wait') return action;
+  if (action.kind === 'reissue') {
     if (ca === null) return { kind: 'wait' };
     const trusted = rotation.old.certificate;
-    const issued = move.certificates.map(({ fingerprint, certificate }) => {
+    const issued = action.certificates.map(({ fingerprint, certificate }) => {
       const signed = ca.reissue(certificate, { trusted, now: currentTime });
       return [fingerprint, signed.certificate] as const;
     });
     // Writing the rotation again raises its revision, so a second operator cannot also succeed.
     const change = { revision, rotation, reissued: new Map(issued) };
-    return (await changeRotation(endpoint, change, bounds)) ? move : { kind: 'overtaken' };
+    return (await changeRotation(endpoint, change, bounds)) ? action : { kind: 'overtaken' };
   }
-  if (move.to === 'drop-old' && !mayDropOld) return { kind: 'held' };
-  const isFinalPhase = !isUnderWay(move.to);
+  if (action.to === 'drop-old' && !mayDropOld) return { kind: 'held' };
+  const isFinalPhase = !isUnderWay(action.to);
   const memberIds = new Set(members.map(({ id }) => id));
   const change = {
     revision,
-    rotation: withPhase(rotation, move.to, currentTime),
+    rotation: withPhase(rotation, action.to, currentTime),
     clearReissued: isFinalPhase,
     forget: isFinalPhase
       ? [...reports.keys()].filter((id) => !memberIds.has(id)).slice(0, 100)
       : [],
   };
-  return (await changeRotation(endpoint, change, bounds)) ? move : { kind: 'overtaken' };
+  return (await changeRotation(endpoint, change, bounds)) ? action : { kind: 'overtaken' };
 }
 
 /**
@@ -157,9 +157,9 @@ type CaCertificate = ReturnType<typeof readCertificates>[number];
 function parseSingleCa(pem: string): CaCertificate {
   const [certificate, ...more] = readCertificates(pem);
   if (certificate !== undefined && more.length === 0) return certificate;
-  const held = more.length === 0 ? 'contains no certificate' : 'contains several certificates';
+  const contents = more.length === 0 ? 'contains no certificate' : 'contains several certificates';
   throw rotationRefusedError(
-    `The old CA file ${held}.`,
+    `The old CA file ${contents}.`,
     'Pass a file that contains only the old CA with --old-ca-cert.',
   );
 }
@@ -171,8 +171,8 @@ function toStoredCa({ x509, fingerprint }: CaCertificate): Rotation['old'] {
 function signWithOldCa(change: Pick<Rotation, 'id' | 'old' | 'new'>, key: string): string {
   const remedy = "Pass the old CA's private key (PEM) with --old-ca-key.";
   try {
-    const warrant = signRotation(change, key);
-    if (isSignedByOldCa({ ...change, warrant })) return warrant;
+    const signature = signRotation(change, key);
+    if (isSignedByOldCa({ ...change, warrant: signature })) return signature;
   } catch {
     throw rotationRefusedError('Cannot read the private key of the old CA.', remedy);
   }
@@ -212,8 +212,8 @@ function memberProblems(
   );
   const caCertificates = { old: toStoredCa(rotation.old), new: toStoredCa(rotation.new) };
   const trustedFiles = members.flatMap(({ id }) => reports.get(id)?.trusted ?? []);
-  const isTrusted = trustedFiles.some(({ authorities: held }) =>
-    ['old', 'both'].includes(trustOf(held, caCertificates)),
+  const isTrusted = trustedFiles.some(({ authorities: fingerprints }) =>
+    ['old', 'both'].includes(trustOf(fingerprints, caCertificates)),
   );
   if (isTrusted || trustedFiles.length === 0) return problems;
   return [...problems, `No node trusts the old CA "${rotation.old.subject}".`];

@@ -42,21 +42,21 @@ export async function run(invocation: Invocation): Promise<number> {
     const { tls } = await endpointTls(plan.config.tls);
     const endpoints = createEndpointPool(tls === undefined ? {} : { tls });
     try {
-      const own = endpoints.at(clientUrlOf(plan.found));
+      const local = endpoints.at(clientUrlOf(plan.found));
       const isRunning = plan.found.pid !== null;
-      const probe = () => probeCluster({ own, endpoints }, signal);
-      const seen = isRunning ? await probe() : null;
-      terminal.out(sanitizeLines(renderPlan(plan, seen)));
-      if (seen !== null) refuseWithoutMargin(plan.config.name ?? '', seen);
-      const running = isRunning ? await own.status({ signal, timeoutMs: 5_000 }) : null;
+      const probe = () => probeCluster({ own: local, endpoints }, signal);
+      const cluster = isRunning ? await probe() : null;
+      terminal.out(sanitizeLines(renderPlan(plan, cluster)));
+      if (cluster !== null) refuseWithoutMargin(plan.config.name ?? '', cluster);
+      const running = isRunning ? await local.status({ signal, timeoutMs: 5_000 }) : null;
       enforcePreflight(await checkAdoption(plan, { running, terminal, signal }), terminal.err);
       if (isOn('dry-run', invocation)) return 0;
       const name = plan.config.name ?? '';
       const message = `e2d will manage ${name} from now on.`;
       await confirmUnlessYes({ sentence: message, word: name }, invocation, signal);
       const restarted = endpoints.at(plan.config.urls.clientAdvertise);
-      await adopt(plan, { own, restarted, seen, probe, signal });
-      terminal.out(sanitizeLines(renderDone(plan, seen)));
+      await adopt(plan, { own: local, restarted, seen: cluster, probe, signal });
+      terminal.out(sanitizeLines(renderDone(plan, cluster)));
       return 0;
     } finally {
       endpoints.close();
@@ -70,6 +70,7 @@ function clientUrlOf({ flags }: FoundEtcd): string {
 }
 
 interface AdoptionContext {
+  /** The local etcd, at its address before the adoption. */
   readonly own: EtcdEndpoint;
   /** The same member after e2d has restarted it, possibly at another address. */
   readonly restarted: EtcdEndpoint;
@@ -82,25 +83,26 @@ interface AdoptionContext {
 
 async function adopt(
   plan: AdoptionPlan,
-  { own, restarted, seen, probe, signal }: AdoptionContext,
+  { own: local, restarted, seen: cluster, probe, signal }: AdoptionContext,
 ): Promise<void> {
   const { unit, isKept, config } = plan;
   if (isKept) {
-    const { version } = await own.status({ signal, timeoutMs: 5_000 });
+    const { version } = await local.status({ signal, timeoutMs: 5_000 });
     await prepareAdoption(plan, signal);
     await handOverProcess(plan, version);
     if (unit !== null) await startService({ ...plan, unit }, signal);
     return;
   }
   const name = config.name ?? '';
-  const lock = seen === null ? null : await acquireRestartLock({ own, name, probe }, signal);
+  const lock =
+    cluster === null ? null : await acquireRestartLock({ own: local, name, probe }, signal);
   await prepareAdoption(plan, signal).catch(async (problem) => {
-    await lock?.release(own);
+    await lock?.release(local);
     throw problem;
   });
-  await uninterrupted(signal, async (waiting) => {
+  await uninterrupted(signal, async (waitSignal) => {
     await disableSupervisor(plan);
-    if (unit !== null) await startService({ ...plan, unit }, waiting);
+    if (unit !== null) await startService({ ...plan, unit }, waitSignal);
     await lock?.release(restarted);
   });
 }

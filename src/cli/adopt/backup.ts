@@ -17,12 +17,12 @@ const storeTimeoutMs = 20_000;
 
 /** Says whether the member will have encrypted backups, and what the operator must do for that. */
 export function describeBackup({ config: { snapshots }, file }: BackupPlan): string {
-  const apply = `in ${file} on every node, and restart e2d on one node at a time.`;
-  const keep = 'Keep a copy of the key outside these machines and outside the backup store';
+  const applyStep = `in ${file} on every node, and restart e2d on one node at a time.`;
+  const keyAdvice = 'Keep a copy of the key outside these machines and outside the backup store';
   if (snapshots === null) {
     return (
       'Warning: no backup store is configured. If all disks are lost, the data is lost. Set ' +
-      `snapshot-backup-url and snapshot-encryption-key-file ${apply}`
+      `snapshot-backup-url and snapshot-encryption-key-file ${applyStep}`
     );
   }
   const { place } = parseStoreUrl(snapshots.url);
@@ -30,11 +30,11 @@ export function describeBackup({ config: { snapshots }, file }: BackupPlan): str
     return (
       `Warning: backups are not encrypted. Anyone who can read ${place} can read all values, ` +
       'including Kubernetes Secrets. Create a key with "(umask 077; openssl rand -out FILE 32)", ' +
-      `set snapshot-encryption-key-file ${apply} ${keep}.`
+      `set snapshot-encryption-key-file ${applyStep} ${keyAdvice}.`
     );
   }
   return (
-    `Backup: to ${place}, encrypted with ${snapshots.encryptionKeyFile.path}. ${keep}. ` +
+    `Backup: to ${place}, encrypted with ${snapshots.encryptionKeyFile.path}. ${keyAdvice}. ` +
     'You cannot restore without it.'
   );
 }
@@ -56,7 +56,7 @@ export async function checkBackup(
     const cause = `e2d will run as user ${owner.uid}, who cannot read the key file ${path}.`;
     return [blocker(cause, `Run "chown ${owner.uid} ${shellQuote(path)}".`)];
   }
-  return checkStoreAnswers(snapshots, signal);
+  return checkStoreResponds(snapshots, signal);
 }
 
 async function isReadableBy({ uid, gid, groups }: Credentials, path: string): Promise<boolean> {
@@ -67,7 +67,7 @@ async function isReadableBy({ uid, gid, groups }: Credentials, path: string): Pr
 }
 
 /** S19: a failing store does not block the adoption. The service may have other credentials. */
-async function checkStoreAnswers(
+async function checkStoreResponds(
   config: SnapshotConfig,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {

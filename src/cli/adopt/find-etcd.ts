@@ -101,7 +101,7 @@ async function memberDirectoryIn(dataDir: string): Promise<string> {
  * running after all. `problem` may explain why that process was not recognised.
  */
 async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd> {
-  const { own } = await readClusterFromData(dataDir);
+  const { own: localMember } = await readClusterFromData(dataDir);
   if (await isLocked(join(dataDir, 'member', 'snap', 'db'))) {
     const why = problem === undefined ? '' : ` (${textOf(problem).replace(/\.$/, '')})`;
     throw refused(
@@ -110,7 +110,7 @@ async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd
     );
   }
   const tlsFlags = await etcdManagerTlsFlags(dataDir);
-  const flags = new Map([['name', own.name], ['data-dir', dataDir], ...tlsFlags]);
+  const flags = new Map([['name', localMember.name], ['data-dir', dataDir], ...tlsFlags]);
   return { pid: null, flags, dataDir };
 }
 
@@ -128,10 +128,10 @@ export async function readClusterFromData(dataDir: string): Promise<OwnCluster> 
   const database = join(dataDir, 'member', 'snap', 'db');
   const members = await readDatabaseMembers(database).catch(() => []);
   const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
-  const own = members.find(({ id }) => id === owner?.memberId);
-  if (data.kind === 'readable' && own !== undefined) {
-    const clientUrls = await readPublishedUrls(dataDir, own.id).catch(() => null);
-    return { own: { ...own, clientUrls: clientUrls ?? own.clientUrls }, members };
+  const localMember = members.find(({ id }) => id === owner?.memberId);
+  if (data.kind === 'readable' && localMember !== undefined) {
+    const clientUrls = await readPublishedUrls(dataDir, localMember.id).catch(() => null);
+    return { own: { ...localMember, clientUrls: clientUrls ?? localMember.clientUrls }, members };
   }
   const why = 'problem' in data ? data.problem : `${dataDir} contains no member data`;
   throw refused(why, 'Pass the data directory of the etcd to adopt with --data-dir.');

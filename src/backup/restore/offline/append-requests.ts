@@ -62,10 +62,10 @@ export async function appendRequests(
  * read the earlier entries. Parsing them here would take seconds and hundreds of megabytes.
  */
 export async function truncateWal(
-  member: string,
+  memberDir: string,
   { index, term, vote, head }: WrittenWal,
 ): Promise<void> {
-  const [directory, snapshots] = [join(member, 'wal'), join(member, 'snap')];
+  const [directory, snapshots] = [join(memberDir, 'wal'), join(memberDir, 'snap')];
   const [name = ''] = await walNamesIn(directory);
   const records = [...recordsIn(head)];
   const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
@@ -82,8 +82,7 @@ export async function truncateWal(
     const log = new WalWriter(file, 0, 0);
     log.add(recordTypes.crc, Buffer.alloc(0));
     log.add(recordTypes.metadata, metadata);
-    // A snapshot is {Index = 1, Term = 2, ConfState = 3}. A state is {Term = 1, Vote = 2, Commit =
-    // 3}.
+    // Snapshot: {Index = 1, Term = 2, ConfState = 3}. State: {Term = 1, Vote = 2, Commit = 3}.
     log.add(recordTypes.snapshot, withField(marker, 1, index));
     log.add(recordTypes.state, message([1, term], [2, vote], [3, index]));
     await log.flush();
@@ -93,8 +92,8 @@ export async function truncateWal(
 }
 
 /**
- * Sets the index in a `.snap` file, which is {Crc = 1, Data = 2}. Data is {Metadata {Index = 2} =
- * 2}.
+ * Sets the index in a `.snap` file. The file has the fields Crc (1) and Data (2). Data contains
+ * Metadata (2), which contains Index (2).
  */
 function snapshotAt(index: number, file: Buffer): Buffer {
   const snapshot = bytesIn(file, 2);
@@ -113,15 +112,15 @@ const hexadecimal = (value: number) => value.toString(16).padStart(16, '0');
 
 function walEndOf(bytes: Buffer) {
   let end = { offset: 0, crc: 0, vote: 0n, term: 0, index: 0 };
-  for (const at of recordsIn(bytes)) {
-    const fields = readFields(at.data);
+  for (const record of recordsIn(bytes)) {
+    const fields = readFields(record.data);
     const numberIn = (field: number) => Number(fields.get(field) ?? 0);
-    end = { ...end, offset: at.nextOffset, crc: at.crc };
+    end = { ...end, offset: record.nextOffset, crc: record.crc };
     // A state {Term = 1, Vote = 2, Commit = 3}, an entry {Term = 2, Index = 3}.
-    if (at.type === recordTypes.state) end.vote = BigInt(fields.get(2) as bigint);
-    if (at.type === recordTypes.entry) end = { ...end, term: numberIn(2), index: numberIn(3) };
+    if (record.type === recordTypes.state) end.vote = BigInt(fields.get(2) as bigint);
+    if (record.type === recordTypes.entry) end = { ...end, term: numberIn(2), index: numberIn(3) };
     // A WAL that starts after a snapshot continues from the snapshot's index.
-    if (at.type === recordTypes.snapshot) end.index = Math.max(end.index, numberIn(1));
+    if (record.type === recordTypes.snapshot) end.index = Math.max(end.index, numberIn(1));
   }
   return end;
 }

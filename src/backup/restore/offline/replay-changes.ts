@@ -28,8 +28,7 @@ export async function replayChanges(request: ReplayRequest): Promise<number> {
     for (let { integrity } = request; !feed.isDone; integrity = 'known') {
       const replay = { ...request, integrity, batchBytes, feed, leases };
       if (!isWalSupported) await runStage(replayBatchThroughApi, replay);
-      // The WAL method puts back a revision that is too large for it. The API applies just that
-      // one.
+      // A revision that is too large for the WAL was put back. Apply only that one through the API.
       else if (feed.hasPutBack) await runStage(replayBatchThroughApi, { ...replay, batchBytes: 1 });
       else await runStage(replayThroughWal, replay);
     }

@@ -21,9 +21,9 @@ import { TransactionClient, type TransactionResult } from './transaction-client.
 const flags = [electionFlag, '--max-txn-ops=2000000000', '--max-request-bytes=2000000000'];
 
 /**
- * Replays one portion by sending each revision to a scratch etcd as one transaction. Only etcd and
+ * Replays one batch by sending each revision to a scratch etcd as one transaction. Only etcd and
  * its own snapshot tool interpret etcd's files, so this works with versions that e2d does not know.
- * Each portion gets a new etcd, because its raft log would otherwise fill the memory and the disk.
+ * Each batch gets a new etcd, because its raft log would otherwise fill the memory and the disk.
  *
  * This etcd has a leader, so a lease can expire and add a revision. Leases are therefore renewed,
  * and the revision is checked at the start, after every transaction and at the end.

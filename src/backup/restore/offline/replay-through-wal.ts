@@ -93,7 +93,7 @@ async function* batchRequests(
 }
 
 interface Batch {
-  /** The revision of the database before this portion. */
+  /** The revision of the database before this batch. */
   readonly from: number;
   /** The index of the last WAL entry. */
   readonly index: number;

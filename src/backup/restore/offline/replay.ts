@@ -45,11 +45,11 @@ export const electionFlag = '--election-timeout=600';
 /** A large database or revision can keep etcd busy for minutes. */
 export const stallMs = 10 * 60_000;
 
-/** Throws `E2D_DISK_FULL` unless the disk has space for the next portion of changes. */
+/** Throws `E2D_DISK_FULL` unless the disk has space for the next batch of changes. */
 export async function requireSpaceForBatch(database: string, replay: Replay): Promise<void> {
   const { directory, batchBytes, reserveBytes = 0 } = replay;
   const { size } = await stat(database);
-  // The portion is written to the WAL and to the database, and the result is copied once more.
+  // The batch is written to the WAL and to the database, and the result is copied once more.
   const bytes = size + 2 * batchBytes;
   await requireDiskSpace({
     directory,
@@ -59,7 +59,7 @@ export async function requireSpaceForBatch(database: string, replay: Replay): Pr
   });
 }
 
-/** Returns the revision to compact to before the next portion, or 0 for no compaction. */
+/** Returns the revision to compact to before the next batch, or 0 for no compaction. */
 export function compactionRevisionOf({ feed, forgetBefore }: Replay): number {
   return Math.min(feed.revision, forgetBefore?.() ?? 0);
 }

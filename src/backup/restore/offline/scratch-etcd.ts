@@ -126,7 +126,7 @@ export async function startScratchEtcd(startOptions: StartOptions): Promise<Scra
     await etcdProcess.kill();
     await directory.close();
   };
-  const end = async () => {
+  const stopGracefully = async () => {
     connection.close();
     try {
       await etcdProcess.end();
@@ -153,7 +153,7 @@ export async function startScratchEtcd(startOptions: StartOptions): Promise<Scra
       writeToken: authRevision === null ? user.tokenForWrites() : user.token,
       throwIfExiting: () => etcdProcess.throwIfExiting(),
       stop,
-      end,
+      end: stopGracefully,
       ...createReadMethods(etcdProcess, { url, user, connection, options, revision }),
     };
   } catch (error) {
