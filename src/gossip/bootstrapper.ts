@@ -22,7 +22,7 @@ export interface BootstrapperDeps extends CoreParts {
   readonly exchange: StateExchange;
 }
 
-/** One address, which is retried on its own schedule. */
+/** One seed address, as configured or discovered in `text`. It is retried on its own schedule. */
 interface Contact {
   readonly text: string;
   /**
@@ -156,12 +156,12 @@ export class Bootstrapper {
     const { problems, table } = this.#deps;
     if (attempts?.every(hasAnswer)) problems.clear('silentAddress', text);
     if ((attempts?.every(hasAnswer) ?? true) || failures < ATTEMPTS_BEFORE_WARNING) return;
-    const own = socketAddressOf(table.self);
+    const self = socketAddressOf(table.self);
     problems.report(
       'silentAddress',
       text,
       `no node answers at gossip address ${text}; this ` +
-        `node${own ? ` (${formatAddress(own)})` : ''} keeps trying`,
+        `node${self ? ` (${formatAddress(self)})` : ''} keeps trying`,
     );
   }
 

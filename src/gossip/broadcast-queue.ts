@@ -13,7 +13,9 @@ interface Broadcast {
 /** The space that is left in one packet. */
 export interface PacketSpace {
   readonly bytes: number;
+  /** The overhead of each message in a compound packet. */
   readonly perPartBytes: number;
+  /** How many more messages the packet can hold. */
   readonly parts: number;
 }
 
@@ -47,7 +49,7 @@ export class BroadcastQueue {
     const replaced = this.#waiting.get(key);
     this.#sequence += 1;
     this.#waiting.set(key, { key, bytes, order: this.#sequence, onSpread, transmits: 0 });
-    if (replaced !== undefined) this.#report(replaced);
+    if (replaced !== undefined) this.#notifySpread(replaced);
   }
 
   /** Takes what fits, and counts it as sent. `nodes` is the size of the pool. */
@@ -63,7 +65,7 @@ export class BroadcastQueue {
       remainingBytes -= cost;
       taken.push(broadcast.bytes);
       broadcast.transmits += 1;
-      if (broadcast.transmits >= limit) this.#report(broadcast);
+      if (broadcast.transmits >= limit) this.#notifySpread(broadcast);
       if (broadcast.transmits >= limit + this.#extraTransmits) this.#finish(broadcast);
     }
     return taken;
@@ -75,10 +77,10 @@ export class BroadcastQueue {
 
   #finish(broadcast: Broadcast): void {
     this.#waiting.delete(broadcast.key);
-    this.#report(broadcast);
+    this.#notifySpread(broadcast);
   }
 
-  #report(broadcast: Broadcast): void {
+  #notifySpread(broadcast: Broadcast): void {
     const { onSpread } = broadcast;
     broadcast.onSpread = undefined;
     onSpread?.();

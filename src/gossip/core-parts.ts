@@ -27,16 +27,16 @@ export interface GossipDeps {
   readonly resolveHost?: ResolveHost;
 }
 
-/** The callbacks through which a node's parts report what happens. */
+/** The callbacks through which a node's components report what happens. */
 export interface NodeOutputs {
   readonly onEvent: (event: GossipEvent) => void;
   readonly onProblem: (problem: GossipProblem) => void;
 }
 
-/** The parts that every role of the protocol can use. */
+/** The shared dependencies of a gossip node's components, such as the clock and member table. */
 export type CoreParts = Readonly<ReturnType<typeof createCoreParts>>;
 
-/** Creates the parts that do not depend on the protocol's roles. */
+/** Creates the shared dependencies. `answers` tracks the pings that await an ack. */
 export function createCoreParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
   const settings = checkedSettings(config);
   const clock = deps.clock ?? systemClock;

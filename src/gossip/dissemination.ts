@@ -31,7 +31,7 @@ export class Dissemination {
     this.#scheduleEagerly();
   }
 
-  /** Takes the updates that fit into `room`. */
+  /** Takes the updates that fit into `space`. */
   takeFor(space: PacketSpace): Uint8Array[] {
     return this.#updates.take(space, this.#deps.table.size);
   }
@@ -66,9 +66,9 @@ export class Dissemination {
     this.#lastRoundMs = nowMs;
     const targets = this.#nextTargets();
     for (const target of targets) {
-      const parts = this.takeFor(packets.emptyPacketSpace());
-      if (parts.length === 0) return;
-      packets.sendParts(target, parts);
+      const updates = this.takeFor(packets.emptyPacketSpace());
+      if (updates.length === 0) return;
+      packets.sendParts(target, updates);
     }
     if (targets.length > 0 && this.#updates.size > 0) {
       this.#schedule(this.#lastRoundMs + settings.gossipIntervalMs);

@@ -28,6 +28,7 @@ export class FailureDetector {
     this.#probe = undefined;
   }
 
+  /** Adds a new node to the probe order. */
   added(name: string): void {
     this.#order.add(name);
   }

@@ -47,6 +47,7 @@ export class FloodGuard {
     this.#known.set(key, new TokenBucket(this.#deps.clock, UNREADABLE_BUDGET));
   }
 
+  /** Charges an unreadable packet to the budget of its source. */
   unreadable(from: SocketAddress, bytes: number): void {
     this.#budgetOf(from).spend(1 + bytes / BYTES_PER_UNIT);
   }

@@ -11,6 +11,7 @@ import type { GossipEvent, GossipView } from './view.ts';
 /** A node of a gossip pool. Create, subscribe, then `start`; it can be started once. */
 export type Gossip = Pick<GossipNode, keyof GossipNode>;
 
+/** The problems that `activeProblems` reports. */
 const STATUS_PROBLEMS: ReadonlySet<GossipProblemCode> = new Set([
   'wrongKey',
   'otherPool',
@@ -24,12 +25,12 @@ export function createGossip(config: GossipConfig, deps: GossipDeps = {}): Gossi
   return new GossipNode(config, deps);
 }
 
-/** Implements one node: starts its parts, delegates to them and stops them. */
+/** Implements one node: starts its components, delegates to them and stops them. */
 class GossipNode {
   readonly #events = new Subject<GossipEvent>();
   readonly #problems = new Subject<GossipProblem>();
   readonly #config: GossipConfig;
-  readonly #parts: NodeParts;
+  readonly #components: NodeParts;
   #phase: 'new' | 'running' | 'leaving' | 'stopped' = 'new';
 
   /** Every membership change, in order, each with the full view. Completes on `stop`. */
@@ -39,8 +40,8 @@ class GossipNode {
 
   constructor(config: GossipConfig, deps: GossipDeps) {
     this.#config = config;
-    this.#parts = createParts(config, deps, {
-      onEvent: (event) => this.#changed(event),
+    this.#components = createParts(config, deps, {
+      onEvent: (event) => this.#handleEvent(event),
       onProblem: (problem) => this.#problems.next(problem),
     });
   }
@@ -49,7 +50,7 @@ class GossipNode {
   async start(): Promise<SocketAddress> {
     if (this.#phase !== 'new') throw notRunning('a gossip node can be started only once');
     this.#phase = 'running';
-    const { transport, inbox, server, problems, table } = this.#parts;
+    const { transport, inbox, server, problems, table } = this.#components;
     const started = transport.start({
       onPacket: (bytes, from) => inbox.packet(bytes, from),
       onStream: (stream, from) => server.accept(stream, from),
@@ -70,11 +71,11 @@ class GossipNode {
    * They replace the addresses of the previous call.
    */
   seek(addresses: readonly string[]): void {
-    this.#parts.bootstrapper.seek(addresses);
+    this.#components.bootstrapper.seek(addresses);
   }
 
   view(): GossipView {
-    return this.#parts.table.view();
+    return this.#components.table.view();
   }
 
   /**
@@ -82,7 +83,7 @@ class GossipNode {
    * @throws GossipError above 512 bytes, or before `start`.
    */
   setMetadata(meta: Uint8Array): void {
-    const { membership, table } = this.#parts;
+    const { membership, table } = this.#components;
     if (this.#phase === 'new') throw notRunning('this gossip node has not been started');
     if (this.#phase !== 'running') return;
     const checked = checkedMeta(meta);
@@ -93,22 +94,22 @@ class GossipNode {
    * Sets the current delay of our event loop. While it is high, this node suspects no other node.
    */
   setLocalDelay(delayMs: number): void {
-    this.#parts.awareness.setLocalDelay(delayMs);
+    this.#components.awareness.setLocalDelay(delayMs);
   }
 
   /** Returns problems of the last few minutes, such as wrong keys and floods, oldest first. */
   activeProblems(): readonly GossipProblem[] {
-    return this.#parts.problems.standing(STATUS_PROBLEMS);
+    return this.#components.problems.standing(STATUS_PROBLEMS);
   }
 
   /** Returns the bootstrap addresses, as they were given, at which no live peer is known. */
   unresponsiveAddresses(): readonly string[] {
-    return this.#parts.bootstrapper.silent();
+    return this.#components.bootstrapper.silent();
   }
 
   /** Returns true if all bootstrap and `seek` addresses are known to lead only to this node. */
   hasNoOtherSeeds(): boolean {
-    return this.#parts.bootstrapper.hasNoOtherSeeds();
+    return this.#components.bootstrapper.hasNoOtherSeeds();
   }
 
   /**
@@ -117,7 +118,7 @@ class GossipNode {
   leave(timeoutMs: number): Promise<boolean> {
     if (this.#phase !== 'running') return Promise.resolve(false);
     this.#phase = 'leaving';
-    const { clock, membership, table, bootstrapper, detector, exchange } = this.#parts;
+    const { clock, membership, table, bootstrapper, detector, exchange } = this.#components;
     bootstrapper.stop();
     detector.stop();
     exchange.stop();
@@ -137,30 +138,30 @@ class GossipNode {
   async stop(): Promise<void> {
     if (this.#phase === 'stopped') return;
     this.#phase = 'stopped';
-    const parts = this.#parts;
-    parts.bootstrapper.stop();
-    parts.detector.stop();
-    parts.exchange.stop();
-    parts.membership.stop();
-    parts.responder.stop();
-    parts.dissemination.stop();
-    parts.streams.stop();
-    parts.server.stop();
-    await parts.transport.stop();
+    const components = this.#components;
+    components.bootstrapper.stop();
+    components.detector.stop();
+    components.exchange.stop();
+    components.membership.stop();
+    components.responder.stop();
+    components.dissemination.stop();
+    components.streams.stop();
+    components.server.stop();
+    await components.transport.stop();
     this.#events.complete();
     this.#problems.complete();
   }
 
   #startLoops(): void {
     if (this.#phase !== 'running') return;
-    const { detector, exchange, bootstrapper } = this.#parts;
+    const { detector, exchange, bootstrapper } = this.#components;
     detector.start();
     exchange.start();
     bootstrapper.start();
   }
 
-  #changed(event: GossipEvent): void {
-    const { detector, bootstrapper, guard } = this.#parts;
+  #handleEvent(event: GossipEvent): void {
+    const { detector, bootstrapper, guard } = this.#components;
     guard.markKnown(event.member);
     if (event.type === 'joined' && event.previous === null) detector.added(event.member.name);
     if (event.type === 'failed' || event.type === 'left') {

@@ -11,7 +11,7 @@ export interface InboxDeps extends CoreParts {
   readonly exchange: StateExchange;
 }
 
-/** Passes each received message to the part that handles it. */
+/** Passes each received message to the component that handles it. */
 export class Inbox {
   readonly #deps: InboxDeps;
 

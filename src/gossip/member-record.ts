@@ -14,6 +14,7 @@ export interface MemberRecord {
   readonly addr: Uint8Array;
   readonly port: number;
   readonly meta: Uint8Array;
+  /** memberlist's version field: min, max and current, of the protocol and the application. */
   readonly vsn: Uint8Array;
   readonly incarnation: number;
   readonly state: RecordState;

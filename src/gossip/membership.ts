@@ -197,9 +197,9 @@ export class Membership {
   #handleAliveAboutSelf(alive: Alive): void {
     if (this.#leaving) return;
     const { self } = this.#deps.table;
-    const meaning = evaluateAliveAboutSelf(self, alive);
-    if (meaning === 'conflict') this.#reportConflict(alive, self);
-    if (meaning === 'refute') this.#refute(alive.incarnation);
+    const verdict = evaluateAliveAboutSelf(self, alive);
+    if (verdict === 'conflict') this.#reportConflict(alive, self);
+    if (verdict === 'refute') this.#refute(alive.incarnation);
   }
 
   #handleAccusation(incarnation: number): void {

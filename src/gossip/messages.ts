@@ -1,4 +1,4 @@
-/** The messages of the memberlist protocol, as data. Byte fields are raw: never decoded as text. */
+/** The messages of the memberlist protocol, with its field names. Byte fields are never decoded. */
 
 export interface Ping {
   readonly type: 'ping';

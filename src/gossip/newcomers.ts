@@ -32,13 +32,13 @@ export class Newcomers {
   }
 
   /** Probes a newcomer. If it answers, `onAnswered` receives the latest alive message about it. */
-  probe(record: MemberRecord, news: Alive, onAnswered: (news: Alive) => void): void {
-    // The key includes the address, so that a stale message about its old address does not block
-    // it.
+  probe(record: MemberRecord, alive: Alive, onAnswered: (alive: Alive) => void): void {
+    // The key includes the address, so that a stale message about the node's old address does not
+    // block the probe of its new one.
     const key = `${record.addr.join('.')} ${record.port} ${record.name}`;
     const known = this.#pending.get(key);
     if (known !== undefined) {
-      if (news.incarnation > known.news.incarnation) known.news = news;
+      if (alive.incarnation > known.news.incarnation) known.news = alive;
       return;
     }
     if (this.#pending.size >= MAX_PENDING_NEWCOMERS) return;
@@ -47,7 +47,7 @@ export class Newcomers {
       this.#pending.delete(key);
       if (hasAnswered && pending !== undefined) onAnswered(pending.news);
     });
-    this.#pending.set(key, { news, cancel });
+    this.#pending.set(key, { news: alive, cancel });
   }
 
   stop(): void {

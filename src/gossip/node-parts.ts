@@ -16,7 +16,8 @@ import { encodeMessage } from './wire/message-encode.ts';
 export type NodeParts = ReturnType<typeof createParts>;
 
 /**
- * Creates and connects the parts of one node without starting them. Throws like `checkedSettings`.
+ * Creates and connects the components of one node without starting them. Throws like
+ * `checkedSettings`.
  */
 export function createParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
   const core = createCoreParts(config, deps, outputs);
@@ -47,8 +48,8 @@ export function createParts(config: GossipConfig, deps: GossipDeps, outputs: Nod
     defaultPort: config.bind.port,
     problems,
   });
-  const contacts = config.bootstrap ?? [];
-  const bootstrapper = new Bootstrapper({ ...core, membership, resolver, exchange }, contacts);
+  const seeds = config.bootstrap ?? [];
+  const bootstrapper = new Bootstrapper({ ...core, membership, resolver, exchange }, seeds);
   return {
     ...core,
     dissemination,

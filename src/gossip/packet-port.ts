@@ -52,6 +52,7 @@ export class PacketPort {
     this.#send(to, messages.map(encodeMessage), onError);
   }
 
+  /** Sends messages that are already encoded, in one packet. */
   sendParts(to: MemberRecord, parts: readonly Uint8Array[]): void {
     const target = socketAddressOf(to);
     if (target !== undefined) this.#send(target, parts);
@@ -82,15 +83,15 @@ export class PacketPort {
     return messages;
   }
 
-  #freeSpace(messageBytes: number, parts: number): PacketSpace {
+  #freeSpace(messageBytes: number, messageCount: number): PacketSpace {
     const { settings, label } = this.#deps;
     const bytes = piggybackBytes({
       label,
-      messageBytes: messageBytes + parts * PART_OVERHEAD_BYTES,
+      messageBytes: messageBytes + messageCount * PART_OVERHEAD_BYTES,
       encrypted: sendingKeys(this.#deps) !== undefined,
       packetBytes: settings.udpBufferBytes,
     });
-    return { bytes, perPartBytes: PART_OVERHEAD_BYTES, parts: MAX_COMPOUND_PARTS - parts };
+    return { bytes, perPartBytes: PART_OVERHEAD_BYTES, parts: MAX_COMPOUND_PARTS - messageCount };
   }
 
   #send(to: SocketAddress, parts: readonly Uint8Array[], onError?: (error: Error) => void): void {

@@ -27,7 +27,7 @@ export interface GossipProblem {
 
 const REPEAT_AFTER_MS = 60 * 60_000;
 const MAX_REMEMBERED = 1024;
-const MAX_PER_MINUTE = 20;
+const MAX_REPORTS_PER_MINUTE = 20;
 const MINUTE_MS = 60_000;
 /** Problems that are reported again only after they have been cleared. */
 const REPORTED_ONCE: ReadonlySet<GossipProblemCode> = new Set(['wrongKey']);
@@ -118,7 +118,7 @@ export class Problems {
       this.#publishedThisMinute = 0;
     }
     this.#publishedThisMinute += 1;
-    return this.#publishedThisMinute <= MAX_PER_MINUTE;
+    return this.#publishedThisMinute <= MAX_REPORTS_PER_MINUTE;
   }
 
   #forgetOldest(): void {

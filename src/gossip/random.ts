@@ -22,7 +22,7 @@ export function shuffled<T>(items: readonly T[], random: Random): T[] {
   return result;
 }
 
-/** Returns a uniformly random value within plus or minus `share` of `ms`. */
+/** Returns a uniformly random value within plus or minus `fraction` of `ms`. */
 export function jittered(ms: number, fraction: number, random: Random): number {
   return ms * (1 - fraction + 2 * fraction * random.next());
 }

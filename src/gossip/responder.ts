@@ -34,8 +34,8 @@ export class Responder {
     const { name } = table.self;
     if (ping.node === '' || ping.node === name) return true;
     const targetName = JSON.stringify(ping.node.slice(0, 64));
-    const own = socketAddressOf(table.self);
-    const where = own === undefined ? 'its own address' : formatAddress(own);
+    const ownAddress = socketAddressOf(table.self);
+    const where = ownAddress === undefined ? 'its own address' : formatAddress(ownAddress);
     const message =
       `this node, ${name}, receives pings for node ${targetName} at ${where}: if both are running, ` +
       'give each a unique address with --host';

@@ -5,8 +5,8 @@ import type { Alive } from './messages.ts';
 const MAX_INCARNATION = 0xffff_ffff;
 
 /** Returns the incarnation that refutes an accusation against incarnation `accused`. */
-export function refutingIncarnation(own: number, accused: number): number {
-  return Math.min(MAX_INCARNATION, Math.max(own, accused) + 1);
+export function refutingIncarnation(current: number, accused: number): number {
+  return Math.min(MAX_INCARNATION, Math.max(current, accused) + 1);
 }
 
 /**

@@ -64,9 +64,9 @@ export class StateExchange {
    * Returns our state from before the merge, so that a restarted node learns what we knew about it.
    */
   answer(request: PushPull, from: SocketAddress): PushPull {
-    const own = this.#ownState(request.join);
+    const localState = this.#ownState(request.join);
     this.#merge(request, from);
-    return own;
+    return localState;
   }
 
   #ownState(join: boolean): PushPull {

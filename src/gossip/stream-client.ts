@@ -31,6 +31,7 @@ export interface StreamClientDeps {
 /** Sends one request per connection. */
 export class StreamClient {
   readonly #deps: StreamClientDeps;
+  /** The cancel function of each request in progress. */
   readonly #open = new Set<() => void>();
 
   constructor(deps: StreamClientDeps) {
@@ -73,8 +74,8 @@ export class StreamClient {
       },
     });
     this.#open.add(cancel);
-    const sent = { keyring: sendingKeys(this.#deps), label, compress: settings.compress };
-    stream.write(encodeStream(request.message, { role: 'dialler', ...sent }));
+    const framing = { keyring: sendingKeys(this.#deps), label, compress: settings.compress };
+    stream.write(encodeStream(request.message, { role: 'dialler', ...framing }));
     return cancel;
   }
 

@@ -73,8 +73,8 @@ export class StreamServer {
     const reply = this.#replyTo(result, from);
     if (reply !== undefined) {
       const { label, settings } = this.#deps;
-      const sent = { keyring: sendingKeys(this.#deps), label, compress: settings.compress };
-      stream.write(encodeStream(reply, { role: 'acceptor', ...sent }));
+      const framing = { keyring: sendingKeys(this.#deps), label, compress: settings.compress };
+      stream.write(encodeStream(reply, { role: 'acceptor', ...framing }));
     }
     stream.end();
   }

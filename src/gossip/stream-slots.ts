@@ -45,9 +45,9 @@ export class StreamSlots {
    */
   take(slot: Slot): boolean {
     if (this.#budgets.get(slot.addr)?.isSpent === true) return false;
-    const ownShare = Math.ceil(this.#size / ADDRESS_SHARE);
-    const own = [...this.#open].filter(({ addr }) => addr === slot.addr);
-    if (own.length >= ownShare) own[0]?.close();
+    const maxPerAddress = Math.ceil(this.#size / ADDRESS_SHARE);
+    const sameAddress = [...this.#open].filter(({ addr }) => addr === slot.addr);
+    if (sameAddress.length >= maxPerAddress) sameAddress[0]?.close();
     else if (this.#open.size >= this.#size) this.#oldestOfBusiestAddress()?.close();
     this.#open.add(slot);
     return true;

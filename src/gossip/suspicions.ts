@@ -7,6 +7,7 @@ import {
   suspicionTimeoutMs,
 } from './suspicion-timeout.ts';
 
+/** A suspected node's timer. The node is declared dead at `dueMs` unless it refutes. */
 interface Suspicion {
   readonly terms: SuspicionTerms;
   readonly startedAtMs: number;

@@ -11,6 +11,7 @@ export type FetchReport = (options: {
 }) => Promise<PageReport>;
 
 export interface LiveOptions {
+  /** Fetches one report from the daemon. */
   readonly ask: FetchReport;
   /** The delay between two requests. */
   readonly pollMs: number;
@@ -22,7 +23,7 @@ export interface LiveOptions {
  * clears it, and includes all steps that the daemon still has.
  */
 export async function* followReports({
-  ask,
+  ask: fetchReport,
   pollMs,
   signal,
 }: LiveOptions): AsyncGenerator<LiveEvent> {
@@ -30,12 +31,12 @@ export async function* followReports({
   let lastError = '';
   while (!signal.aborted) {
     try {
-      const report = await fetchNextReport({ ask, signal }, previous);
-      const now = fingerprintOf(report, previous);
-      if (previous === null || now.seq !== previous.seq || now.rest !== previous.rest) {
+      const report = await fetchNextReport({ ask: fetchReport, signal }, previous);
+      const current = fingerprintOf(report, previous);
+      if (previous === null || current.seq !== previous.seq || current.rest !== previous.rest) {
         yield { kind: 'report', report };
       }
-      previous = now;
+      previous = current;
       lastError = '';
     } catch (problem) {
       if (signal.aborted) return;
@@ -60,19 +61,19 @@ interface ReportFingerprint {
 function fingerprintOf(report: PageReport, before: ReportFingerprint | null): ReportFingerprint {
   const { recent, ...rest } = report;
   const { pid } = report.node;
-  const known = before?.pid === pid ? before.seq : 0;
-  const seq = Math.max(known, ...recent.map(({ lastSeq }) => lastSeq));
+  const previousSeq = before?.pid === pid ? before.seq : 0;
+  const seq = Math.max(previousSeq, ...recent.map(({ lastSeq }) => lastSeq));
   return { pid, seq, rest: JSON.stringify(withoutAges(rest)) };
 }
 
 /** Gets the steps since the last report, or all steps if e2d restarted and renumbered them. */
 async function fetchNextReport(
-  { ask, signal }: Pick<LiveOptions, 'ask' | 'signal'>,
+  { ask: fetchReport, signal }: Pick<LiveOptions, 'ask' | 'signal'>,
   previous: ReportFingerprint | null,
 ): Promise<PageReport> {
-  if (previous === null) return ask({ signal });
-  const report = await ask({ since: previous.seq, signal });
-  return report.node.pid === previous.pid ? report : ask({ signal });
+  if (previous === null) return fetchReport({ signal });
+  const report = await fetchReport({ since: previous.seq, signal });
+  return report.node.pid === previous.pid ? report : fetchReport({ signal });
 }
 
 function errorEventOf(problem: unknown): LiveErrorEvent {
@@ -80,12 +81,12 @@ function errorEventOf(problem: unknown): LiveErrorEvent {
   return { kind: 'trouble', message: textOf(problem), remedy };
 }
 
-const ages = new Set(['atMs', 'askedAt', 'sinceMs', 'leftMs', 'membersAgeMs']);
+const timeFields = new Set(['atMs', 'askedAt', 'sinceMs', 'leftMs', 'membersAgeMs']);
 
 /** Removes the fields that change only with time, because the page updates those itself. */
 function withoutAges(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutAges);
   if (typeof value !== 'object' || value === null) return value;
-  const kept = Object.entries(value).filter(([key]) => !ages.has(key));
+  const kept = Object.entries(value).filter(([key]) => !timeFields.has(key));
   return Object.fromEntries(kept.map(([key, inner]) => [key, withoutAges(inner)]));
 }

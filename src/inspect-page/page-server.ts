@@ -24,6 +24,7 @@ const headers = {
 export interface PageServerOptions {
   /** Keyed by URL path. `/` is the page itself. */
   readonly files: ReadonlyMap<string, PageFile>;
+  /** Fetches one report from the daemon. */
   readonly ask: FetchReport;
   /** 0 lets the system choose a free port. */
   readonly port: number;
@@ -40,21 +41,21 @@ export interface PageServer {
 
 /**
  * Serves the page and its data on 127.0.0.1. Every local user can connect there, so only the
- * browser that used `entrance` is answered. Throws `E2D_PORT_TAKEN`, or `E2D_PAGE_SERVER` if it
+ * browser that used `loginUrl` is answered. Throws `E2D_PORT_TAKEN`, or `E2D_PAGE_SERVER` if it
  * cannot listen for another reason.
  */
 export async function startPageServer(options: PageServerOptions): Promise<PageServer> {
   const shutdown = new AbortController();
-  let names: readonly string[] = [];
+  let hosts: readonly string[] = [];
   let gate: SessionGate | null = null;
   const server = createServer((request, response) => {
-    if (!isAllowed(request, response, names)) return;
+    if (!isAllowed(request, response, hosts)) return;
     if (gate?.authorize(request, response) === true) {
       respond(request, response, options, shutdown.signal);
     }
   });
   const port = await listen(server, options.port);
-  names = [`${host}:${port}`, `localhost:${port}`];
+  hosts = [`${host}:${port}`, `localhost:${port}`];
   gate = new SessionGate(port, (response, message) => refuse(response, 403, message), headers);
   const url = `http://${host}:${port}/`;
   return {
@@ -103,9 +104,9 @@ function cannotListen(port: number, cause: unknown): E2dError {
 function isAllowed(
   request: IncomingMessage,
   response: ServerResponse,
-  names: readonly string[],
+  hosts: readonly string[],
 ): boolean {
-  if (!names.includes(request.headers.host?.toLowerCase() ?? '')) {
+  if (!hosts.includes(request.headers.host?.toLowerCase() ?? '')) {
     refuse(response, 403, 'Open the exact URL that e2d printed.');
     return false;
   }
@@ -119,12 +120,12 @@ function isAllowed(
 function respond(
   request: IncomingMessage,
   response: ServerResponse,
-  { files, ask }: PageServerOptions,
+  { files, ask: fetchReport }: PageServerOptions,
   shutdown: AbortSignal,
 ): void {
   const path = (request.url ?? '/').split('?', 1)[0] ?? '/';
   if (path === '/live') {
-    void stream(response, ask, shutdown);
+    void stream(response, fetchReport, shutdown);
     return;
   }
   const file = files.get(path);
@@ -153,7 +154,7 @@ function refuse(
 /** Sends a server-sent event for each update, until the client disconnects. */
 async function stream(
   response: ServerResponse,
-  ask: FetchReport,
+  fetchReport: FetchReport,
   shutdown: AbortSignal,
 ): Promise<void> {
   const disconnected = new AbortController();
@@ -161,7 +162,7 @@ async function stream(
   response.writeHead(200, { ...headers, 'Content-Type': 'text/event-stream; charset=utf-8' });
   response.write('retry: 1000\n\n');
   const signal = anySignal([disconnected.signal, shutdown]);
-  for await (const event of followReports({ ask, pollMs, signal })) {
+  for await (const event of followReports({ ask: fetchReport, pollMs, signal })) {
     if (signal.aborted) break;
     const ready = response.write(`event: ${event.kind}\ndata: ${JSON.stringify(event)}\n\n`);
     if (!ready) await once(response, 'drain', { signal }).catch(() => undefined);

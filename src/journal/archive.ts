@@ -26,7 +26,7 @@ interface ClosedSegment {
   readonly endedMs: number;
 }
 
-const partSuffix = `${compressedSuffix}.part`;
+const partialSuffix = `${compressedSuffix}.part`;
 
 /** Compresses closed segments and deletes old ones, one file at a time in the background. */
 export class Archive {
@@ -93,8 +93,8 @@ async function cleanUpSegments(options: ArchiveOptions, signal: AbortSignal): Pr
 /** Removes the partial files of interrupted compressions. */
 async function removePartialFiles(directory: string): Promise<void> {
   for (const name of await namesIn(directory)) {
-    const isPart = name.endsWith(partSuffix) && parseSegmentName(name.slice(0, -5)) !== null;
-    if (isPart) await rm(join(directory, name), { force: true });
+    const isPartial = name.endsWith(partialSuffix) && parseSegmentName(name.slice(0, -5)) !== null;
+    if (isPartial) await rm(join(directory, name), { force: true });
   }
 }
 
@@ -123,19 +123,19 @@ async function pruneSegments(options: ArchiveOptions): Promise<void> {
 
 /** Compresses a segment. At least one complete copy exists at all times. */
 async function compress(path: string, signal: AbortSignal): Promise<void> {
-  const part = `${path}${partSuffix}`;
+  const partialPath = `${path}${partialSuffix}`;
   try {
     const { atime, mtime } = await stat(path);
     await pipeline(
       createReadStream(path),
       createGzip(),
-      createWriteStream(part, { mode: 0o600, flush: true }),
+      createWriteStream(partialPath, { mode: 0o600, flush: true }),
       { signal },
     );
-    await utimes(part, atime, mtime);
-    await rename(part, `${path}${compressedSuffix}`);
+    await utimes(partialPath, atime, mtime);
+    await rename(partialPath, `${path}${compressedSuffix}`);
   } catch (error) {
-    await rm(part, { force: true });
+    await rm(partialPath, { force: true });
     throw error;
   }
   // Without this, a power loss could leave neither file.

@@ -12,7 +12,7 @@ export interface RecordedStep extends Step {
 }
 
 /** The latest entry of one type of event. */
-interface Latest {
+interface LatestEntry {
   readonly seq: number;
   /** The event's JSON without its time. */
   readonly text: string;
@@ -22,7 +22,7 @@ interface Latest {
 
 /** Turns the steps of one segment into lines. A step that repeats an earlier one is shortened. */
 export class EntryEncoder {
-  readonly #latest = new Map<string, Latest>();
+  readonly #latest = new Map<string, LatestEntry>();
   readonly #chain: HashChain;
 
   /** @param headerText the first line of the segment, without the line break */

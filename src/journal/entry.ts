@@ -124,12 +124,12 @@ export const repeatSchema = z
   })
   .describe('A repeated event that led to the same state and had no effects.');
 
-interface Checked {
+interface TamperEvidence {
   /** Set by the reader: the evidence that the log was changed after it was written. */
   readonly tampered?: string;
 }
 
 export type Header = Readonly<z.infer<typeof headerSchema>>;
-export type Entry = Readonly<z.infer<typeof entrySchema>> & Checked;
-export type Repeat = Readonly<z.infer<typeof repeatSchema>> & Checked;
+export type Entry = Readonly<z.infer<typeof entrySchema>> & TamperEvidence;
+export type Repeat = Readonly<z.infer<typeof repeatSchema>> & TamperEvidence;
 export type LogLine = Header | Entry | Repeat;

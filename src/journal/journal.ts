@@ -40,6 +40,7 @@ export interface JournalOptions {
   /** Called once when recording resumes. Must not throw. */
   readonly onRecovered: (message: string) => void;
   readonly limits?: Partial<JournalLimits>;
+  /** Replaces the file system calls in tests. */
   readonly calls?: FileCalls;
 }
 
@@ -83,8 +84,8 @@ class EventJournal implements Journal {
   readonly #archive: Archive;
   readonly #startedAt: Date;
   #segment: Segment | null = null;
-  #segments = 0;
-  #last: RecordedStep | null = null;
+  #segmentCount = 0;
+  #lastStep: RecordedStep | null = null;
   #problem: string | null = null;
   #retryAtMs = 0;
   #existenceCheckAtMs = 0;
@@ -112,7 +113,7 @@ class EventJournal implements Journal {
   record(step: RecordedStep): void {
     if (this.#isClosed) return;
     this.#attempt(step.atMs, () => this.#append(step));
-    this.#last = step;
+    this.#lastStep = step;
   }
 
   report(): RecordingReport {
@@ -147,7 +148,7 @@ class EventJournal implements Journal {
     this.#options.onRecovered('Writing to the event log has resumed.');
   }
 
-  /** Runs `act`. On failure, closes the segment and starts the next one after a delay. */
+  /** Runs `action`. On failure, closes the segment and starts the next one after a delay. */
   #attempt(atMs: number, action: () => void): void {
     try {
       action();
@@ -171,12 +172,12 @@ class EventJournal implements Journal {
 
   #beginSegment(atMs: number): Segment {
     const { directory, settings, calls } = this.#options;
-    const segment = this.#segments + 1;
+    const segment = this.#segmentCount + 1;
     const path = join(directory, segmentName(this.#startedAt, settings.nonce, segment));
     const header = JSON.stringify(this.#header(segment, atMs));
     const file = SegmentFile.create(path, header, calls);
     const encoder = new EntryEncoder(header);
-    this.#segments = segment;
+    this.#segmentCount = segment;
     this.#segment = { file, encoder, begunAtMs: atMs, headerBytes: file.bytes };
     this.#archive.cleanUp();
     return this.#segment;
@@ -184,7 +185,7 @@ class EventJournal implements Journal {
 
   #header(segment: number, atMs: number): Header {
     const { settings, config, node, charts, commit, clock } = this.#options;
-    const last = this.#last;
+    const last = this.#lastStep;
     const context = last?.snapshot.context;
     return {
       format: formatName,

@@ -17,8 +17,8 @@ type Request = NodeEffects['publishEndpoints']['input'];
 /** The objects can be changed or deleted externally at any time. */
 const syncIntervalMs = 60_000;
 
-const texts = z.record(z.string(), z.string()).optional();
-const metadata = z.looseObject({ labels: texts, annotations: texts });
+const stringMap = z.record(z.string(), z.string()).optional();
+const metadata = z.looseObject({ labels: stringMap, annotations: stringMap });
 const portsSchema = z.array(
   z.object({ name: z.string().nullish(), port: z.number().nullish(), protocol: z.string() }),
 );
@@ -74,19 +74,19 @@ interface Slice {
  */
 export function keepService(
   request: Request,
-  { place, clock }: { readonly place: KubernetesEnvironment; readonly clock: Clock },
+  { place: environment, clock }: { readonly place: KubernetesEnvironment; readonly clock: Clock },
   stopSignal: AbortSignal,
 ): Promise<never> {
   const { namespace, name } = request.service;
-  const core = `/api/v1/namespaces/${namespace}`;
-  const may = `change services, endpoints and endpointslices in ${namespace}`;
+  const corePath = `/api/v1/namespaces/${namespace}`;
+  const permission = `change services, endpoints and endpointslices in ${namespace}`;
   return pollUntilAborted(
     async (signal) => {
-      const api = await kubernetesApi(place, { may, signal });
+      const api = await kubernetesApi(environment, { may: permission, signal });
       const slices = await slicesOf(request.endpoints);
       await ensureService(api, request.service, slices.flatMap(portsOf));
       await syncSlices(api, slices, request);
-      await syncEndpoints(api, { at: `${core}/endpoints/${name}`, slices });
+      await syncEndpoints(api, { at: `${corePath}/endpoints/${name}`, slices });
       return syncIntervalMs;
     },
     clock,
@@ -111,13 +111,13 @@ async function slicesOf(endpoints: Request['endpoints']): Promise<readonly Slice
       return [{ addressType, port: Number(port), endpoint } as const];
     }),
   );
-  const kinds = new Map<string, Slice>();
+  const slices = new Map<string, Slice>();
   for (const { endpoint, ...kind } of found.flat()) {
     const key = `${kind.addressType} ${kind.port}`;
-    const grouped = kinds.get(key)?.endpoints ?? [];
-    kinds.set(key, { ...kind, endpoints: [...grouped, endpoint] });
+    const grouped = slices.get(key)?.endpoints ?? [];
+    slices.set(key, { ...kind, endpoints: [...grouped, endpoint] });
   }
-  return [...kinds.values()];
+  return [...slices.values()];
 }
 
 function portsOf({ port }: Slice) {
@@ -129,8 +129,8 @@ async function ensureService(
   { namespace, name }: Request['service'],
   ports: ReturnType<typeof portsOf>,
 ): Promise<void> {
-  const at = `/api/v1/namespaces/${namespace}/services`;
-  const existing = await api.find(`${at}/${name}`, serviceSchema);
+  const url = `/api/v1/namespaces/${namespace}/services`;
+  const existing = await api.find(`${url}/${name}`, serviceSchema);
   if (existing === null) {
     const body = {
       apiVersion: 'v1',
@@ -138,7 +138,7 @@ async function ensureService(
       metadata: { name, labels: managedLabels },
       spec: { clusterIP: 'None', ports: ports.slice(0, 1) },
     };
-    const created = await api.find(at, anything, { method: 'POST', body });
+    const created = await api.find(url, anything, { method: 'POST', body });
     if (created !== null) return;
     throw new E2dError(`The Kubernetes namespace ${namespace} does not exist.`, {
       code: 'E2D_KUBERNETES_SERVICE',
@@ -171,14 +171,14 @@ async function syncSlices(
   request: Request,
 ): Promise<void> {
   const { namespace, name } = request.service;
-  const at = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
+  const url = `/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`;
   const labels = {
     'kubernetes.io/service-name': name,
     'endpointslice.kubernetes.io/managed-by': 'e2d',
   };
   const labelSelector = Object.entries(labels).map((pair) => pair.join('='));
   const { items } = await api.ask(
-    `${at}?${new URLSearchParams({ labelSelector: labelSelector.join() })}`,
+    `${url}?${new URLSearchParams({ labelSelector: labelSelector.join() })}`,
     slicesSchema,
   );
   refuseForeignSlices(items, request);
@@ -198,19 +198,19 @@ async function syncSlices(
     })),
   }));
   for (const { metadata, ...content } of desired) {
-    const { metadata: known, ...current } =
+    const { metadata: stored, ...current } =
       items.find((one) => one.metadata.name === metadata.name) ?? {};
-    const isAnnotated = known?.annotations?.[lineageAnnotation] === request.lineage;
+    const isAnnotated = stored?.annotations?.[lineageAnnotation] === request.lineage;
     if (isAnnotated && isDeepStrictEqual(current, content)) continue;
-    const [path, method] = known
-      ? ([`${at}/${metadata.name}`, 'PUT'] as const)
-      : ([at, 'POST'] as const);
+    const [path, method] = stored
+      ? ([`${url}/${metadata.name}`, 'PUT'] as const)
+      : ([url, 'POST'] as const);
     const type = { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice' };
     await api.find(path, anything, {
       method,
       body: {
         ...type,
-        metadata: { ...metadata, ...known, annotations: { ...known?.annotations, ...annotations } },
+        metadata: { ...metadata, ...stored, annotations: { ...stored?.annotations, ...annotations } },
         ...content,
       },
     });
@@ -219,7 +219,7 @@ async function syncSlices(
     metadata: { name: existingName },
   } of items) {
     if (desired.some(({ metadata }) => metadata.name === existingName)) continue;
-    await api.find(`${at}/${existingName}`, anything, { method: 'DELETE' });
+    await api.find(`${url}/${existingName}`, anything, { method: 'DELETE' });
   }
 }
 
@@ -247,9 +247,9 @@ function refuseForeignSlices(
  */
 async function syncEndpoints(
   api: KubernetesApi,
-  { at, slices }: { readonly at: string; readonly slices: readonly Slice[] },
+  { at: url, slices }: { readonly at: string; readonly slices: readonly Slice[] },
 ): Promise<void> {
-  const existing = await api.find(at, endpointsSchema);
+  const existing = await api.find(url, endpointsSchema);
   if (existing === null) return;
   const subsets = slices.map((slice): Subset => {
     const addressesWith = (ready: boolean) =>
@@ -272,5 +272,5 @@ async function syncEndpoints(
     metadata: { ...existing.metadata, labels },
     subsets,
   };
-  await api.find(at, anything, { method: 'PUT', body });
+  await api.find(url, anything, { method: 'PUT', body });
 }

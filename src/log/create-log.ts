@@ -12,7 +12,7 @@ export type Log = Logger<never>;
 export interface LogOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  /** Adds the flags that reach this node to the commands in `whatHelps`. */
+  /** Adds the flags that select this node to the commands in a line's remedy, `whatHelps`. */
   readonly complete?: (text: string) => string;
   /** Replaces standard error in tests. */
   readonly destination?: DestinationStream;

@@ -46,12 +46,12 @@ export function formatLogLine(json: string, { target, hasColours }: LineStyle): 
       isForDebugging || !(fieldsInMessage.includes(name) || msg.includes(String(value))),
   );
   const reason = err?.message;
-  const help = whatHelps ?? remedy;
+  const remedyText = whatHelps ?? remedy;
   const parts = [
     plain(msg),
     ...(rule === undefined ? [] : [colourize(dim, `(${rule})`)]),
     ...(reason === undefined || msg.includes(reason) ? [] : [plain(reason)]),
-    ...(help ? [`Remedy: ${plain(help)}`] : []),
+    ...(remedyText ? [`Remedy: ${plain(remedyText)}`] : []),
     ...shown.map(([name, value]) => colourize(dim, `${name}=${textOf(value)}`)),
   ];
   const line = parts.join(' ');

@@ -22,7 +22,10 @@ export interface MemberView {
   readonly revision: number | null;
   /** The hash of its keys at the newest revision that all members have. */
   readonly hash: number | null;
-  /** An input to `compareDataHashes`. It is queried only if the hashes differ. */
+  /**
+   * True if the member may have received the leader's database. Its hash then does not confirm the
+   * leader's. It is queried only if the hashes differ.
+   */
   readonly mayBeCopy?: true;
 }
 
@@ -52,33 +55,33 @@ export async function compareMembers(
 ): Promise<MemberComparison> {
   const lister = firstAvailableLister(clientUrls.map((url) => endpoints.at(url)));
   const list = await lister.memberList({ timeoutMs, linearizable: false });
-  const { statuses, found } = await queryMembers(list, endpoints, { timeoutMs });
+  const { statuses, found: reachable } = await queryMembers(list, endpoints, { timeoutMs });
   const revisions = Object.values(statuses).map((status) => status.revision);
   const revision = revisions.length === 0 ? null : Math.min(...revisions);
-  const hashes = isBrief ? Promise.resolve(new Map()) : hashAll(found, revision ?? 0);
+  const hashes = isBrief ? Promise.resolve(new Map()) : hashAll(reachable, revision ?? 0);
   const nameOf = nameIn(list.members);
   const views = await Promise.all(
     list.members.map(async (member): Promise<MemberView> => {
-      const own = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
+      const identity = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
       const status: MemberStatus | undefined = statuses[member.id];
-      const endpoint = found.get(member.id);
-      if (status === undefined || endpoint === undefined) return { ...own, ...unreachableView };
-      const bounds = { timeoutMs, linearizable: false };
-      const known = await endpoint.memberList(bounds).catch(() => null);
+      const endpoint = reachable.get(member.id);
+      if (status === undefined || endpoint === undefined) return { ...identity, ...unreachableView };
+      const callOptions = { timeoutMs, linearizable: false };
+      const ownList = await endpoint.memberList(callOptions).catch(() => null);
       const { clusterId, leaderId, version } = status;
-      // Ask after hashing, because a copy can arrive at any time. Without a response, assume a
-      // copy.
+      // Ask after hashing, because the leader can send its database at any time. Without a
+      // response, assume that it did.
       const differ = new Set((await hashes).values()).size > 1;
       const mayBeCopy =
         differ && (await endpoint.wasSentDatabase({ timeoutMs: hashTimeoutMs }).catch(() => true));
       return {
         ...(mayBeCopy && { mayBeCopy }),
-        ...own,
+        ...identity,
         clusterId,
         version,
         revision: status.revision,
         leader: leaderId && nameOf(leaderId),
-        members: known === null ? null : namesIn(known.members, nameOf),
+        members: ownList === null ? null : namesIn(ownList.members, nameOf),
         hash: (await hashes).get(member.id) ?? null,
       };
     }),
@@ -93,11 +96,11 @@ export async function compareMembers(
  * members.
  */
 async function hashAll(
-  found: ReadonlyMap<MemberId, EtcdEndpoint>,
+  reachable: ReadonlyMap<MemberId, EtcdEndpoint>,
   revision: number,
 ): Promise<ReadonlyMap<MemberId, number>> {
   for (let attempt = 1; ; attempt += 1) {
-    const requests = [...found].map(async ([id, endpoint]) => {
+    const requests = [...reachable].map(async ([id, endpoint]) => {
       const hashed = await endpoint
         .hashKv(revision, { timeoutMs: hashTimeoutMs })
         .catch(() => null);

@@ -22,9 +22,9 @@ export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | 
     const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}` : '';
     return `${describeVerdict(dataVerdict).whose}. etcd is still serving this data${remedy}`;
   }
-  const { whose, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
+  const { whose: finding, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
   const impact = 'etcd rejects all writes, and reads may return wrong data';
-  return `${whose} (etcd alarm: corrupt). ${impact}. ${remedy}`;
+  return `${finding} (etcd alarm: corrupt). ${impact}. ${remedy}`;
 }
 
 /** Warns that client writes are blocked, which ends automatically. */
@@ -35,6 +35,7 @@ export function writesBlockedWarning(context: NodeContext): string | null {
     : null;
 }
 
+/** `whose` is a clause that says which members' data differs. */
 function describeVerdict(verdict: DataVerdict): {
   readonly whose: string;
   readonly remedy: string;
@@ -42,14 +43,14 @@ function describeVerdict(verdict: DataVerdict): {
   switch (verdict.kind) {
     case 'differing': {
       const { names, copies } = verdict;
-      const whose = `the data of ${joinWithAnd(names)} differs from the majority`;
+      const finding = `the data of ${joinWithAnd(names)} differs from the majority`;
       if (copies !== undefined)
-        return { whose: `${whose}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
+        return { whose: `${finding}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
       const remedy =
         `Run "e2d node replace ${shellQuote(names[0] ?? '')}" to clear the alarm ` +
         'and have that member rejoin ' +
         "with the majority's data";
-      return { whose, remedy };
+      return { whose: finding, remedy };
     }
     case 'disputed':
       return {

@@ -33,7 +33,7 @@ type ComparisonResources = Pick<
 export function dataVerdicts(
   resources: ComparisonResources,
 ): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
-  const { own, endpoints, clock, host } = resources;
+  const { own: localEtcd, endpoints, clock, host } = resources;
   let verdict: DataVerdict | null = null;
   let dueMs: number | null = null;
   let deferredChecks = 0;
@@ -41,32 +41,32 @@ export function dataVerdicts(
    * Remembered by name, because a restarted etcd no longer reports that it received a database
    * copy.
    */
-  const copies = new Set<string>();
+  const possibleCopies = new Set<string>();
   const compare = async () => {
     // If no member responds now, the next comparison may succeed.
-    const compared = await compareMembers(endpoints, [own.url]).catch(() => null);
-    for (const name of (await host.dispute?.read()) ?? []) copies.add(name);
+    const compared = await compareMembers(endpoints, [localEtcd.url]).catch(() => null);
+    for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
     // The alarm may have been cleared in the meantime.
     if (dueMs === null) return;
     const members = (compared?.members ?? []).map((one) =>
-      copies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
+      possibleCopies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
     );
-    const judged = compareDataHashes(members);
-    const isDisputed = isUndecided(judged);
-    if (isDisputed && judged.kind === 'differing')
-      for (const one of judged.copies ?? []) copies.add(one);
-    const name = members.find(({ clientUrl }) => clientUrl === own.url)?.name ?? '';
+    const newVerdict = compareDataHashes(members);
+    const isDisputed = isUndecided(newVerdict);
+    if (isDisputed && newVerdict.kind === 'differing')
+      for (const one of newVerdict.copies ?? []) possibleCopies.add(one);
+    const name = members.find(({ clientUrl }) => clientUrl === localEtcd.url)?.name ?? '';
     const matchesMajority = matchesMajorityHash(name, members);
-    if (matchesMajority) copies.clear();
+    if (matchesMajority) possibleCopies.clear();
     // If this write fails, the dispute is remembered only until e2d exits.
     if (isDisputed || matchesMajority)
-      await host.dispute?.write(isDisputed ? [...copies] : null).catch(() => null);
+      await host.dispute?.write(isDisputed ? [...possibleCopies] : null).catch(() => null);
     if (resources.hasYetToCompare && matchesMajority) {
       resources.hasYetToCompare = false;
       // If this write fails, the next e2d process compares again.
       await resources.etcd?.recordCompared?.().catch(() => null);
     }
-    verdict = compared && judged;
+    verdict = compared && newVerdict;
     const capMs = isDisputed ? recompareAfterMs : maxDelayMs;
     const deferredDelayMs = Math.min(deferredCheckAfterMs * 2 ** deferredChecks, capMs);
     dueMs = clock.nowMs() + (resources.hasYetToCompare ? deferredDelayMs : recompareAfterMs);

@@ -17,17 +17,17 @@ type Directories = Pick<NodeConfig, 'stateDir' | 'dataDir'>;
 /** The data that etcd is about to start on, and the plan that put it there. */
 export type LaunchData = Pick<HostCheck, 'data'> & { readonly plan: BootstrapPlan | null };
 
-/** Returns the version that the data counts as when `own` starts on it, or null if unknown. */
+/** Returns the version that the data counts as when `version` starts on it, or null if unknown. */
 export async function dataVersionFor(
-  own: string | null,
+  version: string | null,
   { stateDir, dataDir }: Directories,
 ): Promise<string | null> {
-  return effectiveVersion(own, await readLastEtcd(stateDir, dataDir), dataDir);
+  return effectiveVersion(version, await readLastEtcd(stateDir, dataDir), dataDir);
 }
 
-async function effectiveVersion(own: string | null, ran: string | null, dataDir: string) {
-  if (own === null || (ran !== null && versionConflictWithData(own, ran) === null)) return ran;
-  return versionOfData(own, { ran, inData: await readDataVersion(dataDir) });
+async function effectiveVersion(version: string | null, lastRun: string | null, dataDir: string) {
+  if (version === null || (lastRun !== null && versionConflictWithData(version, lastRun) === null)) return lastRun;
+  return versionOfData(version, { ran: lastRun, inData: await readDataVersion(dataDir) });
 }
 
 /**
@@ -52,9 +52,9 @@ export async function checkAndRecordVersion(
     throw new E2dError(`${sentence}.`, { code: 'E2D_ETCD_VERSION', remedy });
   }
   // In a downgrade, `last` is the data's format, such as 3.5.0, and not a version that ran.
-  const ran = recorded ?? last;
-  const stamp = ran === version ? null : await dataFingerprint(dataDir);
-  await writeLastEtcd(stateDir, version, stamp === null ? undefined : { version: ran, stamp });
+  const lastRun = recorded ?? last;
+  const fingerprint = lastRun === version ? null : await dataFingerprint(dataDir);
+  await writeLastEtcd(stateDir, version, fingerprint === null ? undefined : { version: lastRun, stamp: fingerprint });
 }
 
 /** Returns the error for a fallback to a version that can no longer read the data. */

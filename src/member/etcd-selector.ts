@@ -102,7 +102,7 @@ export class EtcdSelector {
   }
 
   /**
-   * Returns what `programs` would return, and the problem that it would report. It works on a
+   * Returns what `binaries` would return, and the problem that it would report. It works on a
    * copy of this object, so it changes neither the chosen binaries nor the status.
    */
   async preview(signal: AbortSignal, desired?: string): Promise<PreviewedEtcd> {
@@ -118,17 +118,17 @@ export class EtcdSelector {
   }
 
   async #current(signal: AbortSignal, desired?: string): Promise<EtcdBinaries> {
-    const known = this.#binaries;
+    const selected = this.#binaries;
     // A kept copy is used only for as long as the installed binary cannot be.
     const isUnchanged =
-      known !== null && known.origin !== 'kept' && (await fileStamp(known.etcd)) === this.#stamp;
+      selected !== null && selected.origin !== 'kept' && (await fileStamp(selected.etcd)) === this.#stamp;
     if (desired !== undefined && !(isUnchanged && this.#desiredVersion === desired)) {
       return this.#findDesired(desired, signal);
     }
-    if (known === null) return this.#findSameMinor(await this.#lastRunVersion(), signal);
-    if (!isUnchanged) return this.#findSameMinor(known.version, signal);
-    refuseOldEtcd(known, this.#config);
-    return known;
+    if (selected === null) return this.#findSameMinor(await this.#lastRunVersion(), signal);
+    if (!isUnchanged) return this.#findSameMinor(selected.version, signal);
+    refuseOldEtcd(selected, this.#config);
+    return selected;
   }
 
   /** S27: returns the binaries that were found or, if they cannot run, the last working ones. */
@@ -269,6 +269,7 @@ export class EtcdSelector {
     return problem === null ? [] : [problem];
   }
 
+  /** Selects an etcd for joining the cluster. Returns why none is compatible, or null. */
   async fit(cluster: ClusterVersions, signal: AbortSignal): Promise<VersionConflict | null> {
     const isSameMinor = (one: string) => minorOf(one) === minorOf(cluster.cluster);
     const desired = cluster.ordered?.find(isSameMinor);
@@ -354,7 +355,7 @@ export class EtcdSelector {
     this.#binaries = null;
   }
 
-  /** Locates an etcd with the minor version of `like`, unless the operator configured another. */
+  /** Locates an etcd with the minor version of the reference, unless another one is configured. */
   async #locate(referenceVersion: string | null, signal: AbortSignal): Promise<EtcdBinaries> {
     const { binDir, version } = this.#config.etcd;
     const configured = {
@@ -363,12 +364,12 @@ export class EtcdSelector {
       env: process.env,
     };
     const isConfigured = binDirOf(configured) !== null || pinOf(configured) !== null;
-    const kept =
+    const constraint =
       isConfigured || referenceVersion === null ? {} : { version: minorOf(referenceVersion) };
-    const binaries = await this.#search(kept, signal).catch((error) => {
-      if (!('version' in kept) || !(error instanceof E2dError)) throw error;
-      const kind = `This node or its cluster runs etcd ${kept.version}`;
-      throw new E2dError(`${kind}, which is not available here: ${error.message}`, {
+    const binaries = await this.#search(constraint, signal).catch((error) => {
+      if (!('version' in constraint) || !(error instanceof E2dError)) throw error;
+      const context = `This node or its cluster runs etcd ${constraint.version}`;
+      throw new E2dError(`${context}, which is not available here: ${error.message}`, {
         code: error.code,
         remedy: `${error.remedy} To upgrade, pass another version with --etcd-version.`,
       });

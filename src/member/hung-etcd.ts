@@ -31,18 +31,18 @@ export async function endHungEtcd(
   request: Effect['input'],
   signal: AbortSignal,
 ): Promise<Effect['output']> {
-  const { etcd, own, clock } = resources;
+  const { etcd, own: localEtcd, clock } = resources;
   if (etcd === null) return { spared: null };
-  let found = await diagnose(resources, request, signal);
-  const nodesAhead = request.endpoints.filter((url) => url < own.url).length;
-  if (found.kind === 'unresponsive' && nodesAhead > 0) {
+  let finding = await diagnose(resources, request, signal);
+  const nodesAhead = request.endpoints.filter((url) => url < localEtcd.url).length;
+  if (finding.kind === 'unresponsive' && nodesAhead > 0) {
     await pause(nodesAhead * lockSeconds * 1_000, clock, signal);
-    found = await diagnose(resources, request, signal);
+    finding = await diagnose(resources, request, signal);
   }
-  if (found.kind === 'spared') return { spared: found.because };
+  if (finding.kind === 'spared') return { spared: finding.because };
   if (signal.aborted) return { spared: null };
   await etcd.stop(
-    found.kind === 'halted'
+    finding.kind === 'halted'
       ? { graceMs: 0, hang: 'its process was suspended by a signal (SIGSTOP)' }
       : { graceMs, hang: 'its process was running, but did not respond on any port' },
   );
@@ -50,6 +50,7 @@ export async function endHungEtcd(
 }
 
 /**
+ * - `spared`: etcd is left running, and `because` says why unless it responded or is gone.
  * - `halted`: the kernel reports that the process is stopped.
  * - `hangs`: etcd does not respond, and this node holds the restart lock.
  * - `unresponsive`: neither etcd nor any member that could grant the lock responds. This e2d may be
@@ -64,18 +65,18 @@ async function diagnose(
   { hasServed, ...lockRequest }: Effect['input'],
   signal: AbortSignal,
 ): Promise<Finding> {
-  const { etcd, own, host } = resources;
-  const responded = own.status({ signal, timeoutMs: finalProbeTimeoutMs }).then(
+  const { etcd, own: localEtcd, host } = resources;
+  const responded = localEtcd.status({ signal, timeoutMs: finalProbeTimeoutMs }).then(
     () => true,
     () => false,
   );
   if (etcd === null || (await responded)) return { kind: 'spared', because: null };
-  const signs = await host.processActivity(etcd.pid);
-  const spareReason = reasonNotToKill(signs, hasServed);
+  const activity = await host.processActivity(etcd.pid);
+  const spareReason = reasonNotToKill(activity, hasServed);
   if (spareReason !== null) return { kind: 'spared', because: spareReason };
   const lockResult = await requestRestartLock(resources, lockRequest, signal);
   if (lockResult.kind === 'spared') return lockResult;
-  return signs.condition === 'stopped' ? { kind: 'halted' } : lockResult;
+  return activity.condition === 'stopped' ? { kind: 'halted' } : lockResult;
 }
 
 /**
@@ -114,10 +115,10 @@ async function requestRestartLock(
   signal: AbortSignal,
 ): Promise<Finding> {
   const nodeName = gossip?.name ?? config.host;
-  const bounds = { signal, timeoutMs: stepTimeoutMs, ttlSeconds: lockSeconds };
+  const callOptions = { signal, timeoutMs: stepTimeoutMs, ttlSeconds: lockSeconds };
   const tryLock = async (endpoint: EtcdEndpoint) => {
-    await requireQuorumOf(clusterId, endpoint, bounds);
-    return attemptLock('restart', { endpoint, nodeName }, bounds);
+    await requireQuorumOf(clusterId, endpoint, callOptions);
+    return attemptLock('restart', { endpoint, nodeName }, callOptions);
   };
   for (const url of urls) {
     const endpoint = endpoints.at(url);

@@ -31,14 +31,15 @@ export interface WatchedEtcd extends Omit<RunningBinary, 'stamp'> {
   readonly probe: () => Promise<void>;
 }
 
-interface Running {
+interface RunningProcess {
   readonly binary: RunningBinary;
   readonly signal: AbortSignal;
   /** Resolves to true if the process has answered before, or answers now. */
   readonly hasServed: () => Promise<boolean>;
 }
 
-interface Failure {
+interface StartFailure {
+  /** The `fileStamp` of the binary, which changes when the file is replaced. */
   readonly stamp: string | null;
   readonly count: number;
   readonly reason: string;
@@ -48,9 +49,9 @@ interface Failure {
 export class LastWorkingEtcd {
   readonly #copies: KeptCopies;
   readonly #log: Pick<Log, 'warn'>;
-  #running: Running | null = null;
+  #running: RunningProcess | null = null;
   #copying: Promise<void> = Promise.resolve();
-  #failure: Failure | null = null;
+  #failure: StartFailure | null = null;
 
   constructor(copies: KeptCopies, log: Pick<Log, 'warn'>) {
     this.#copies = copies;

@@ -11,7 +11,8 @@ import { arePeersServing } from './peers-serving.ts';
 const abandonedGraceMs = 5_000;
 
 /**
- * Starts etcd if the data still matches the decision. `before` is the previous pending operation.
+ * Starts etcd if the data still matches `premise`, which is what the decision to start assumed.
+ * `before` is the previous pending operation.
  */
 export async function launchOwnEtcd(
   resources: NodeResources,
@@ -46,9 +47,9 @@ async function cancelDowngradeForJoin(
   { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
   signal: AbortSignal,
 ): Promise<void> {
-  const bounds = { signal, timeoutMs: 2_000 };
+  const callOptions = { signal, timeoutMs: 2_000 };
   const members = urls.map((url) => endpoints.at(url));
-  await cancelDowngrade(await firstWithQuorum(clusterId, members, bounds), bounds);
+  await cancelDowngrade(await firstWithQuorum(clusterId, members, callOptions), callOptions);
 }
 
 /**

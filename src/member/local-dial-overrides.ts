@@ -16,8 +16,8 @@ export function localDialOverrides({
   const { protocol } = new URL(clientAdvertise);
   const listening = clientListen.find((url) => new URL(url).protocol === protocol);
   if (isIP(hostOf(clientAdvertise)) !== 0 || listening === undefined) return new Map();
-  const dialled = new URL(listening);
+  const target = new URL(listening);
   // If IPv6 is disabled, its unspecified address is unreachable, although etcd still listens.
-  if (isUnspecified(hostOf(listening))) dialled.hostname = '127.0.0.1';
-  return new Map([[clientAdvertise, dialled.origin]]);
+  if (isUnspecified(hostOf(listening))) target.hostname = '127.0.0.1';
+  return new Map([[clientAdvertise, target.origin]]);
 }

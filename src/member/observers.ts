@@ -30,18 +30,18 @@ export function memberObservers(resources: ReadOnlyNodeResources) {
 }
 
 function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
-  const verdictAt = dataVerdicts(resources);
-  const { own, config, scheduler, probeNow$: now$ } = resources;
+  const dataVerdictFor = dataVerdicts(resources);
+  const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
   const probes$ = resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
-    switchMap((intervalMs) => probeOwn$(own, { ...probeTiming(resources), intervalMs, now$ })),
+    switchMap((intervalMs) => probeOwn$(localEtcd, { ...probeTiming(resources), intervalMs, now$ })),
     share(),
   );
-  // Nothing waits for an observing e2d, so it only polls.
+  // In observe mode nothing waits for e2d, so it only polls and starts no watch.
   const serves$ = probes$.pipe(
     filter(({ probe }) => probe.linearizable === 'ok' && !config.observes),
   );
-  const watching$ = watchClusterKeys$(own, { serves$, scheduler }).pipe(
+  const watching$ = watchClusterKeys$(localEtcd, { serves$, scheduler }).pipe(
     tap(() => now$.next()),
     ignoreElements(),
   );
@@ -49,7 +49,7 @@ function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
     map(({ atMs, probe }) => ({
       type: 'etcd.probed',
       atMs,
-      probe: { ...probe, ...verdictAt(probe), ...hostFacts(resources) },
+      probe: { ...probe, ...dataVerdictFor(probe), ...hostFacts(resources) },
     })),
   );
 }

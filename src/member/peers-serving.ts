@@ -32,8 +32,8 @@ export async function arePeersServing(
     const { leaderId } = await endpoints.at(url).status({ timeoutMs: statusTimeoutMs });
     return leaderId !== null;
   };
-  const answers = await Promise.all([...urls].map((url) => serves(url).catch(mayServe)));
-  return answers.includes(true);
+  const results = await Promise.all([...urls].map((url) => serves(url).catch(mayServe)));
+  return results.includes(true);
 }
 
 /** S1: an etcd that rejects this node's credentials may be serving other clients. */

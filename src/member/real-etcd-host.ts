@@ -22,7 +22,7 @@ import { withRedactedExit, wrapAdoptedEtcd } from './redacted-exit.ts';
 
 const probeTimeoutMs = 3_000;
 
-interface EtcdHostParts {
+interface EtcdHostDeps {
   readonly config: NodeConfig;
   readonly log: Log;
   readonly endpoints: EndpointPool;
@@ -36,21 +36,21 @@ interface EtcdHostParts {
 }
 
 /** The part of the host that finds, launches and adopts etcd. */
-export function realEtcdHost(parts: EtcdHostParts) {
-  const { config, chosen, disk } = parts;
+export function realEtcdHost(deps: EtcdHostDeps) {
+  const { config, chosen: selector, disk } = deps;
   const findMissingAddress = missingAddressFinder(config.urls);
   return {
-    findEtcd: async (signal) => chosen.find(signal, requestedVersions(await disk.readIdentity())),
+    findEtcd: async (signal) => selector.find(signal, requestedVersions(await disk.readIdentity())),
     async fetchEtcd(version, signal) {
-      await chosen.fetch(version, signal);
+      await selector.fetch(version, signal);
     },
     async preflight(plan, signal) {
       const { checkPlan } = await import('../rolling-restart/preflight/node-preflight.ts');
-      return checkPlan(plan, { config, etcd: chosen }, signal);
+      return checkPlan(plan, { config, etcd: selector }, signal);
     },
-    fitEtcd: (cluster, signal) => chosen.fit(cluster, signal),
-    adoptEtcd: (name) => adopt(parts, name),
-    launchEtcd: (launch, name, signal) => start(parts, launch, name, signal),
+    fitEtcd: (cluster, signal) => selector.fit(cluster, signal),
+    adoptEtcd: (name) => adopt(deps, name),
+    launchEtcd: (launch, name, signal) => start(deps, launch, name, signal),
     async processActivity(pid) {
       const [condition, responds, serves, missing] = await Promise.all([
         conditionOf(pid),
@@ -64,14 +64,14 @@ export function realEtcdHost(parts: EtcdHostParts) {
   } satisfies Partial<Host>;
 }
 
-async function adopt(parts: EtcdHostParts, name: string): Promise<EtcdProcess | null> {
-  const { config, log } = parts;
+async function adopt(deps: EtcdHostDeps, name: string): Promise<EtcdProcess | null> {
+  const { config, log } = deps;
   const { stateDir, dataDir, urls } = config;
   const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = urls;
   const adoption = await adoptEtcd({ stateDir, dataDir, name, peerUrl, clientUrl });
   switch (adoption.kind) {
     case 'adopted':
-      return register(parts, adoption.etcd, wrapAdoptedEtcd(adoption, config));
+      return register(deps, adoption.etcd, wrapAdoptedEtcd(adoption, config));
     case 'not-running':
       log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
       return null;
@@ -86,17 +86,17 @@ async function adopt(parts: EtcdHostParts, name: string): Promise<EtcdProcess | 
 }
 
 async function start(
-  parts: EtcdHostParts,
+  deps: EtcdHostDeps,
   launch: EtcdLaunch,
   name: string,
   signal: AbortSignal,
 ): Promise<EtcdProcess> {
-  const { config, chosen, disk, staging, inspectDisk, warnOnce } = parts;
+  const { config, chosen: selector, disk, staging, inspectDisk, warnOnce } = deps;
   // Files staged for a restore that did not take place would only use disk space.
   const { stage, plan = null } = (await disk.readIdentity())?.plan ?? {};
   await staging.discard(stage === 'launched' ? null : plan);
   const hostCheck = async () => ({ ...(await inspectDisk()), plan });
-  const binaries = await chosen.forLaunch(launch, hostCheck, signal);
+  const binaries = await selector.forLaunch(launch, hostCheck, signal);
   const { urls, dataDir, stateDir, tls } = config;
   const extra = withClusterSettings(config.etcd, launch.settings?.flags);
   for (const message of overriddenOptionWarnings(config.etcd, launch.settings)) warnOnce(message);
@@ -127,12 +127,12 @@ async function start(
     ...(launch.fallback && { fallback: launch.fallback }),
     ...(launch.isRestored && { isUncompared: true }),
   });
-  return register(parts, launched, withRedactedExit(launched, extra.extraArgs));
+  return register(deps, launched, withRedactedExit(launched, extra.extraArgs));
 }
 
 /** Records that etcd is running, whether it was launched or adopted. */
 async function register(
-  { config, endpoints, chosen, disk, onRunning }: EtcdHostParts,
+  { config, endpoints, chosen: selector, disk, onRunning }: EtcdHostDeps,
   etcd: RunningEtcd,
   handle: EtcdProcess,
 ): Promise<EtcdProcess> {
@@ -146,6 +146,6 @@ async function register(
     await endpoints.at(config.urls.clientAdvertise).status({ signal, timeoutMs: 5_000 });
   };
   const { exited } = handle;
-  await chosen.noteRunning({ pid, exe, version, isAdopted, exited, signal, probe });
+  await selector.noteRunning({ pid, exe, version, isAdopted, exited, signal, probe });
   return handle;
 }

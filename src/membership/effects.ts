@@ -19,7 +19,7 @@ import { keepRecord, recordCluster } from './maintain-cluster-record.ts';
 type Change = (deps: MembershipDeps) => Promise<ChangeOutcome>;
 
 export function membershipEffects(resources: NodeResources) {
-  const { host, own, clock } = resources;
+  const { host, own: localEtcd, clock } = resources;
   return {
     addLearner: ({ peerUrl, ...request }, signal) =>
       addSelf(resources, request, signal, (deps) =>
@@ -34,7 +34,7 @@ export function membershipEffects(resources: NodeResources) {
     leaveCluster: ({ name }, signal) => leaveCluster(resources, name, signal),
     concludeSize: async ({ size }, signal) => {
       const deps = {
-        endpoint: own,
+        endpoint: localEtcd,
         nodeName: lockHolderName(resources),
         processes: host.processes,
       };
@@ -43,9 +43,9 @@ export function membershipEffects(resources: NodeResources) {
     },
     recordCluster: async ({ record, restored }, signal) => {
       if (restored === null) return recordCluster(resources, record, signal);
-      await cancelRestoredDowngrade(own, { signal });
-      const written = await writeRestoredRecord(own, { record, restored }, { signal });
-      await host.concludeRestore(written, own);
+      await cancelRestoredDowngrade(localEtcd, { signal });
+      const written = await writeRestoredRecord(localEtcd, { record, restored }, { signal });
+      await host.concludeRestore(written, localEtcd);
       return written;
     },
     keepRecord: ({ record }, signal) => keepRecord(resources, record, signal),
@@ -79,12 +79,12 @@ async function refuseVersion(
   endpoint: MembershipDeps['endpoint'],
   signal: AbortSignal,
 ): Promise<Refusal | null> {
-  const bounds = { signal, timeoutMs: leaderTimeoutMs };
-  const versions = await readClusterVersions(endpoint, endpoints, bounds);
+  const callOptions = { signal, timeoutMs: leaderTimeoutMs };
+  const versions = await readClusterVersions(endpoint, endpoints, callOptions);
   if ((await host.fitEtcd(versions, signal)) === null) return null;
   // The version requested for the cluster takes precedence over this node's configuration.
-  const ordered = requestedVersions(await readClusterRecord(endpoint, bounds));
-  const conflict = await host.fitEtcd({ ...versions, ordered }, signal);
+  const requested = requestedVersions(await readClusterRecord(endpoint, callOptions));
+  const conflict = await host.fitEtcd({ ...versions, ordered: requested }, signal);
   return conflict && { rule: 'S23', sentence: `${conflict.sentence}: ${conflict.remedy}` };
 }
 
@@ -101,9 +101,9 @@ async function changeWithQuorum(
   for (const url of request.endpoints) {
     const endpoint = resources.endpoints.at(url);
     if (signal.aborted) break;
-    const bounds = { signal, timeoutMs: leaderTimeoutMs };
+    const callOptions = { signal, timeoutMs: leaderTimeoutMs };
     // Without quorum, an attempt would only wait until the lock times out.
-    const hasQuorum = await requireQuorumOf(request.clusterId, endpoint, bounds).then(
+    const hasQuorum = await requireQuorumOf(request.clusterId, endpoint, callOptions).then(
       () => true,
       () => false,
     );

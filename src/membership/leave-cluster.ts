@@ -7,9 +7,9 @@ import type { NodeResources } from '../runtime/resources.ts';
 const pollIntervalMs = 250;
 
 /**
- * Requests the removal of the local member, and waits until it is removed. The managing node on
- * another node removes it under the usual safety rules. The node may join again as a new member.
- * The last member is never removed.
+ * Requests the removal of the local member, and waits until it is removed. The e2d that manages
+ * membership, on another node, removes it under the usual safety rules. This node may join again as
+ * a new member. The last member is never removed.
  */
 export async function leaveCluster(
   resources: NodeResources,
@@ -30,27 +30,27 @@ interface Membership {
 }
 
 async function requestOwnDeparture(
-  { own, endpoints, clock, config }: NodeResources,
+  { own: localEtcd, endpoints, clock, config }: NodeResources,
   name: string,
   signal: AbortSignal,
 ): Promise<Membership> {
-  const bounds = { signal, timeoutMs: 2_000 };
+  const callOptions = { signal, timeoutMs: 2_000 };
   // The member may be so new that the chart does not know its ID yet.
   const [{ memberId: id }, { members }] = await Promise.all([
-    own.status(bounds),
-    own.memberList(bounds),
+    localEtcd.status(callOptions),
+    localEtcd.memberList(callOptions),
   ]);
   const others = members
     .filter((member) => member.id !== id)
     .flatMap(({ clientUrls }) => clientUrls)
     .map((url) => endpoints.at(url));
   if (others.length === 0) return { id, others };
-  const { record } = await readClusterRequests(own, bounds);
+  const { record } = await readClusterRequests(localEtcd, callOptions);
   // Keep an operator's removal request, which outlasts this node's shutdown.
   const isOperatorRequested = record.leaving?.some((one) => one.id === id && one.isEnding !== true);
   const member = { id, name, mayReturn: true, isEnding: true } as const;
   const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime() };
-  if (isOperatorRequested !== true) await storeDepartureRequest(own, request, bounds);
+  if (isOperatorRequested !== true) await storeDepartureRequest(localEtcd, request, callOptions);
   return { id, others };
 }
 
@@ -59,9 +59,9 @@ async function waitUntilRemoved(
   { id, others }: Membership,
   signal: AbortSignal,
 ): Promise<null> {
-  const bounds = { signal, timeoutMs: 2_000 };
+  const callOptions = { signal, timeoutMs: 2_000 };
   while (others.length > 0) {
-    const requests = others.map((etcd) => etcd.memberList(bounds));
+    const requests = others.map((etcd) => etcd.memberList(callOptions));
     const list = await Promise.any(requests).catch(() => null);
     if (list !== null && !list.members.some((member) => member.id === id)) return null;
     await pause(pollIntervalMs, clock, signal);

@@ -16,7 +16,7 @@ export function lockHolderName({ gossip, config }: NodeResources): string {
 /** Collects what work under the membership lock needs. */
 export function lockDeps(
   resources: NodeResources,
-  { requiredSize, policy, place }: LockRequest,
+  { requiredSize, policy, place: zone }: LockRequest,
   { endpoint, signal }: { readonly endpoint: EtcdEndpoint; readonly signal: AbortSignal },
 ) {
   const { clock, endpoints, machines } = resources;
@@ -27,13 +27,13 @@ export function lockDeps(
     clock,
     requiredSize,
     policy,
-    ...(place && { place }),
+    ...(zone && { place: zone }),
     nodeName: lockHolderName(resources),
     processes: resources.host.processes,
     peers: () => peersOf(resources),
-    isTerminated: async (name: string, until: AbortSignal) => {
+    isTerminated: async (name: string, abortSignal: AbortSignal) => {
       const machine = machines.get(name);
-      return machine !== undefined && resources.isTerminated(machine, until);
+      return machine !== undefined && resources.isTerminated(machine, abortSignal);
     },
   };
 }

@@ -29,18 +29,18 @@ export async function recordCluster(
  * again.
  */
 async function withdrawOwnDeparture(
-  { own, config, clock }: NodeResources,
+  { own: localEtcd, config, clock }: NodeResources,
   record: ClusterRecord,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
   const stopping = (record.leaving ?? []).filter(({ isEnding }) => isEnding);
   if (stopping.length === 0) return record;
-  const bounds = { signal, timeoutMs: 2_000 };
-  const { memberId } = await own.status(bounds);
+  const callOptions = { signal, timeoutMs: 2_000 };
+  const { memberId } = await localEtcd.status(callOptions);
   const member = stopping.find(({ id }) => id === memberId);
   if (member === undefined) return record;
   const request = { by: `e2d on ${config.host}`, member, at: clock.wallTime(), isOff: true };
-  return (await storeDepartureRequest(own, request, bounds)).record;
+  return (await storeDepartureRequest(localEtcd, request, callOptions)).record;
 }
 
 const recordCheckIntervalMs = 5_000;
@@ -55,14 +55,14 @@ export async function keepRecord(
   record: ClusterRecord,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
-  const { own, clock } = resources;
+  const { own: localEtcd, clock } = resources;
   const isWrong = (stored: ClusterRecord) =>
     isOutdated(stored, record) || isForeignRecord(stored, resources.belonging, peersOf(resources));
   // If this fails, the lock expires with its lease.
   releaseAbandonedLock(resources, record, signal).catch(() => undefined);
   for (;;) {
     await pause(recordCheckIntervalMs, clock, signal);
-    const renewed = await repairClusterRecord(own, record, isWrong, { signal }).catch(() => null);
+    const renewed = await repairClusterRecord(localEtcd, record, isWrong, { signal }).catch(() => null);
     if (renewed !== null) return renewed;
   }
 }

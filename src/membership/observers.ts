@@ -30,12 +30,12 @@ export function membershipObservers(resources: ReadOnlyNodeResources) {
         isRelevant: showsCluster,
       }),
     // The local cluster is healthy, so its own members are not probed.
-    surveyRivals: ({ seeker, clientUrls }) =>
-      probeClusters(resources, seeker, {
+    surveyRivals: ({ seeker: requester, clientUrls }) =>
+      probeClusters(resources, requester, {
         pauseMs: successorProbeDelayMs,
         isRelevant: showsCluster,
         isTarget: ({ clusterId, clientUrl }) =>
-          clusterId !== seeker.clusterId && clientUrls.includes(clientUrl),
+          clusterId !== requester.clusterId && clientUrls.includes(clientUrl),
       }),
   } satisfies Partial<Observers>;
 }
@@ -53,14 +53,14 @@ function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent>
         now$: merge(livenessChanges$(resources), resources.probeNow$),
       }),
     ),
-    map(({ atMs, members, asked, statuses, progress }) =>
+    map(({ atMs, members, asked: probed, statuses, progress }) =>
       'members' in members
         ? {
             type: 'members.observed',
             atMs,
             observation: { members: members.members, statuses, progress },
           }
-        : { type: 'members.unlisted', atMs, fault: members, members: asked, statuses },
+        : { type: 'members.unlisted', atMs, fault: members, members: probed, statuses },
     ),
   );
 }

@@ -18,10 +18,10 @@ export interface BackupParts {
   readonly onRequested: (by: string) => void;
 }
 
-const path = '/api/v1/backup';
+const basePath = '/api/v1/backup';
 /** A snapshot of a large database takes minutes before the response has its first byte. */
 const idleMs = 10 * 60_000;
-const json = { type: 'application/json' };
+const asJson = { type: 'application/json' };
 
 /**
  * Implements CKE's backup service: `GET` lists backups, `GET` with a name downloads one, and `POST`
@@ -31,20 +31,20 @@ const json = { type: 'application/json' };
 export function handleBackupRequest(
   line: string,
   socket: Socket,
-  parts: BackupParts | null,
+  backups: BackupParts | null,
 ): string | StreamedResponse | null {
   const [, method = '', requestPath = ''] = /^(\S+) (\/[^\s?]*)/.exec(line) ?? [];
-  if (requestPath !== path && !requestPath.startsWith(`${path}/`)) return null;
+  if (requestPath !== basePath && !requestPath.startsWith(`${basePath}/`)) return null;
   // Unauthorized callers do not get the longer timeout.
   const caller = callerOf(socket);
   if (typeof caller === 'string') return httpResponse(403, `${caller}\n`);
-  if (parts === null) return httpResponse(404, 'this node has no backup store for this API\n');
+  if (backups === null) return httpResponse(404, 'this node has no backup store for this API\n');
   const disconnected = new AbortController();
   socket.once('close', () => disconnected.abort());
-  const name = requestPath.slice(path.length + 1);
+  const name = requestPath.slice(basePath.length + 1);
   return {
     idleMs,
-    chunks: streamResponse({ method, name, caller, parts, signal: disconnected.signal }),
+    chunks: streamResponse({ method, name, caller, parts: backups, signal: disconnected.signal }),
   };
 }
 
@@ -80,12 +80,12 @@ async function route({
   method,
   name,
   caller,
-  parts,
+  parts: backups,
   signal,
 }: BackupRequest): Promise<string | Download> {
-  if (method === 'GET') return name === '' ? list(parts, signal) : fetch(name, parts, signal);
-  if (method === 'POST' && name === '') return take(caller, parts, signal);
-  return httpResponse(405, `GET ${path}, GET ${path}/NAME or POST ${path}\n`);
+  if (method === 'GET') return name === '' ? listBackups(backups, signal) : download(name, backups, signal);
+  if (method === 'POST' && name === '') return takeBackup(caller, backups, signal);
+  return httpResponse(405, `GET ${basePath}, GET ${basePath}/NAME or POST ${basePath}\n`);
 }
 
 /** Returns the caller, or a message that says why it is refused. */
@@ -93,23 +93,23 @@ function callerOf(socket: Socket): RemoteCaller | string {
   if (!(socket instanceof TLSSocket)) {
     return 'backups require TLS: start the node with certificates';
   }
-  const admitted = authenticate(socket);
-  if ('error' in admitted) {
-    const { message, remedy = '' } = admitted.error;
+  const caller = authenticate(socket);
+  if ('error' in caller) {
+    const { message, remedy = '' } = caller.error;
     return `${message}: ${remedy}`;
   }
-  return admitted.role === 'operator'
-    ? admitted
+  return caller.role === 'operator'
+    ? caller
     : 'backups contain all keys, so they require an operator certificate (O=e2d:operators)';
 }
 
-async function list({ open }: BackupParts, signal: AbortSignal): Promise<string> {
+async function listBackups({ open }: BackupParts, signal: AbortSignal): Promise<string> {
   const { entries } = await (await open()).catalogue.list({ signal });
   const names = [...backupsIn(entries).keys()];
-  return httpResponse(200, JSON.stringify(names.length === 0 ? null : names), json);
+  return httpResponse(200, JSON.stringify(names.length === 0 ? null : names), asJson);
 }
 
-async function fetch(
+async function download(
   name: string,
   { open }: BackupParts,
   signal: AbortSignal,
@@ -129,7 +129,7 @@ async function fetch(
   return { head, chunks };
 }
 
-async function take(
+async function takeBackup(
   { name }: RemoteCaller,
   { take: takeNow, open, onRequested }: BackupParts,
   signal: AbortSignal,
@@ -139,5 +139,5 @@ async function take(
   const { entries } = await (await open()).catalogue.list({ signal });
   const takenAt = entries.find((entry) => entry.id === id)?.takenAt ?? id;
   const taken = { message: 'backup successfully', filename: backupNameOf(takenAt), filesize };
-  return httpResponse(200, JSON.stringify(taken), json);
+  return httpResponse(200, JSON.stringify(taken), asJson);
 }

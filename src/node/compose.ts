@@ -22,7 +22,7 @@ import {
 } from '../runtime/probe-intervals.ts';
 import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
 
-/** The parts of a node. The host and the network may be real or simulated. */
+/** The dependencies of a node. The host and the network may be real or simulated. */
 export interface NodeParts<HostType extends ReadOnlyHost = Host>
   extends Pick<
     NodeResources<HostType>,
@@ -58,10 +58,10 @@ export interface ComposedNode<HostType extends ReadOnlyHost = Host> {
 
 /** Assembles a node: the chart, its input streams, and the resources that its effects use. */
 export function composeNode<HostType extends ReadOnlyHost>(
-  parts: NodeParts<HostType>,
+  deps: NodeParts<HostType>,
 ): ComposedNode<HostType> {
-  const { config, settings, clock, toErrorInfo, record, host } = parts;
-  const endpoints = withOwnEtcd(parts.endpoints, {
+  const { config, settings, clock, toErrorInfo, record, host } = deps;
+  const endpoints = withOwnEtcd(deps.endpoints, {
     clientUrl: config.urls.clientAdvertise,
     owner: () => ownerOf(resources.etcd),
   });
@@ -70,7 +70,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
   const membersEveryMs$ = new BehaviorSubject(0);
   const listFrom$ = new BehaviorSubject<readonly string[]>([config.urls.clientAdvertise]);
   const resources: NodeResources<HostType> = {
-    ...parts,
+    ...deps,
     endpoints,
     own: endpoints.at(config.urls.clientAdvertise),
     ownEveryMs$,
@@ -96,7 +96,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
   const members = memberTracker(resources);
   const driver = new Driver({
     settings,
-    ...parts.actors(resources),
+    ...deps.actors(resources),
     clock,
     toErrorInfo,
     record,
@@ -132,12 +132,12 @@ export function composeNode<HostType extends ReadOnlyHost>(
  * keeps the answer, which cannot change while the process lives.
  */
 function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<DataOwner | null> {
-  let known: { readonly etcd: EtcdProcess; readonly owner: DataOwner } | null = null;
+  let cached: { readonly etcd: EtcdProcess; readonly owner: DataOwner } | null = null;
   return async (etcd) => {
     if (etcd === null) return null;
-    if (known?.etcd === etcd) return known.owner;
+    if (cached?.etcd === etcd) return cached.owner;
     const owner = await host.readOwner();
-    known = owner && { etcd, owner };
+    cached = owner && { etcd, owner };
     return owner;
   };
 }

@@ -28,9 +28,10 @@ export interface ConnectionParts {
 /** e2d's connections to etcd, and the components that manage its certificates. */
 export interface Connections {
   readonly endpoints: EndpointPool;
-  /** These are null without TLS. */
+  /** This field and the next two are null without TLS. */
   readonly watch: CertificateWatch | null;
   readonly certificates: FileCertificateManager | null;
+  /** Detects that this node and its peers reject each other's certificates. */
   readonly distrust: CertificateRejectionWatch | null;
   readonly stop: () => void;
 }
@@ -42,23 +43,23 @@ export async function openConnections(
   config: NodeConfig,
   { log, snapshot }: ConnectionParts,
 ): Promise<Connections> {
-  const parts = { clock: systemClock, log };
+  const deps = { clock: systemClock, log };
   const { tls, caKeyFile } = config;
-  const onError = logAuthRejections(parts);
+  const onError = logAuthRejections(deps);
   const files = nodeFilesOf(config);
-  const dialled = localDialOverrides(config.urls);
+  const dialOverrides = localDialOverrides(config.urls);
   if (tls === null || files === null) {
-    const endpoints = createEndpointPool({ onError, dialled });
+    const endpoints = createEndpointPool({ onError, dialled: dialOverrides });
     return { endpoints, ...withoutTls, stop: () => undefined };
   }
-  const watch = await CertificateWatch.start(tls, { ...parts, caKeyFile, urls: config.urls });
-  const { shown } = watch;
-  const endpoints = createEndpointPool({ tls: shown, onError, dialled });
-  const own = endpoints.at(config.urls.clientAdvertise);
+  const watch = await CertificateWatch.start(tls, { ...deps, caKeyFile, urls: config.urls });
+  const { shown: clientTls } = watch;
+  const endpoints = createEndpointPool({ tls: clientTls, onError, dialled: dialOverrides });
+  const localEtcd = endpoints.at(config.urls.clientAdvertise);
   const follower: RotationFollower = new RotationFollower({
-    ...parts,
+    ...deps,
     files,
-    own,
+    own: localEtcd,
     member: () => ownVoter(snapshot()),
     trustOfEtcd: () => certificates.inEtcd,
     reloadCertificates: () => watch.refresh(),
@@ -66,9 +67,9 @@ export async function openConnections(
   // Over plain HTTP there is no client certificate, so no CN identifies a user.
   const presentsCertificate = isSecure(config.urls.clientAdvertise);
   const serverKey = () => readTlsFile(tls.server.keyFile);
-  const user = presentsCertificate ? { ...parts, shown, serverKey, own } : null;
+  const user = presentsCertificate ? { ...deps, shown: clientTls, serverKey, own: localEtcd } : null;
   const certificates = new FileCertificateManager({
-    ...parts,
+    ...deps,
     tls,
     caKeyFile,
     watch,
@@ -77,14 +78,14 @@ export async function openConnections(
     cluster: () => knownMembers(config, snapshot()),
   });
   const peersWithQuorum = () => peersReportingQuorum(snapshot().context);
-  const distrust = watchCertificateRejection({ ...parts, tls, witnesses: peersWithQuorum });
+  const rejectionWatch = watchCertificateRejection({ ...deps, tls, witnesses: peersWithQuorum });
   return {
     endpoints,
     watch,
     certificates,
-    distrust,
+    distrust: rejectionWatch,
     stop: () => {
-      distrust.stop();
+      rejectionWatch.stop();
       follower.stop();
       watch.stop();
     },

@@ -23,7 +23,7 @@ import { clearLastExit, writeLastExit } from './last-exit.ts';
 import { openWithRetry } from './open-with-retry.ts';
 
 /** A node's admin methods, which always include `status`. */
-type OwnMethods = ControlMethods & { readonly status: () => StatusReport };
+type NodeMethods = ControlMethods & { readonly status: () => StatusReport };
 /** What the HTTP server needs besides the status. */
 type HttpCallbacks = Pick<HttpNode, 'checkCondition' | 'backups'>;
 
@@ -47,7 +47,7 @@ interface Server {
 export class NodeControl {
   readonly #log: Log;
   readonly #methods: Record<string, ControlMethod> = {};
-  #node: OwnMethods | null = null;
+  #node: NodeMethods | null = null;
   #httpCallbacks: HttpCallbacks = { checkCondition: async () => false };
   #wait: StartupWait & { readonly sinceMs: number } = { sentence: 'it is starting.', sinceMs: 0 };
   #accessConfig: LocalAccessConfig | null = null;
@@ -110,9 +110,9 @@ export class NodeControl {
    * Routes requests to the running node from now on. The log names the caller of each command.
    * Throws `E2D_CONTROL_SOCKET` and `E2D_TLS_FILE`.
    */
-  async serve(config: NodeConfig, methods: OwnMethods, asked: HttpCallbacks): Promise<void> {
+  async serve(config: NodeConfig, methods: NodeMethods, callbacks: HttpCallbacks): Promise<void> {
     await this.#applyConfig(config);
-    this.#httpCallbacks = asked;
+    this.#httpCallbacks = callbacks;
     Object.assign(this.#methods, methods);
     this.#node = methods;
     await this.#openSocket(config);
@@ -120,8 +120,8 @@ export class NodeControl {
     const bundle: ControlMethod = async (request) =>
       (await import('./bundle/serve-bundle.ts')).serveBundle(config, request);
     const service = { methods: { ...methods, bundle }, onAsked: this.#onRequest };
-    const parts = { clock: systemClock, log: this.#log };
-    this.#remote = await openWithRetry(() => openRemote(config, service, this.#log), parts);
+    const deps = { clock: systemClock, log: this.#log };
+    this.#remote = await openWithRetry(() => openRemote(config, service, this.#log), deps);
     await this.#openHttp(config);
   }
 
@@ -160,8 +160,8 @@ export class NodeControl {
   async #openSocket({ stateDir }: Pick<LocalAccessConfig, 'stateDir'>): Promise<void> {
     const log = this.#log;
     const notReadyError = () => (this.#node === null ? this.#notReadyError() : null);
-    const parts = { onAsked: this.#onRequest, notReadyError, log };
-    const open = () => serveSocket(controlSocketOf(stateDir), this.#methods, parts);
+    const options = { onAsked: this.#onRequest, notReadyError, log };
+    const open = () => serveSocket(controlSocketOf(stateDir), this.#methods, options);
     this.#socket ??= await openWithRetry(open, { clock: systemClock, log });
   }
 
@@ -171,8 +171,8 @@ export class NodeControl {
       checkCondition: (condition) => this.#httpCallbacks.checkCondition(condition),
       backups: () => this.#httpCallbacks.backups?.() ?? null,
     };
-    const parts = { clock: systemClock, log: this.#log };
-    this.#http ??= await openWithRetry(() => openHttp(access, node, this.#log), parts);
+    const deps = { clock: systemClock, log: this.#log };
+    this.#http ??= await openWithRetry(() => openHttp(access, node, this.#log), deps);
   }
 
   #notReadyError(): E2dError {
@@ -184,9 +184,9 @@ export class NodeControl {
     });
   }
 
-  readonly #onRequest = (asked: RequestRecord): void => {
+  readonly #onRequest = (request: RequestRecord): void => {
     // Requests to a waiting node are refused repeatedly, which is not worth a warning.
-    if (this.#node !== null) logAdminRequest(asked, this.#log);
+    if (this.#node !== null) logAdminRequest(request, this.#log);
   };
 }
 
@@ -198,15 +198,15 @@ async function serveSocket(
   methods: ControlMethods,
   { log, ...service }: ControlServerOptions & { readonly log: Log },
 ): Promise<Server> {
-  let served = await serveControl(path, methods, service);
+  let server = await serveControl(path, methods, service);
   const check = async () => {
     if (await pathExists(path)) return checkIntervalMs;
     // Close the old server first, because closing removes the socket file.
-    await served.close();
+    await server.close();
     await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
     const recreated = await serveControl(path, methods, service).catch(() => null);
     if (recreated === null) return checkIntervalMs;
-    served = recreated;
+    server = recreated;
     log.warn(`Recreated the control socket ${path}, which was deleted from the state directory.`);
     return checkIntervalMs;
   };
@@ -214,7 +214,7 @@ async function serveSocket(
   return {
     close: () => {
       stop();
-      return served.close();
+      return server.close();
     },
   };
 }
@@ -242,7 +242,7 @@ async function openHttp(
 
 async function openRemote(
   { remoteControl }: NodeConfig,
-  service: { readonly methods: ControlMethods; readonly onAsked: (asked: RequestRecord) => void },
+  service: { readonly methods: ControlMethods; readonly onAsked: (request: RequestRecord) => void },
   log: Log,
 ): Promise<RemoteControl | null> {
   if (remoteControl === null) return null;
@@ -267,12 +267,12 @@ export function logAdminRequest(
   const by =
     caller.kind === 'local' ? 'a local user' : `${caller.name} (${caller.role}, ${caller.address})`;
   // The text log format would write a field named `caller` into the message.
-  const facts = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
+  const fields = { askedBy: caller, method: method?.slice(0, 40), order: parameters.order };
   // `e2d recover` uses the same method as `e2d restore`.
   const { order } = parameters;
   const isRecovery = order instanceof Object && 'kind' in order && order.kind === 'rebuild';
   const request = method === 'restore' && isRecovery ? 'recover' : method;
-  if (refusal !== null) log.warn(facts, `Refused a request from ${by}: ${refusal}.`);
-  else if (isMutation) log.info(facts, `Received a request from ${by}: ${request}.`);
-  else log.trace(facts, `Query from ${by}: ${method}.`);
+  if (refusal !== null) log.warn(fields, `Refused a request from ${by}: ${refusal}.`);
+  else if (isMutation) log.info(fields, `Received a request from ${by}: ${request}.`);
+  else log.trace(fields, `Query from ${by}: ${method}.`);
 }

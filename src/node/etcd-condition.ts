@@ -5,7 +5,7 @@ import { clusterRecordKey } from '../etcd/membership/keys.ts';
 /** Conditions of the local etcd. Each one implies the one before. */
 export type EtcdCondition = 'answers' | 'has quorum' | 'leads';
 
-const bounds = { timeoutMs: 1_000 };
+const callOptions = { timeoutMs: 1_000 };
 
 /**
  * Checks with a fresh call to the local etcd, because an observation from before this machine
@@ -13,12 +13,12 @@ const bounds = { timeoutMs: 1_000 };
  * still believes that it is the leader.
  */
 export async function checkCondition(
-  own: EtcdEndpoint,
+  localEtcd: EtcdEndpoint,
   condition: EtcdCondition,
 ): Promise<boolean> {
   try {
-    if (condition !== 'answers') await own.get(clusterRecordKey, bounds).catch(ignoreAuthError);
-    const { memberId, leaderId } = await own.status(bounds);
+    if (condition !== 'answers') await localEtcd.get(clusterRecordKey, callOptions).catch(ignoreAuthError);
+    const { memberId, leaderId } = await localEtcd.status(callOptions);
     return condition !== 'leads' || leaderId === memberId;
   } catch {
     return false;

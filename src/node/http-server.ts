@@ -139,9 +139,9 @@ export async function serveHttp(
   tls: HttpTls | null = null,
 ): Promise<HttpServer> {
   const server = tls === null ? createServer() : await secureServer(tls);
-  const open = new ConnectionLimiter(connectionLimits);
+  const limiter = new ConnectionLimiter(connectionLimits);
   const answer = requestHandler(node);
-  server.on('connection', (socket: Socket) => open.take(socket, socket.remoteAddress ?? ''));
+  server.on('connection', (socket: Socket) => limiter.take(socket, socket.remoteAddress ?? ''));
   server.on(tls === null ? 'connection' : 'secureConnection', (socket: Socket) =>
     serveRequest(
       socket,
@@ -162,7 +162,7 @@ export async function serveHttp(
       new Promise((done) => {
         stopReloading();
         server.close(() => done());
-        open.end();
+        limiter.end();
       }),
   };
 }
@@ -171,26 +171,26 @@ export async function serveHttp(
 function requestHandler({ status, checkCondition }: HttpNode): (line: string) => Promise<string> {
   let metrics = { isYes: true, text: '', untilMs: 0 };
   const respondTo = (path: string, { answer }: Route): RouteResponse => {
-    const found = status();
-    return found instanceof E2dError ? respondWhileWaiting(path, found) : answer(found);
+    const report = status();
+    return report instanceof E2dError ? respondWhileWaiting(path, report) : answer(report);
   };
   /** The pid of the etcd that has passed the `atFirst` check. */
-  let admittedPid: number | null = null;
+  let confirmedPid: number | null = null;
   const isConfirmed = async ({ confirmed, atFirst }: Route): Promise<boolean> => {
-    const found = status();
-    const pid = found instanceof E2dError ? null : found.etcd.pid;
-    const isNew = atFirst !== undefined && pid !== admittedPid;
+    const report = status();
+    const pid = report instanceof E2dError ? null : report.etcd.pid;
+    const isNew = atFirst !== undefined && pid !== confirmedPid;
     const condition = isNew ? atFirst : confirmed;
     const isYes = condition === undefined || (await checkCondition(condition));
-    if (isNew && isYes) admittedPid = pid;
+    if (isNew && isYes) confirmedPid = pid;
     return isYes;
   };
   return async (line) => {
     const [, method = '', path = ''] = /^(\S+) ([^\s?]+)/.exec(line) ?? [];
     const route = routes.get(path);
     if (route === undefined || !['GET', 'HEAD'].includes(method)) {
-      const known = `GET one of ${[...routes.keys()].join(', ')}\n`;
-      return httpResponse(route === undefined ? 404 : 405, known);
+      const usage = `GET one of ${[...routes.keys()].join(', ')}\n`;
+      return httpResponse(route === undefined ? 404 : 405, usage);
     }
     const isHead = method === 'HEAD';
     if (path !== '/metrics') {
@@ -212,10 +212,10 @@ function requestHandler({ status, checkCondition }: HttpNode): (line: string) =>
 }
 
 async function secureServer({ files }: HttpTls): Promise<SecureServer> {
-  const read = await readRemoteFiles(files);
+  const pemFiles = await readRemoteFiles(files);
   // A client certificate is optional, and gives access to more routes.
   const optional = { requestCert: true, rejectUnauthorized: false };
-  return createSecureServer({ ...context, ...read, ...optional, handshakeTimeout: limits.idleMs });
+  return createSecureServer({ ...context, ...pemFiles, ...optional, handshakeTimeout: limits.idleMs });
 }
 
 function listen(server: Server, { host, port }: Endpoint): Promise<void> {

@@ -87,17 +87,17 @@ export class MetricsWatch {
 
   /** Logs a problem of this node's own member once, when it begins. */
   #logChanges({ identity }: NodeContext): void {
-    const own = this.#reports.find(({ memberId }) => memberId === identity.memberId);
-    if (own === undefined) return;
+    const localReport = this.#reports.find(({ memberId }) => memberId === identity.memberId);
+    if (localReport === undefined) return;
     const warnings: readonly (readonly [LogEvent['news'], string | null])[] = [
-      ['disk.slow', slowDiskWarning(own)],
-      ['leader.unstable', electionWarning(own)],
+      ['disk.slow', slowDiskWarning(localReport)],
+      ['leader.unstable', electionWarning(localReport)],
     ];
-    for (const [news, warning] of warnings) {
-      if (warning === null) this.#logged.delete(news);
-      else if (!this.#logged.has(news)) {
-        this.#logged.add(news);
-        this.#deps.log.warn({ news }, `${warning.replace(/^the/, 'The')}.`);
+    for (const [eventName, warning] of warnings) {
+      if (warning === null) this.#logged.delete(eventName);
+      else if (!this.#logged.has(eventName)) {
+        this.#logged.add(eventName);
+        this.#deps.log.warn({ news: eventName }, `${warning.replace(/^the/, 'The')}.`);
       }
     }
   }

@@ -6,7 +6,9 @@ import type { NodeConfig } from '../config/node-config.ts';
 
 /** How long a learner must stay close to the leader before it is promoted (S13). */
 const learnerSteadyMs = 100;
+/** A longer gap between two observations interrupts the evidence against a member. */
 const observationGapMs = 5_000;
+/** How long a caught-up learner may take to serve before its etcd is restarted. */
 const muteGraceMs = 400;
 export const stopGraceMs = 10_000;
 

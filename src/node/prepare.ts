@@ -146,7 +146,7 @@ async function finishUndoingRestore(host: Host, identity: Identity): Promise<Ide
   return owner === null ? identity : identityAfterUndo(identity, owner);
 }
 
-/** A single-node cluster has no peers and needs no gossip. */
+/** Starts gossip. A single-node cluster has no peers and needs none. */
 async function meetPeers(resources: NodeResources, identity: Identity): Promise<void> {
   if (resources.config.requiredSize === 1 && desiredSizeOf(identity) === 1) return;
   const { host, ungossipedEtcds } = resources;
@@ -163,13 +163,13 @@ function identify(
   data: OwnData,
 ): Identity {
   const { name, urls, requiredSize, dataDir } = config;
-  const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
-  const found = identityAtStart(started, saved, data);
+  const configured = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
+  const found = identityAtStart(configured, saved, data);
   switch (found.kind) {
     case 'known':
       return found.identity;
     case 'new':
-      return newIdentity(started, found.nodeId ?? host.newNodeId(), found.keptFields);
+      return newIdentity(configured, found.nodeId ?? host.newNodeId(), found.keptFields);
     case 'refused': {
       const { sentence, code, remedy } = found;
       throw new E2dError(sentence, { code, remedy });

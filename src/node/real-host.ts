@@ -34,16 +34,16 @@ export interface RealHostParts {
 export type RealHost = ReturnType<typeof createRealHost>;
 
 /** Assembles the host with real files and a real etcd. The simulation has its own. */
-export function createRealHost(config: NodeConfig, parts: RealHostParts) {
-  const { clock, log, endpoints, certificates } = parts;
+export function createRealHost(config: NodeConfig, deps: RealHostParts) {
+  const { clock, log, endpoints, certificates } = deps;
   const { dataDir, stateDir } = config;
   const markerLocation = markerLocationOf(config);
-  const memory = new LogPositionRecorder(config, { place: markerLocation, log });
+  const logPosition = new LogPositionRecorder(config, { place: markerLocation, log });
   const inspectDisk = diskInspector(config, markerLocation);
-  const chosen = new EtcdSelector(config, log);
-  const binaries = (signal: AbortSignal, version?: string) => chosen.get(signal, version);
+  const selector = new EtcdSelector(config, log);
+  const binaries = (signal: AbortSignal, version?: string) => selector.get(signal, version);
   const warn = (message: string) => log.warn(message);
-  const disk = realDiskHost(config, { ...parts, chosen, markerLocation, memory, inspectDisk });
+  const disk = realDiskHost(config, { ...deps, chosen: selector, markerLocation, memory: logPosition, inspectDisk });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
   const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn });
@@ -63,8 +63,8 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
     certificates?.noteStarted(record.authorities ?? null);
     snapshots?.startWatching();
   };
-  const shared = { ...parts, config, chosen, disk, staging };
-  const etcdVersion = () => chosen.last();
+  const shared = { ...deps, config, chosen: selector, disk, staging };
+  const etcdVersion = () => selector.last();
   const host = {
     ...disk,
     ...realEtcdHost({ ...shared, inspectDisk, onRunning, warnOnce: throttledLogger(warn, clock) }),
@@ -83,8 +83,8 @@ export function createRealHost(config: NodeConfig, parts: RealHostParts) {
   return {
     ...host,
     receipts,
-    warnings: () => [...chosen.warnings(), ...memory.warnings()],
-    installing: () => chosen.installing,
+    warnings: () => [...selector.warnings(), ...logPosition.warnings()],
+    installing: () => selector.installing,
     restoreProgress: () => staging.progress,
   };
 }

@@ -21,7 +21,7 @@ export interface LoggedExitReason extends EtcdExitReason {
 interface Rule {
   readonly kind: EtcdExitKind;
   readonly pattern: RegExp;
-  /** `$1`, `$2` stand for the groups of `pattern`. */
+  /** The message for the operator. `$1`, `$2` stand for the groups of `pattern`. */
   readonly sentence: string;
   /** Returns true if the rest of the log contradicts this rule. */
   readonly isRefuted?: (logTail: string) => boolean;
@@ -201,20 +201,20 @@ function reasonOfExit(
   if (signal !== null && !gracefulSignals.has(signal)) return killed(signal);
   const matched = matchExitRules(lines, logTail);
   if (matched !== null) return matched;
-  const unknown = code === null && signal === null;
-  if (code === 0 || signal !== null || (unknown && stoppedBySignal(logTail))) return stopped();
+  const noExitCode = code === null && signal === null;
+  if (code === 0 || signal !== null || (noExitCode && stoppedBySignal(logTail))) return stopped();
   const error = lastError(logTail);
   const evidence = error === null ? null : shortened(error);
-  const quote =
+  const lastErrorText =
     evidence === null
       ? 'It logged no error that e2d recognizes. See etcd.log in the state directory.'
       : `Its last error: ${evidence.replace(/\.$/, '')}.`;
-  if (unknown && !lines.some(({ fatal }) => fatal)) {
+  if (noExitCode && !lines.some(({ fatal }) => fatal)) {
     const cause = 'most likely killed by an operator or the OOM killer';
-    return { kind: 'killed', sentence: `etcd exited, ${cause}. ${quote}`, evidence };
+    return { kind: 'killed', sentence: `etcd exited, ${cause}. ${lastErrorText}`, evidence };
   }
   const exitCodeText = code === null ? '' : ` with exit code ${code}`;
-  return { kind: 'crashed', sentence: `etcd crashed${exitCodeText}. ${quote}`, evidence };
+  return { kind: 'crashed', sentence: `etcd crashed${exitCodeText}. ${lastErrorText}`, evidence };
 }
 
 /** Fatal lines take precedence: they say why etcd exited, and the others only what led to it. */
@@ -230,6 +230,7 @@ function matchExitRules(lines: readonly ExitLogLine[], logTail: string): LoggedE
         // it.
         const isDiskFull = rule.kind === 'corrupt-data' && diskFullPattern.test(logTail);
         const reason = isDiskFull ? diskFull : reasonOf(rule, match);
+        // An error from the OS may be temporary, so the data is not certainly damaged.
         const mayPass = reason.kind === 'corrupt-data' && systemErrorPattern.test(fatalOutput);
         return { ...reason, ...(mayPass && { mayPass }), evidence: shortened(withoutValues(text)) };
       }

@@ -11,7 +11,7 @@ export interface ExitLogLine {
 
 const logLine = z.looseObject({ level: z.string(), msg: z.string(), error: z.string().optional() });
 
-const differenceLine = z.object({ 'remote-peer-hash': z.number() });
+const hashMismatchLine = z.object({ 'remote-peer-hash': z.number() });
 
 /** Warnings and errors after which etcd exits. All others are routine. */
 const fatalMessages = new Set([
@@ -100,7 +100,7 @@ export function differingHashes(tail: string): readonly number[] {
     .split('\n')
     .filter((line) => line.includes('found different hash values from remote peer'))
     .flatMap((line) => {
-      const parsed = differenceLine.safeParse(jsonOrNull(line));
+      const parsed = hashMismatchLine.safeParse(jsonOrNull(line));
       return parsed.success ? [parsed.data['remote-peer-hash']] : [];
     });
 }
@@ -116,10 +116,10 @@ function parseExitLine(line: string): ExitLogLine | null {
   const { level, msg, error, ...fields } = parsed.data;
   const fatal = fatalLevels.has(level);
   if (!fatal && !fatalMessages.has(msg)) return null;
-  const others = Object.entries(fields)
+  const extraFields = Object.entries(fields)
     .filter(([name]) => !['ts', 'caller', 'stacktrace', 'logger'].includes(name))
     .map(([name, value]) => `${name}=${valueText(value)}`);
-  const text = [error === undefined ? msg : `${msg}: ${error}`, ...others].join(' ');
+  const text = [error === undefined ? msg : `${msg}: ${error}`, ...extraFields].join(' ');
   return { text: sanitize(text.slice(0, maxTextLength)), fatal };
 }
 

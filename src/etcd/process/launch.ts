@@ -20,7 +20,7 @@ export interface LaunchOptions {
   readonly stateDir: string;
   /** This member's client URL, for the e2d that later adopts it. */
   readonly clientUrl: string;
-  /** Recorded for the e2d that later adopts it. See the pid file. */
+  /** This field and the next three are stored in the pid file, which describes them. */
   readonly authorities?: EtcdPidFile['authorities'];
   readonly settings?: EtcdPidFile['settings'];
   readonly fallback?: EtcdPidFile['fallback'];

@@ -10,7 +10,7 @@ interface Listener {
   readonly inode: string;
 }
 
-const listening = '0A';
+const tcpListenState = '0A';
 const wildcardIpv4 = '00000000';
 const wildcardIpv6 = '0'.repeat(32);
 
@@ -48,13 +48,13 @@ async function readListeners(): Promise<readonly Listener[]> {
 function listenerIn(line: string): readonly Listener[] {
   const [, local = '', , state, , , , , , inode = ''] = line.trim().split(/\s+/);
   const [address = '', port = ''] = local.split(':');
-  return state === listening ? [{ address, port: Number.parseInt(port, 16), inode }] : [];
+  return state === tcpListenState ? [{ address, port: Number.parseInt(port, 16), inode }] : [];
 }
 
 /** Returns true if a listener conflicts with our address. A wildcard on either side always does. */
-function conflictsWith({ address }: Listener, own: string): boolean {
+function conflictsWith({ address }: Listener, ownAddress: string): boolean {
   const wildcards = [wildcardIpv4, wildcardIpv6];
-  const digits = kernelHexAddress(own);
+  const digits = kernelHexAddress(ownAddress);
   return wildcards.includes(address) || wildcards.includes(digits) || address === digits;
 }
 
@@ -70,8 +70,8 @@ function kernelHexAddress(address: string): string {
 /** URLs hold IPv6 addresses in hexadecimal groups only, the longest run of zeros as `::`. */
 function ipv6Bytes(address: string): readonly number[] {
   const [head = [], tail] = address.split('::').map((part) => part.split(':').filter(Boolean));
-  const known = [...head, ...(tail ?? [])];
-  const groups = [...head, ...Array(8 - known.length).fill('0'), ...(tail ?? [])];
+  const givenGroups = [...head, ...(tail ?? [])];
+  const groups = [...head, ...Array(8 - givenGroups.length).fill('0'), ...(tail ?? [])];
   return groups.flatMap((group) => {
     const value = Number.parseInt(group, 16);
     return [value >> 8, value & 0xff];

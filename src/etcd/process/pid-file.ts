@@ -23,7 +23,10 @@ const pidFileSchema = z.object({
     .optional(),
   /** The fingerprint of the cluster-wide settings that etcd was started with, if any. */
   settings: z.string().optional(),
-  /** Present if it was started with the previous settings because these failed (S27). */
+  /**
+   * Present if etcd fell back to the previous settings, because the ones with the fingerprint
+   * `mark` failed (S27).
+   */
   fallback: z.object({ mark: z.string(), reason: z.string() }).optional(),
   /** True if etcd started without comparing its data with its peers', and has not done so since. */
   isUncompared: z.boolean().optional(),

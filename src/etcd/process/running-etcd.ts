@@ -128,9 +128,9 @@ export class RunningEtcd {
   async #exitWithin(timeoutMs: number, force?: AbortSignal): Promise<EtcdExit | null> {
     const timer = new AbortController();
     const signal = anySignal([timer.signal, force]);
-    const waited = pause(timeoutMs, null, { signal }).catch(() => null);
+    const timeout = pause(timeoutMs, null, { signal }).catch(() => null);
     try {
-      return await Promise.race([this.exited, waited]);
+      return await Promise.race([this.exited, timeout]);
     } finally {
       timer.abort();
     }

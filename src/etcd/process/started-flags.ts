@@ -50,8 +50,8 @@ export function startedFlags(
 }
 
 const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
-const listed = z.union([scalar, z.array(scalar).transform((values) => values.join())]);
-const fileSchema = z.record(z.string(), z.union([listed, z.record(z.string(), listed), z.null()]));
+const scalarOrList = z.union([scalar, z.array(scalar).transform((values) => values.join())]);
+const fileSchema = z.record(z.string(), z.union([scalarOrList, z.record(z.string(), scalarOrList), z.null()]));
 const sections = { 'client-transport-security': '', 'peer-transport-security': 'peer-' } as const;
 
 /** Converts an etcd config file to flags. Throws if it is invalid. */

@@ -16,6 +16,7 @@ export function signClaim(claim: Claim, serverKey: Buffer | string): string {
   return signText(textOf(claim), serverKey);
 }
 
+/** Checks `proof`, the result of `signClaim`, against the public key of the member's server. */
 export function verifyClaim(
   claim: Claim,
   proof: string | undefined,

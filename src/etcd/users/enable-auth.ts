@@ -20,6 +20,7 @@ export interface EnableAuth {
   readonly ownUser: string;
   /** Additional etcd users of e2d in this cluster, named by the operator. */
   readonly moreUsers: readonly string[];
+  /** The timeout and abort signal of each call to etcd. */
   readonly bounds: CallOptions;
   readonly onStep: OnStep;
 }
@@ -41,9 +42,9 @@ export async function enableAuth(request: EnableAuth): Promise<EnabledAuth> {
   throwIfBlocked(unusableUserNames([ownUser, ...moreUsers]));
   const { members } = await endpoint.memberList(bounds);
   const wasEnabled = await admin.isEnabled(bounds);
-  const known = await verifiedE2dUsers(endpoint, { ...request, members });
-  if (!wasEnabled) throwIfBlocked(await findBlockers(members, known, request));
-  const registeredUsers = members.flatMap(({ id }) => known.get(id)?.user ?? []);
+  const verifiedUsers = await verifiedE2dUsers(endpoint, { ...request, members });
+  if (!wasEnabled) throwIfBlocked(await findBlockers(members, verifiedUsers, request));
+  const registeredUsers = members.flatMap(({ id }) => verifiedUsers.get(id)?.user ?? []);
   const e2dUsers = [...new Set([ownUser, ...registeredUsers, ...moreUsers])].sort();
   await ensureUsers({ admin, e2dUsers, bounds, onStep });
   if (!wasEnabled) {
@@ -60,18 +61,18 @@ const accessCheckKey = '/_e2d/cluster';
 
 async function findBlockers(
   members: readonly Member[],
-  known: ReadonlyMap<string, E2dUser>,
+  verifiedUsers: ReadonlyMap<string, E2dUser>,
   request: EnableAuth,
 ): Promise<readonly string[]> {
-  const unregistered = members.filter(({ id }) => !known.has(id));
-  const found = [
+  const unregistered = members.filter(({ id }) => !verifiedUsers.has(id));
+  const userProblems = [
     ...(request.moreUsers.length > 0 ? [] : unregistered.map(unregisteredUserMessage)),
-    ...unusableUserNames([...known.values()].map(({ user }) => user)),
+    ...unusableUserNames([...verifiedUsers.values()].map(({ user }) => user)),
   ];
   const accessProblems = await Promise.all(
     members.map((member) => anonymousAccessProblems(member, request)),
   );
-  return [...found, ...accessProblems.flat()];
+  return [...userProblems, ...accessProblems.flat()];
 }
 
 function unregisteredUserMessage({ name, id }: Member): string {
@@ -102,7 +103,8 @@ async function anonymousAccessProblems(
   const plaintextUrl = clientUrls.find((url) => !url.startsWith('https:'));
   if (plaintextUrl !== undefined)
     return [`Member ${name} serves clients without TLS at ${plaintextUrl}.`];
-  const seen = await Promise.all(
+  // `isAwake`: the member responds to e2d. `isOpen`: it also responds without a certificate.
+  const probes = await Promise.all(
     clientUrls.map(async (url) => ({
       url,
       isAwake: await responds(asE2d(url), bounds),
@@ -110,7 +112,7 @@ async function anonymousAccessProblems(
       hasGateway: await hasJsonGateway(url).catch(() => false),
     })),
   );
-  return seen.flatMap(({ url, isAwake, isOpen, hasGateway }) => {
+  return probes.flatMap(({ url, isAwake, isOpen, hasGateway }) => {
     if (isOpen) return [`Member ${name} does not require a client certificate at ${url}.`];
     if (hasGateway) return [jsonGatewayMessage(name, url)];
     if (isAwake) return [];

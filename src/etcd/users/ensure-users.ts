@@ -17,6 +17,7 @@ export interface EnsureUsersRequest {
   readonly admin: UserAdmin;
   /** All etcd users that e2d uses in this cluster. */
   readonly e2dUsers: readonly string[];
+  /** The timeout and abort signal of each call to etcd. */
   readonly bounds: CallOptions;
   readonly onStep: OnStep;
 }
@@ -34,8 +35,8 @@ export async function ensureUsers(request: EnsureUsersRequest): Promise<void> {
   const [root, ...others] = await Promise.all(
     [rootUser, ...e2dUsers].map((user) => admin.rolesOf(user, bounds)),
   );
-  const complete = [root, ...others].every((roles) => roles?.includes(rootRole) === true);
-  if (complete && others.every((roles) => roles?.includes(e2dRole) === true)) return;
+  const allAreRoot = [root, ...others].every((roles) => roles?.includes(rootRole) === true);
+  if (allAreRoot && others.every((roles) => roles?.includes(e2dRole) === true)) return;
   throw new EtcdError(
     'unexpected-answer',
     'etcd accepted the users, but does not list their roles.',
@@ -47,12 +48,12 @@ async function ensureRole(
   range: KeyRange | null,
   { admin, bounds, onStep }: EnsureUsersRequest,
 ): Promise<void> {
-  const known = await admin.permissionsOf(role, bounds);
-  if (known === null) {
+  const permissions = await admin.permissionsOf(role, bounds);
+  if (permissions === null) {
     onStep(`adding the role ${role}`);
     await admin.addRole(role, bounds).catch(ignoreAlreadyExists);
   }
-  if (range === null || known?.some((one) => isReadWrite(one, range))) return;
+  if (range === null || permissions?.some((one) => isReadWrite(one, range))) return;
   onStep(`granting the role ${role} read and write access to the prefix ${range.key}`);
   await admin.permit(role, { kind: 'readwrite', ...range }, bounds);
 }
@@ -62,13 +63,13 @@ async function ensureUser(
   roles: readonly string[],
   { admin, bounds, onStep }: EnsureUsersRequest,
 ): Promise<void> {
-  const known = await admin.rolesOf(user, bounds);
-  if (known === null) {
+  const currentRoles = await admin.rolesOf(user, bounds);
+  if (currentRoles === null) {
     onStep(`adding the user ${user}`);
     await admin.addUser(user, bounds).catch(ignoreAlreadyExists);
   }
   for (const role of roles) {
-    if (known?.includes(role)) continue;
+    if (currentRoles?.includes(role)) continue;
     onStep(`granting the role ${role} to the user ${user}`);
     await admin.grant(user, role, bounds);
   }

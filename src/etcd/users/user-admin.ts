@@ -26,7 +26,9 @@ export interface UserAdmin {
   addRole(role: string, options?: CallOptions): Promise<void>;
   /** Null if the role does not exist. */
   permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[] | null>;
+  /** Grants a permission to a role. */
   permit(role: string, permission: Permission, options?: CallOptions): Promise<void>;
+  /** Grants a role to a user. */
   grant(user: string, role: string, options?: CallOptions): Promise<void>;
   close(): void;
 }
@@ -66,10 +68,10 @@ export function openUserAdmin(url: string, options: ConnectionOptions): UserAdmi
     async permissionsOf(role, callOptions) {
       const pending = callRpc(({ auth }, call) => auth.roleGet({ role }, call), callOptions);
       const found = await nullIfNotFound(pending, 'role name not found');
-      const read = (one: NonNullable<typeof found>['perm'][number]) => {
+      const toPermission = (one: NonNullable<typeof found>['perm'][number]) => {
         return { kind: kinds[one.permType], key: one.key, end: one.range_end };
       };
-      return found === null ? null : found.perm.map(read);
+      return found === null ? null : found.perm.map(toPermission);
     },
     async permit(name, { kind, key, end }, callOptions) {
       const perm = { permType: wireKinds[kind], key, range_end: end };
@@ -110,11 +112,11 @@ async function isEnabled(connection: Connection, callOptions?: CallOptions): Pro
 }
 
 /** Resolves to null if etcd answers that the item does not exist. */
-async function nullIfNotFound<T>(pending: Promise<T>, missing: string): Promise<T | null> {
+async function nullIfNotFound<T>(pending: Promise<T>, errorText: string): Promise<T | null> {
   try {
     return await pending;
   } catch (error) {
-    if (error instanceof EtcdError && error.message.includes(missing)) return null;
+    if (error instanceof EtcdError && error.message.includes(errorText)) return null;
     throw error;
   }
 }

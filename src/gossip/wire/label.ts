@@ -32,10 +32,10 @@ export function addLabel(body: Uint8Array, label: Uint8Array): Uint8Array {
  * Checks that `bytes` carry exactly our label and returns the length of its header.
  * @throws WireError `truncated` while the header is incomplete, `label-mismatch`.
  */
-export function labelHeaderLength(bytes: Uint8Array, own: Uint8Array): number {
+export function labelHeaderLength(bytes: Uint8Array, ownLabel: Uint8Array): number {
   if (bytes[0] !== MessageType.label) {
     if (bytes.length === 0) throw new WireError('truncated', 'nothing received', 1);
-    if (own.length === 0) return 0;
+    if (ownLabel.length === 0) return 0;
     throw new WireError('label-mismatch', 'the gossip label is missing');
   }
   const length = bytes[1];
@@ -43,6 +43,6 @@ export function labelHeaderLength(bytes: Uint8Array, own: Uint8Array): number {
   if (length === 0) throw new WireError('malformed', 'a label header with an empty label');
   const end = HEADER_BYTES + length;
   if (bytes.length < end) throw new WireError('truncated', 'label header is incomplete', end);
-  if (Buffer.compare(bytes.subarray(HEADER_BYTES, end), own) === 0) return end;
+  if (Buffer.compare(bytes.subarray(HEADER_BYTES, end), ownLabel) === 0) return end;
   throw new WireError('label-mismatch', 'the gossip label does not match');
 }

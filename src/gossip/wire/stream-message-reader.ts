@@ -11,7 +11,7 @@ const ERROR = { Error: lossyText(MAX_ERROR_TEXT_BYTES) } as const;
 const USER_HEADER = { UserMsgLen: count } as const;
 
 /** The first byte of "HTTP/1.1 400", which is how an HTTP server answers unreadable input. */
-const httpAnswer = 'H'.charCodeAt(0);
+const httpFirstByte = 'H'.charCodeAt(0);
 
 /** Reads a bare message of a stream, from input that may still be growing. */
 export class StreamMessageReader {
@@ -50,7 +50,7 @@ export class StreamMessageReader {
         return this.#readUser(new MsgpackReader(bytes, bodyAt));
       case MessageType.error:
         return readError(new MsgpackReader(bytes, bodyAt));
-      case httpAnswer:
+      case httpFirstByte:
         throw new WireError(
           'unknown-type',
           "this is an HTTP port, possibly etcd's: --bootstrap-addrs needs the gossip port " +

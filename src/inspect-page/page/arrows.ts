@@ -1,4 +1,4 @@
-// Finds the arrows of a picture that a step followed.
+// Finds the transition arrows that a step followed in a statechart diagram ("picture").
 
 export interface Arrow {
   readonly from: string;

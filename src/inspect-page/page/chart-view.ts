@@ -1,4 +1,4 @@
-// Shows the pictures of the chart, and highlights the active states and the arrows taken.
+// Shows the statechart diagrams ("pictures"), and highlights active states and transitions taken.
 
 import type { ChartDescription, PictureDescription } from '../protocol.ts';
 import { type Arrow, arrowsTaken } from './arrows.ts';
@@ -11,7 +11,7 @@ const flashMs = 1600;
 const legibleScale = 0.72;
 const smallestScale = 0.5;
 /** The scale that decides how much width a picture gets alongside others. */
-const partScale = 0.62;
+const sharedScale = 0.62;
 const followActive = 'follow';
 
 interface Picture {
@@ -34,9 +34,9 @@ export class ChartView {
   #scrolledTo = '';
   readonly #flashTimers = new Map<SVGGElement, number>();
 
-  static async load(described: ChartDescription): Promise<ChartView> {
+  static async load(chart: ChartDescription): Promise<ChartView> {
     const view = new ChartView();
-    view.#pictures = await Promise.all(described.pictures.map((picture) => view.#draw(picture)));
+    view.#pictures = await Promise.all(chart.pictures.map((picture) => view.#draw(picture)));
     view.#fillPictureMenu();
     byId('pictures').replaceChildren(...view.#pictures.map(({ figure }) => figure));
     new ResizeObserver(() => view.#resize()).observe(byId('pictures'));
@@ -58,14 +58,14 @@ export class ChartView {
       for (const { id, box } of states) box.classList.toggle('active', this.#active.has(id));
     }
     for (const picture of this.#pictures) {
-      const own = leavesOf(ids).filter((id) => id.startsWith(`${picture.state}.`));
-      const active = own.map((id) => splitCamelCase(shortId(id))).join(', ') || 'nothing';
+      const leaves = leavesOf(ids).filter((id) => id.startsWith(`${picture.state}.`));
+      const active = leaves.map((id) => splitCamelCase(shortId(id))).join(', ') || 'nothing';
       picture.svg.setAttribute('aria-label', `The ${picture.name} chart. Active: ${active}.`);
     }
     this.#updateVisible();
-    const shownNames = ids.join();
-    if (shownNames !== this.#scrolledTo) this.#scrollToActive();
-    this.#scrolledTo = shownNames;
+    const activeKey = ids.join();
+    if (activeKey !== this.#scrolledTo) this.#scrollToActive();
+    this.#scrolledTo = activeKey;
   }
 
   /** Briefly highlights the arrows that a step took and the states that it entered. */
@@ -96,11 +96,11 @@ export class ChartView {
     const response = await fetch(`/${file}`);
     const text = (await response.text()).replace(/<style>[\s\S]*?<\/style>/, '');
     const parsed = new DOMParser().parseFromString(text, 'image/svg+xml').documentElement;
-    for (const left of parsed.querySelectorAll(
+    for (const decoration of parsed.querySelectorAll(
       ':scope > .paper, :scope > .heading, :scope > .subtitle, :scope > .caption, ' +
         ':scope > .legend, :scope > g:has(> .legend), :scope > title',
     )) {
-      left.remove();
+      decoration.remove();
     }
     const svg = document.importNode(parsed, true);
     if (!(svg instanceof SVGSVGElement)) throw new Error(`${file} is not an SVG image.`);
@@ -156,7 +156,7 @@ export class ChartView {
       if (svg.dataset['width'] === undefined) cropToDrawing(svg);
       const width = Number(svg.dataset['width']);
       const isAlone = this.#shown.length === 1;
-      figure.style.setProperty('--room', `${isOverview || isAlone ? 2000 : width * partScale}px`);
+      figure.style.setProperty('--room', `${isOverview || isAlone ? 2000 : width * sharedScale}px`);
       const largest = isAlone ? 1.2 : isOverview ? 1 : 0.95;
       const fitting = Math.min(largest, scroller.clientWidth / width);
       const scale = Math.max(smallestScale, fitting) * this.#zoom;

@@ -7,15 +7,15 @@ export type Content = Child | readonly Content[];
 
 /**
  * @param tag a tag name, optionally with classes: `span.rule.quiet`
- * @param parts plain objects are attributes, and everything else is content
+ * @param args plain objects are attributes, and everything else is content
  */
-export function element(tag: string, ...parts: readonly (Content | Attributes)[]): HTMLElement {
+export function element(tag: string, ...args: readonly (Content | Attributes)[]): HTMLElement {
   const [name = tag, ...classes] = tag.split('.');
   const created = document.createElement(name);
   if (classes.length > 0) created.className = classes.join(' ');
-  for (const part of parts) {
-    if (isAttributes(part)) setAttributes(created, part);
-    else created.append(...toNodes(part));
+  for (const arg of args) {
+    if (isAttributes(arg)) setAttributes(created, arg);
+    else created.append(...toNodes(arg));
   }
   return created;
 }
@@ -25,9 +25,9 @@ export function pair(name: string, value: Content): Content {
   return [element('dt', name), element('dd', value)];
 }
 
-function isAttributes(part: Content | Attributes): part is Attributes {
-  if (typeof part !== 'object' || part === null) return false;
-  return !(part instanceof Node) && !Array.isArray(part);
+function isAttributes(arg: Content | Attributes): arg is Attributes {
+  if (typeof arg !== 'object' || arg === null) return false;
+  return !(arg instanceof Node) && !Array.isArray(arg);
 }
 
 function setAttributes(target: HTMLElement, attributes: Attributes): void {

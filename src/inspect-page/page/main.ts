@@ -34,10 +34,10 @@ class Page {
   #visible: readonly number[] = [];
   #announced = '';
 
-  constructor(described: ChartDescription, chartView: ChartView) {
-    this.#stateIdsIn = statesInCharts(described.statesByPublicId);
-    this.#hash = described.definitionHash;
-    this.#panel = new Panel(described);
+  constructor(chart: ChartDescription, chartView: ChartView) {
+    this.#stateIdsIn = statesInCharts(chart.statesByPublicId);
+    this.#hash = chart.definitionHash;
+    this.#panel = new Panel(chart);
     this.#stepsList = new StepsList((nth) => this.#goTo(nth));
     this.#chartView = chartView;
   }
@@ -91,8 +91,8 @@ class Page {
     if (this.#logs !== null) return;
     this.#render();
     if (this.#index !== null || isFirst) return;
-    const moves = added.filter(({ from, to }) => from !== to);
-    for (const [order, step] of moves.entries()) this.#flash(step, order);
+    const transitions = added.filter(({ from, to }) => from !== to);
+    for (const [order, step] of transitions.entries()) this.#flash(step, order);
   }
 
   #showError(message: string, remedy: string | null): void {
@@ -198,12 +198,12 @@ class Page {
   }
 
   #renderSlider(): void {
-    const line = byId('line', HTMLInputElement);
+    const slider = byId('line', HTMLInputElement);
     const last = Math.max(0, this.#visible.length - 1);
     const value = this.#index ?? last;
-    line.max = String(last);
-    line.value = String(value);
-    line.disabled = this.#visible.length < 2;
+    slider.max = String(last);
+    slider.value = String(value);
+    slider.disabled = this.#visible.length < 2;
     byId('back', HTMLButtonElement).disabled = value <= 0;
     byId('forth', HTMLButtonElement).disabled = value >= last;
     const step = this.#visibleStep(value);
@@ -212,8 +212,8 @@ class Page {
         ? 'No steps yet'
         : `${timeOfDay(step.wallMs)} · ${step.node} · ${eventName(step.event)} · step ${value + 1} of ${last + 1} · ${dayOf(step.wallMs)}`;
     byId('line-label').textContent = text;
-    line.setAttribute('aria-label', 'Timeline');
-    line.setAttribute(
+    slider.setAttribute('aria-label', 'Timeline');
+    slider.setAttribute(
       'aria-valuetext',
       step === undefined ? text : `${text}. ${this.#statesIn(step)}`,
     );
@@ -260,8 +260,8 @@ class Page {
   }
 
   #listenToUser(): void {
-    const line = byId('line', HTMLInputElement);
-    line.addEventListener('input', () => this.#goTo(Number(line.value)));
+    const slider = byId('line', HTMLInputElement);
+    slider.addEventListener('input', () => this.#goTo(Number(slider.value)));
     byId('back').addEventListener('click', () => this.#move(-1));
     byId('forth').addEventListener('click', () => this.#move(1));
     byId('to-live').addEventListener('click', () => this.#backToLive());

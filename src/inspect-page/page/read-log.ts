@@ -20,9 +20,9 @@ export interface Log {
 interface LogHeader {
   readonly run: string;
   readonly node: string | null;
-  /** When the log was started. */
+  /** The wall-clock time at which the segment was started. */
   readonly begunAt: string;
-  /** When the log was started. */
+  /** The same instant on the monotonic clock. */
   readonly begunAtMs: number;
   readonly e2d: string;
   readonly charts?: { readonly node?: string };

@@ -8,19 +8,19 @@
 export function activeIds(root: string, line: string): readonly string[] {
   const ids = [root];
   let at = 0;
-  const readParts = (parent: string): void => {
+  const readChildren = (parent: string): void => {
     if (line[at] !== '(') {
-      readPart(parent);
+      readState(parent);
       return;
     }
     at += 1;
     while (at < line.length && line[at] !== ')') {
       if (line[at] === ' ') at += 1;
-      else readPart(parent);
+      else readState(parent);
     }
     at += 1;
   };
-  const readPart = (parent: string): void => {
+  const readState = (parent: string): void => {
     const start = at;
     while (at < line.length && !'. ()'.includes(line.charAt(at))) at += 1;
     if (at === start) {
@@ -31,10 +31,10 @@ export function activeIds(root: string, line: string): readonly string[] {
     ids.push(id);
     if (line[at] === '.') {
       at += 1;
-      readParts(id);
+      readChildren(id);
     }
   };
-  if (line !== '') readParts(root);
+  if (line !== '') readChildren(root);
   return ids;
 }
 
@@ -43,7 +43,10 @@ export function leavesOf(ids: readonly string[]): readonly string[] {
   return ids.filter((id) => !ids.some((other) => other.startsWith(`${id}.`)));
 }
 
-/** The id of the supervisor. Public states are inside it. */
+/**
+ * The id of the root statechart, which supervises the others. "Public" states are the stable names
+ * in event logs. Their ids all start with this one.
+ */
 export const supervisor = 'node';
 
 /** Returns the ids of the states, in all charts, that are active in a public state path. */

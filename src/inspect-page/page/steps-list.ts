@@ -90,7 +90,7 @@ export class StepsList {
   }
 
   #notes({ from, to, effects, decision }: Step): readonly string[] {
-    const plain = effects.filter(({ reason }) => !reason).map(({ id }) => id);
+    const unexplained = effects.filter(({ reason }) => !reason).map(({ id }) => id);
     return [
       from === to ? null : this.#describeTransition(from, to),
       decision === null ? null : `${decision.rule}: ${decision.reason}`,
@@ -99,7 +99,7 @@ export class StepsList {
           ? `started ${id} (${reason.rule}: ${reason.sentence})`
           : null,
       ),
-      plain.length === 0 ? null : `started ${plain.join(', ')}`,
+      unexplained.length === 0 ? null : `started ${unexplained.join(', ')}`,
     ].filter((note) => note !== null);
   }
 

@@ -6,14 +6,14 @@ import type { View } from './view.ts';
 
 type Column = readonly [title: string, className?: string];
 
-export function table(heads: readonly Column[], rows: Content): HTMLElement {
+export function table(columns: readonly Column[], rows: Content): HTMLElement {
   return element(
     'table',
     element(
       'thead',
       element(
         'tr',
-        heads.map(([name, kind]) => element(cell('th', kind), { scope: 'col' }, name)),
+        columns.map(([name, kind]) => element(cell('th', kind), { scope: 'col' }, name)),
       ),
     ),
     element('tbody', rows),
@@ -24,7 +24,7 @@ function cell(tag: string, kind: string | undefined): string {
   return kind === undefined ? tag : `${tag}.${kind}`;
 }
 
-const memberHeads: readonly Column[] = [
+const memberColumns: readonly Column[] = [
   ['Member'],
   ['Role'],
   ['Health'],
@@ -40,7 +40,7 @@ export function membersTable(members: View['members']): HTMLElement {
     return element('p.quiet', 'The member list is unknown.');
   }
   return table(
-    memberHeads,
+    memberColumns,
     members.map((member) =>
       element(
         'tr',
@@ -57,7 +57,7 @@ export function membersTable(members: View['members']): HTMLElement {
   );
 }
 
-const peerHeads: readonly Column[] = [
+const peerColumns: readonly Column[] = [
   ['Node'],
   ['Liveness'],
   ['Status'],
@@ -70,7 +70,7 @@ export function peersTable(peers: View['peers']): HTMLElement {
   if (peers === null) return element('p.quiet', 'Unknown.');
   if (peers.length === 0) return element('p.quiet', 'No peers found.');
   return table(
-    peerHeads,
+    peerColumns,
     peers.map((peer) =>
       element(
         'tr',
@@ -85,7 +85,7 @@ export function peersTable(peers: View['peers']): HTMLElement {
   );
 }
 
-function healthClass(word: string): string | undefined {
+function healthClass(health: string): string | undefined {
   const classes: Readonly<Record<string, string>> = {
     healthy: 'is-good',
     alive: 'is-good',
@@ -94,5 +94,5 @@ function healthClass(word: string): string | undefined {
     failed: 'is-bad',
     suspect: 'is-wait',
   };
-  return classes[word];
+  return classes[health];
 }

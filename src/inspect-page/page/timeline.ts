@@ -19,9 +19,9 @@ export class Timeline {
     const run = String(report.node.pid);
     const added: Step[] = [];
     for (const step of report.recent) {
-      const whole = { ...step, node: report.node.name, run, wallMs: offset + step.atMs };
-      const known = this.#byKey.get(keyOf(whole));
-      if (known === undefined) added.push(whole);
+      const fullStep = { ...step, node: report.node.name, run, wallMs: offset + step.atMs };
+      const known = this.#byKey.get(keyOf(fullStep));
+      if (known === undefined) added.push(fullStep);
       else known.times = step.times;
     }
     for (const step of added) this.#add(step);

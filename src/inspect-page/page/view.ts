@@ -16,13 +16,17 @@ export interface View {
   readonly ids: readonly string[];
   /** When each active state was entered, if known. */
   readonly since: Readonly<Record<string, number>>;
-  /** `null` if the node has no path yet, and `undefined` if the path was not recorded. */
+  /**
+   * The lifecycle path by which the node started, such as a join or a restore. `null` if it has
+   * none yet, and `undefined` if it was not recorded.
+   */
   readonly path: string | null | undefined;
   readonly decision: DecisionView | null;
   /** `null` if the node waits for nothing, and `undefined` if this was not recorded. */
   readonly waiting: WaitReport | null | undefined;
+  /** What happens next, as in `e2d status`. */
   readonly next: string | null;
-  /** Absent for a past step. */
+  /** The cluster summary at the top of the page. Absent for a past step. */
   readonly glance?: GlanceView;
   readonly warnings: readonly string[];
   /** The last error of each chart that has failed, as a name and a message. */
@@ -46,6 +50,7 @@ export interface GlanceView
   extends Omit<PageReport['glance'], 'health'>,
     Pick<PageReport, 'quorum'> {
   readonly health: PageReport['glance']['health'] | 'unknown';
+  /** Whether it is safe to stop one member. */
   readonly mayStop: PageReport['safeToStopOne'];
   /** The time of the last report. Present only while the node is unreachable. */
   readonly reportedAt?: number;
@@ -218,15 +223,15 @@ function entryTimesOf(
   statesIn: StatesIn,
 ): View['since'] {
   const since: Record<string, number> = {};
-  const open = new Set(ids);
-  for (let at = index; at >= 0 && open.size > 0; at -= 1) {
+  const unresolved = new Set(ids);
+  for (let at = index; at >= 0 && unresolved.size > 0; at -= 1) {
     const step = timeline.steps[at];
     if (step?.node !== node || step.from === step.to) continue;
     const before = new Set(statesIn(step.from));
-    for (const id of open) {
+    for (const id of unresolved) {
       if (before.has(id)) continue;
       since[id] = step.wallMs;
-      open.delete(id);
+      unresolved.delete(id);
     }
   }
   return since;

@@ -28,6 +28,7 @@ export type IntendedActionEnd =
 /** A difference between e2d and the manager that it observed. Times are wall time. */
 export type Disagreement =
   | {
+      /** An action that e2d would have taken, and the other manager took late or never. */
       readonly kind: 'ownAction';
       readonly atMs: number;
       /** The end of a sentence that begins with "e2d would have". */
@@ -111,8 +112,8 @@ export class Disagreements {
 
   /** Returns all disagreements, sorted by start time. */
   end(): readonly Disagreement[] {
-    for (const { words } of [...this.#pending.values()]) {
-      this.#close(words, { kind: 'open', atMs: this.#lastMs });
+    for (const { words: summary } of [...this.#pending.values()]) {
+      this.#close(summary, { kind: 'open', atMs: this.#lastMs });
     }
     return this.#found.toSorted((a, b) => a.atMs - b.atMs);
   }
@@ -120,40 +121,40 @@ export class Disagreements {
   /** Handles a finished effect: either its result has come about, or it was abandoned. */
   #handleFinished(label: string, { event }: Entry, atMs: number): void {
     const { id = '', hasFailed } = actorEndOf(event.type) ?? {};
-    const words = this.#inProgress.get(`${label} ${id}`);
-    if (words === undefined) return;
+    const summary = this.#inProgress.get(`${label} ${id}`);
+    if (summary === undefined) return;
     this.#inProgress.delete(`${label} ${id}`);
     const result = Object(hasFailed ? event['error'] : event['output']);
     const error = hasFailed ? result : result.fault;
     if (result.kind === 'refused' || (error !== undefined && error.code === 'unavailable')) {
-      this.#pending.delete(words);
+      this.#pending.delete(summary);
     } else if (error !== undefined) {
       const why =
         error.code === 'E2D_DATA_CHANGED' ? 'the data directory had changed' : error.message;
-      this.#close(words, { kind: 'lapsed', why: String(why), atMs });
+      this.#close(summary, { kind: 'lapsed', why: String(why), atMs });
     } else if (typeof result.spared === 'string') {
-      this.#close(words, { kind: 'lapsed', why: result.spared, atMs });
+      this.#close(summary, { kind: 'lapsed', why: result.spared, atMs });
     } else {
-      this.#close(words, { kind: 'late', atMs });
+      this.#close(summary, { kind: 'late', atMs });
     }
   }
 
   /** Handles an effect that the statechart cancelled before it finished. */
   #handleCancelled(effect: string, atMs: number): void {
-    const words = this.#inProgress.get(effect);
+    const summary = this.#inProgress.get(effect);
     this.#inProgress.delete(effect);
-    if (words === undefined) return;
-    this.#close(words, { kind: 'lapsed', why: 'it was no longer needed', atMs });
+    if (summary === undefined) return;
+    this.#close(summary, { kind: 'lapsed', why: 'it was no longer needed', atMs });
   }
 
-  #close(words: string, end: IntendedActionEnd & { readonly atMs: number }): void {
-    const action = this.#pending.get(words);
+  #close(summary: string, end: IntendedActionEnd & { readonly atMs: number }): void {
+    const action = this.#pending.get(summary);
     if (action === undefined) return;
-    this.#pending.delete(words);
+    this.#pending.delete(summary);
     const { atMs, because, removes } = action;
     if (end.kind === 'late' && removes !== null) this.#removedAsIntended.add(removes);
     if (end.atMs - atMs > sameWithinMs) {
-      this.#found.push({ kind: 'ownAction', atMs, words, because, end });
+      this.#found.push({ kind: 'ownAction', atMs, words: summary, because, end });
     } else if (end.kind === 'late') {
       this.alike += 1;
     }
@@ -176,19 +177,19 @@ export class Disagreements {
       const isIntended = [...this.#pending.values()].some(({ removes }) => removes === member.id);
       if (isIntended || this.#removedAsIntended.has(member.id)) return;
       const how = hadAnswered ? 'which was reachable' : 'which was unreachable';
-      const words = `removed member ${name}, ${how}`;
+      const summary = `removed member ${name}, ${how}`;
       this.#found.push({
         kind: 'otherAction',
         atMs,
-        words,
+        words: summary,
         instead: 'e2d had no reason to remove it yet',
       });
     } else if (!member.learner && (member.name === '' || unseenMs <= minLearnerMs)) {
       // After a longer gap between checks, the member may have been a learner in between.
-      const words = `added member ${name} directly as a voter`;
+      const summary = `added member ${name} directly as a voter`;
       const instead =
         'e2d would have added it as a learner and promoted it once it had caught up (S13)';
-      this.#found.push({ kind: 'otherAction', atMs, words, instead });
+      this.#found.push({ kind: 'otherAction', atMs, words: summary, instead });
     }
   }
 
@@ -201,10 +202,10 @@ export class Disagreements {
     const wait = this.#waits.get(node);
     if (state.startsWith('active.deciding')) {
       if (decision === null || decision.kind === 'act' || wait?.seenMs !== undefined) return;
-      const isSeen = event.type === 'host.surveyed' && hasData(event);
+      const foundData = event.type === 'host.surveyed' && hasData(event);
       // From then on, e2d's reason for waiting concerns that data, so keep the earlier one.
       const next = { sinceMs: wait?.sinceMs ?? wallMs, reason: decision.reason };
-      this.#waits.set(node, wait !== undefined && isSeen ? { ...wait, seenMs: wallMs } : next);
+      this.#waits.set(node, wait !== undefined && foundData ? { ...wait, seenMs: wallMs } : next);
     } else if (state.includes('etcd.up')) {
       this.#recordNeedlessWait(node, wallMs);
     } else if (wait !== undefined && wait.endedMs === undefined) {

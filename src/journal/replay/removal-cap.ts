@@ -20,6 +20,7 @@ export interface OtherOutcome {
 export class RemovalCap {
   #doneAtMs: readonly number[] = [];
 
+  /** Returns the outcome of a removal under the changed limit, or null if it is the same. */
   judge(
     { event, atMs }: Entry,
     { context }: NodeSnapshot,

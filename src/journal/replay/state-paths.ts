@@ -20,7 +20,10 @@ export interface StateChange {
   readonly to: string;
 }
 
-/** Describes a change between two public states with the charts' own state names. */
+/**
+ * Describes a change between two public states (the stable names in status and logs) with the
+ * charts' own state names.
+ */
 export function changeOf(before: string | null, after: string): StateChange {
   const { exited, entered } = changedStates(before, after);
   return { from: joined(exited), to: joined(entered) };
@@ -56,10 +59,10 @@ export function shortStateId(id: string): string {
 }
 
 function joined(ids: readonly string[]): string {
-  const bare = ids.map(shortStateId);
-  if (bare.length < 2) return bare.join('');
-  const shared = sharedParents(bare);
-  const inner = bare.map((leaf) => leaf.slice(shared.length)).join(' ');
+  const shortIds = ids.map(shortStateId);
+  if (shortIds.length < 2) return shortIds.join('');
+  const shared = sharedParents(shortIds);
+  const inner = shortIds.map((leaf) => leaf.slice(shared.length)).join(' ');
   return shared === '' ? inner : `${shared}(${inner})`;
 }
 

@@ -28,7 +28,7 @@ export interface Timeline {
   readonly runs: readonly NamedRun[];
   /** The wall time of the earliest entry, or null if there is none. */
   readonly beginsAtMs: number | null;
-  /** Can be iterated only once. */
+  /** The entries of all runs, in time order. Can be iterated only once. */
   readonly instants: AsyncIterable<TimelineEntry>;
 }
 
@@ -45,8 +45,8 @@ export async function mergeRuns(logs: readonly RunLog[]): Promise<Timeline> {
   const cursors = await Promise.all(logs.map((log) => RunCursor.open(log)));
   const started = cursors.filter((one) => one.head !== null).sort(byHead);
   for (const run of started) {
-    const same = started.filter(({ node }) => node === run.node);
-    run.label = same.length === 1 ? run.node : `${run.node}#${same.indexOf(run) + 1}`;
+    const runsOfNode = started.filter(({ node }) => node === run.node);
+    run.label = runsOfNode.length === 1 ? run.node : `${run.node}#${runsOfNode.indexOf(run) + 1}`;
   }
   return {
     runs: started.map((cursor) => cursor.named()),
@@ -62,22 +62,22 @@ async function* merged(cursors: readonly RunCursor[]): AsyncGenerator<TimelineEn
     for (const one of open) {
       if (earliest === undefined || byHead(one, earliest) < 0) earliest = one;
     }
-    const instant = earliest?.head;
-    if (earliest === undefined || !instant) return;
+    const timed = earliest?.head;
+    if (earliest === undefined || !timed) return;
     const run = earliest.named();
     try {
       await earliest.advance();
     } catch (error) {
       // The caller may stop at this entry, and then must not see damage that follows it.
-      yield { ...instant, run };
+      yield { ...timed, run };
       throw error;
     }
     if (earliest.head === null) open.splice(open.indexOf(earliest), 1);
     const isKilled =
       earliest.head === null &&
-      !finalStates.includes(instant.entry.state) &&
+      !finalStates.includes(timed.entry.state) &&
       open.some(({ node }) => node === run.node);
-    yield isKilled ? { ...instant, run, isKilledAfter: true } : { ...instant, run };
+    yield isKilled ? { ...timed, run, isKilledAfter: true } : { ...timed, run };
   }
 }
 
@@ -89,7 +89,7 @@ function byHead(a: RunCursor, b: RunCursor): number {
 
 /** The position up to which one run has been read. */
 class RunCursor {
-  readonly #instants: AsyncIterator<UnlabelledEntry>;
+  readonly #entries: AsyncIterator<UnlabelledEntry>;
   /** Entries that were read ahead to find the name. */
   readonly #ahead: UnlabelledEntry[] = [];
   #named: NamedRun | null = null;
@@ -98,7 +98,7 @@ class RunCursor {
   head: UnlabelledEntry | null = null;
 
   private constructor(log: RunLog) {
-    this.#instants = instantsOf(log);
+    this.#entries = timedEntriesOf(log);
   }
 
   static async open(log: RunLog): Promise<RunCursor> {
@@ -118,25 +118,25 @@ class RunCursor {
   }
 
   async #pull(): Promise<UnlabelledEntry | null> {
-    const result = await this.#instants.next();
+    const result = await this.#entries.next();
     return result.done === true ? null : result.value;
   }
 
   async #findName(): Promise<string> {
     let run = '';
     for (let count = 0; count < nameSearchEntries; count += 1) {
-      const instant = await this.#pull();
-      if (instant === null) break;
-      this.#ahead.push(instant);
-      run = instant.header.run;
-      const name = nameIn(instant);
+      const timed = await this.#pull();
+      if (timed === null) break;
+      this.#ahead.push(timed);
+      run = timed.header.run;
+      const name = nameIn(timed);
       if (name !== null) return name;
     }
     return run.slice(0, 8);
   }
 }
 
-async function* instantsOf(log: RunLog): AsyncGenerator<UnlabelledEntry> {
+async function* timedEntriesOf(log: RunLog): AsyncGenerator<UnlabelledEntry> {
   let header: Header | null = null;
   let offsetMs = 0;
   for await (const line of log.lines()) {

@@ -17,11 +17,12 @@ export interface OutcomeDifference {
   /** A clause about the timer or removal that would have differed, or null if there is none. */
   readonly because: string | null;
   readonly recorded: Outcome;
+  /** The outcome with the changed settings. */
   readonly instead: Outcome;
 }
 
 /** A timer whose duration differs from the recorded timer with the same id. */
-interface OwnTimer {
+interface ChangedTimer {
   readonly dueMs: number;
   readonly event: Entry['event'];
   readonly hasFired: boolean;
@@ -34,13 +35,13 @@ interface OwnTimer {
  */
 export class WhatIf {
   readonly #change: (settings: NodeSettings) => NodeSettings;
-  readonly #timers = new Map<string, OwnTimer>();
+  readonly #timers = new Map<string, ChangedTimer>();
   readonly #cap = new RemovalCap();
   #header: Header | null = null;
   /** The number of the last entry processed. */
   #seq = 0;
   #settings: NodeSettings | null = null;
-  #changed: NodeSettings | null = null;
+  #newSettings: NodeSettings | null = null;
   #snapshot: NodeSnapshot | null = null;
 
   constructor(change: (settings: NodeSettings) => NodeSettings) {
@@ -60,10 +61,10 @@ export class WhatIf {
     this.#header = header;
     if (continues || !isSettings(settings)) return;
     this.#settings = settings;
-    this.#changed = this.#change(settings);
+    this.#newSettings = this.#change(settings);
     this.#timers.clear();
     if (checkpoint === null) return;
-    const context = { ...this.#resize(checkpoint.context), settings: this.#changed };
+    const context = { ...this.#resize(checkpoint.context), settings: this.#newSettings };
     this.#snapshot = restoreCheckpoint({ ...this.#resize(checkpoint), context });
   }
 
@@ -115,12 +116,12 @@ export class WhatIf {
 
   #step(event: Entry['event']): Step | null {
     if (this.#snapshot !== null) return nextStep(this.#snapshot, event);
-    return this.#changed === null ? null : firstStep(this.#changed);
+    return this.#newSettings === null ? null : firstStep(this.#newSettings);
   }
 
   #resize<T>(value: T): T {
     const from = this.#settings?.requiredSize;
-    const to = this.#changed?.requiredSize;
+    const to = this.#newSettings?.requiredSize;
     return from === undefined || to === undefined || from === to
       ? value
       : (resized(value, { from, to }) as T);
@@ -131,10 +132,10 @@ export class WhatIf {
       if (effect.kind === 'cancel') this.#timers.delete(effect.id);
       if (effect.kind !== 'schedule') continue;
       const { id, delayMs, event } = effect;
-      const isShared = effects.some(
+      const isUnchanged = effects.some(
         (one) => one.kind === 'schedule' && one.id === id && one.delayMs === delayMs,
       );
-      if (isShared) this.#timers.delete(id);
+      if (isUnchanged) this.#timers.delete(id);
       else this.#timers.set(id, { dueMs: entry.atMs + delayMs, event, hasFired: false });
     }
   }

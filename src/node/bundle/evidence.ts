@@ -22,7 +22,7 @@ export interface BundleContentRequest {
 
 const etcdLogBytes = 1024 * 1024;
 /** These are kept from a log that has no line in the requested period. */
-const lastLines = 100;
+const fallbackLineCount = 100;
 
 /** A node that has been down for longer than `sinceMs` still contributes its last activity. */
 export async function readBundleContent(request: BundleContentRequest): Promise<BundleContent> {
@@ -39,7 +39,7 @@ export async function readBundleContent(request: BundleContentRequest): Promise<
     segments: segments
       .filter(({ modifiedMs }, index) => index === 0 || modifiedMs >= fromMs)
       .map(({ name }) => name),
-    etcdLog: newestThatFit(lines.slice(first < 0 ? -lastLines : first)),
+    etcdLog: newestThatFit(lines.slice(first < 0 ? -fallbackLineCount : first)),
     warnings,
   };
 }

@@ -14,7 +14,7 @@ let waiting = 0;
 
 /**
  * Answers the admin API method `bundle`: one segment if the request names it, and otherwise the
- * rest of this node's part. Requests run one at a time, which bounds the memory that they use.
+ * rest of this node's content. Requests run one at a time, which bounds the memory that they use.
  */
 export async function serveBundle(config: NodeConfig, request: ControlParameters) {
   if (waiting >= maxWaiting) throw new Error('too many bundles are being collected');

@@ -25,7 +25,7 @@ export function causeWarnings(
   metrics: readonly MemberMetricsReport[],
   nowMs: number,
 ): readonly string[] {
-  const own = metrics.find(({ memberId }) => memberId === context.identity.memberId);
+  const localMetrics = metrics.find(({ memberId }) => memberId === context.identity.memberId);
   const crashingPeers = context.peers.filter(
     ({ liveness, etcdCrashLoops }) => liveness === 'alive' && etcdCrashLoops,
   );
@@ -36,7 +36,7 @@ export function causeWarnings(
       ({ name }) => `etcd on ${name} is in a crash loop. Run "e2d status" there for the cause`,
     ),
     ...metrics.map(slowDiskWarning),
-    own === undefined ? null : electionWarning(own),
+    localMetrics === undefined ? null : electionWarning(localMetrics),
   ].filter((warning) => warning !== null);
 }
 

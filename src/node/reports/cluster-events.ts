@@ -113,18 +113,18 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
     // Between `lost` and `held` the state is unknown, so the problem lasts until quorum is back
     // (S24).
     if (!snapshot.matches({ active: { running: { quorum: 'held' } } })) return [];
-    const [was, lasted] = [reported, formatWholeSeconds(atMs - (lostAtMs ?? atMs))];
-    const isBack = hadQuorum;
+    const [previous, lasted] = [reported, formatWholeSeconds(atMs - (lostAtMs ?? atMs))];
+    const isRegained = hadQuorum;
     [reported, lostAtMs, hadQuorum] = [null, null, true];
-    if (was === null) return [];
+    if (previous === null) return [];
     const { name } = context.identity;
-    if (was === 'quorum.lost') {
-      const message = isBack
+    if (previous === 'quorum.lost') {
+      const message = isRegained
         ? `${name} regained quorum after ${lasted}`
         : `${name} has quorum. e2d waited ${lasted} for it after starting`;
       return [{ level: 'warn', news: 'quorum.back', sentence: message }];
     }
-    const message = isBack
+    const message = isRegained
       ? `etcd on ${name} is serving again after ${lasted}`
       : `etcd on ${name} is serving. e2d waited ${lasted} for it after starting`;
     return [{ level: 'warn', news: 'etcd.back', sentence: message }];
@@ -173,10 +173,10 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
   return ({ snapshot: { context } }) => {
     const { peers, settings } = context;
     if (peers === before) return [];
-    const was = new Map(before.map(({ name, liveness }) => [name, liveness]));
+    const previous = new Map(before.map(({ name, liveness }) => [name, liveness]));
     before = peers;
     return peers.flatMap(({ name, liveness, peerUrl }): readonly LogEvent[] => {
-      if (liveness === 'failed' && was.has(name) && !unreachablePeers.has(name)) {
+      if (liveness === 'failed' && previous.has(name) && !unreachablePeers.has(name)) {
         unreachablePeers.add(name);
         const members = context.observation?.members ?? [];
         const isMember = members.some((one) => isListedAt(one, peerUrl));
@@ -191,7 +191,7 @@ function peerEvents(): (step: Step) => readonly LogEvent[] {
           `down${nextStep}`;
         return [{ level: 'warn', news: 'node.dead', sentence: message }];
       }
-      if (liveness === 'left' && was.has(name) && was.get(name) !== 'left') {
+      if (liveness === 'left' && previous.has(name) && previous.get(name) !== 'left') {
         unreachablePeers.delete(name);
         const message = `${name} at ${peerUrl} shut down cleanly`;
         return [{ level: 'info', news: 'node.stopped', sentence: message }];

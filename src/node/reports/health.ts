@@ -7,9 +7,10 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 export const exitCodeOf = { well: 0, degraded: 1, down: 3 } as const;
 
 /**
- * `well`: healthy.
- * `degraded`: the cluster serves, but a member is missing or unhealthy, or this node is waiting for
- * something. `down`: this node serves no clients, or the cluster has no quorum or rejects writes.
+ * - `well`: healthy.
+ * - `degraded`: the cluster serves, but a member is missing or unhealthy, or this node is waiting
+ *   for something.
+ * - `down`: this node serves no clients, or the cluster has no quorum or rejects writes.
  * Failing backups do not count (S19), because they must not stop a rolling update.
  */
 export type Health = keyof typeof exitCodeOf;

@@ -6,6 +6,7 @@ import type { DriverEntry } from '../../runtime/driver.ts';
 import { summaryOf } from './inspect-summary.ts';
 
 export interface StepBounds {
+  /** The most steps kept in total. */
   readonly steps: number;
   /** The most steps kept that changed nothing, so that probes do not displace important steps. */
   readonly quiet: number;
@@ -60,8 +61,8 @@ export class InspectSteps {
   }
 
   /**
-   * Folds a quiet step into an equal earlier one, if nothing has happened since. Returns true if
-   * so.
+   * Merges a no-op step into an equal earlier one, if only no-op steps lie between them. Returns
+   * true if it did.
    */
   #mergeRepeat({ event, summary, lastSeq, lastAtMs }: InspectedStep): boolean {
     for (let index = this.#steps.length - 1; index >= 0; index -= 1) {

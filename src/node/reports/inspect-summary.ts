@@ -17,7 +17,7 @@ import { timerNameOf } from '../../../machines/runtime/timers.ts';
 export function summaryOf(event: AnyEventObject): string {
   const timer = timerNameOf(event.type);
   if (timer !== null) return `timer ${timer} expired`;
-  const [, family, subject = ''] = internal.exec(event.type) ?? [];
+  const [, family, subject = ''] = xstateEventPattern.exec(event.type) ?? [];
   switch (family) {
     case 'init':
       return 'node started';
@@ -32,7 +32,7 @@ export function summaryOf(event: AnyEventObject): string {
   }
 }
 
-const internal = /^xstate\.(init|done\.actor|error\.actor|snapshot)\.?(.*)$/;
+const xstateEventPattern = /^xstate\.(init|done\.actor|error\.actor|snapshot)\.?(.*)$/;
 
 function factSummary(event: NodeEvent): string {
   switch (event.type) {
@@ -64,10 +64,10 @@ function factSummary(event: NodeEvent): string {
 
 function gossipSummary(peers: readonly Peer[]): string {
   if (peers.length === 0) return 'gossip shows no peers';
-  const seen = peers.map(
+  const peerStates = peers.map(
     ({ name, liveness, status }) => `${name} ${liveness === 'alive' ? status : liveness}`,
   );
-  return `gossip shows ${seen.join(', ')}`;
+  return `gossip shows ${peerStates.join(', ')}`;
 }
 
 function clusterProbeSummary(answer: ClusterAnswer): string {

@@ -51,8 +51,8 @@ export function logSteps(
     decision = description;
     const events = [...clusterEventsOf(entry), ...serviceEventsOf(entry), ...backupEventsOf(entry)];
     for (const { level, sentence: text, ...fields } of events) log[level](fields, format(text));
-    const flag = event.type === 'xstate.done.actor.prepare' ? ignoredSizeMessage(context) : null;
-    if (flag !== null) log.info({ rule: 'S25' }, flag);
+    const notice = event.type === 'xstate.done.actor.prepare' ? ignoredSizeMessage(context) : null;
+    if (notice !== null) log.info({ rule: 'S25' }, notice);
     const next = statePath(value);
     if (next !== state) log.debug({ from: state, to: next, event: event.type }, 'State changed.');
     state = next;

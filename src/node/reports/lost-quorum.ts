@@ -94,15 +94,15 @@ export function permanentQuorumLoss(
   if (wait === null || command === null) return null;
   const { context } = snapshot;
   if (quorumLostToDamage(context) !== null) return { ...wait, command };
-  const seen = observedVoters(context);
+  const observed = observedVoters(context);
   const listed = context.data.kind === 'readable' ? (context.data.members ?? []) : [];
-  const { length: voters } = seen ?? listed;
+  const { length: voters } = observed ?? listed;
   const { length: wiped } =
-    seen === null
+    observed === null
       ? listed.filter((voter) =>
           peersWithoutData(context).some(({ peerUrl }) => isListedAt(voter, peerUrl)),
         )
-      : wipedVoters(seen, context);
+      : wipedVoters(observed, context);
   return voters > 0 && voters - wiped < quorumOf(voters) ? { ...wait, command } : null;
 }
 
@@ -146,13 +146,13 @@ function noMajorityWait(context: NodeContext): WaitReport {
   const missing = needed - reachable.length;
   const down = unreachable.filter((voter) => !wiped.includes(voter));
   const awaited = awaitedVoters(missing, down);
-  const seen =
+  const supervisedText =
     supervised.length === 0
       ? ''
       : `. e2d is running on ${namesOf(supervised)}, and is handling etcd there`;
   return {
     rule: 'S10',
-    sentence: `${shortage}. Quorum returns automatically when ${awaited} back${seen}`,
+    sentence: `${shortage}. Quorum returns automatically when ${awaited} back${supervisedText}`,
     command: null,
     ...recoveryAdvice(context, reachable.length + supervised.length, voters.length),
   };
@@ -179,14 +179,14 @@ function unknownMembersWait(context: NodeContext): WaitReport {
   const voters = listed ?? identity.requiredSize;
   const present = 1 + returningPeers(context).length;
   const advice = recoveryAdvice(context, present, voters);
-  const isFull = present + peersWithoutData(context).length >= voters;
+  const areAllUp = present + peersWithoutData(context).length >= voters;
   return {
     rule: 'S10',
     sentence:
       'etcd is loading its data, or waiting for a majority of the ' +
       `voters${describeOtherNodes(context)}${describeUnseenMembers(context)}`,
     command: null,
-    ...(advice !== null && isFull
+    ...(advice !== null && areAllUp
       ? advise(
           runCommand(['recover'], {
             when: "Unless a machine that is down has this cluster's data",

@@ -15,7 +15,10 @@ type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;
 /** A restart of etcd or e2d is shorter than this, and is not reported. */
 const reportAfterMs = 10_000;
 
-/** The problems of another member where only one of etcd and e2d works. */
+/**
+ * The problems of another member where only one of etcd and e2d works. The key names the one that
+ * is down. `stuck` means that etcd is down and needs an operator.
+ */
 const problemMessages = {
   etcd: {
     begins: (name: string) =>

@@ -71,7 +71,7 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
     { labels: { role: 'learner' }, value: subset.filter(({ learner }) => learner).length },
   ];
   const healthy = members.filter(({ health }) => health === 'healthy');
-  const known = members.length > 0;
+  const hasMembers = members.length > 0;
   return [
     info('e2d_info', 'Node name, e2d version, cluster ID and lineage.', {
       node: node.name,
@@ -94,17 +94,17 @@ function nodeGauges(report: StatusReport): readonly Gauge[] {
     {
       name: 'e2d_members',
       help: 'Number of members, by role.',
-      samples: known ? count(members) : [],
+      samples: hasMembers ? count(members) : [],
     },
     {
       name: 'e2d_members_healthy',
       help: 'Number of members that respond and have a leader.',
-      samples: known ? count(healthy) : [],
+      samples: hasMembers ? count(healthy) : [],
     },
     gauge(
       'e2d_members_untended',
       'Number of serving members whose e2d is unreachable.',
-      known ? membersWithoutE2d(report).length : null,
+      hasMembers ? membersWithoutE2d(report).length : null,
     ),
     ...observationGauges(report),
     ...databaseGauges(report),
@@ -176,7 +176,7 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
   ];
 }
 
-function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): readonly Gauge[] {
+function databaseGauges({ etcd: { alarms, room: usage }, diskSpace }: StatusReport): readonly Gauge[] {
   return [
     {
       name: 'e2d_etcd_alarm',
@@ -185,12 +185,12 @@ function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): re
         alarms === null ? [] : { labels: { alarm }, value: Number(alarms.includes(alarm)) },
       ),
     },
-    gauge('e2d_database_size_bytes', 'Size of the database on disk.', room?.sizeBytes),
-    gauge('e2d_database_in_use_bytes', 'Size of the database that is in use.', room?.inUseBytes),
+    gauge('e2d_database_size_bytes', 'Size of the database on disk.', usage?.sizeBytes),
+    gauge('e2d_database_in_use_bytes', 'Size of the database that is in use.', usage?.inUseBytes),
     gauge(
       'e2d_database_quota_bytes',
       'Database size at which etcd rejects writes.',
-      room?.quotaBytes,
+      usage?.quotaBytes,
     ),
     gauge('e2d_disk_free_bytes', 'Free space on the data disk.', diskSpace?.freeBytes),
     gauge('e2d_disk_needed_bytes', 'Free disk space that etcd needs.', diskSpace?.neededBytes),
@@ -200,10 +200,10 @@ function databaseGauges({ etcd: { alarms, room }, diskSpace }: StatusReport): re
 /** These describe this node's own etcd only, so that an alert names the right instance. */
 function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge[] {
   const { crashes, accessDenied = null } = etcd;
-  const own = memberMetrics.find(({ memberId }) => memberId === etcd.memberId);
-  const meansMs = { wal_fsync: own?.walFsync.meanMs, backend_commit: own?.backendCommit.meanMs };
+  const local = memberMetrics.find(({ memberId }) => memberId === etcd.memberId);
+  const meansMs = { wal_fsync: local?.walFsync.meanMs, backend_commit: local?.backendCommit.meanMs };
   return [
-    gauge('e2d_etcd_slow_disk', 'Whether the disk is too slow.', own && Number(own.slowDisk)),
+    gauge('e2d_etcd_slow_disk', 'Whether the disk is too slow.', local && Number(local.slowDisk)),
     {
       name: 'e2d_etcd_sync_mean_seconds',
       help: 'Mean duration of disk syncs in the last 2 minutes.',
@@ -214,7 +214,7 @@ function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge
     gauge(
       'e2d_etcd_recent_leader_changes',
       'Leader changes in the last 10 minutes.',
-      own?.leaderChanges,
+      local?.leaderChanges,
     ),
     {
       ...gauge('e2d_etcd_crashes_total', 'Unplanned exits of etcd.', crashes?.total),
@@ -249,8 +249,8 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
   ]);
   if (snapshots.state === 'idle') return [state, ...healthGauges(snapshots)];
   const { last, failures, retention } = snapshots;
-  const own = members.find(({ id }) => id === etcd.memberId)?.revision ?? null;
-  const behind = last === null || own === null ? null : Math.max(0, own - last.revision);
+  const revision = members.find(({ id }) => id === etcd.memberId)?.revision ?? null;
+  const behind = last === null || revision === null ? null : Math.max(0, revision - last.revision);
   const refused = retention === null ? null : Number(retention.refusal !== null);
   return [
     state,

@@ -19,6 +19,7 @@ import { unremovedMemberWarning } from './unremoved-member-warning.ts';
 
 /** The rest of the report, which the next step must not contradict. */
 export interface NextStepInputs extends HealthInputs, Pick<StatusReport, 'snapshots' | 'warnings'> {
+  /** The members whose etcd serves, but whose e2d is unreachable. */
   readonly withoutE2d: readonly MemberReport[];
   /** The latest step of an etcd installation in progress, or null. */
   readonly installing: string | null;
@@ -142,18 +143,18 @@ function membershipStep({ context }: NodeSnapshot, { members }: NextStepInputs):
   const { suspicions, settings } = context;
   const suspicion = suspicions.find(({ ground }) => ground === 'gone') ?? suspicions[0];
   if (suspicion === undefined) return null;
-  const kept = unremovedMemberWarning(context);
-  if (kept !== null) return `no automatic action: ${kept} (rule S11)`;
+  const warning = unremovedMemberWarning(context);
+  if (warning !== null) return `no automatic action: ${warning} (rule S11)`;
   const { memberId, ground, sinceMs, lastMs } = suspicion;
   const { healthCheckTimeoutMs, learnerTimeoutMs } = settings.policy;
   const name = namesOf(members.filter(({ id }) => id === memberId));
-  const left = (timeoutMs: number) =>
+  const timeLeft = (timeoutMs: number) =>
     formatWholeSeconds(Math.max(0, timeoutMs - (lastMs - sinceMs)));
   return ground === 'gone'
-    ? `wait for ${name} to return. If it is still down in ${left(healthCheckTimeoutMs)}, ` +
+    ? `wait for ${name} to return. If it is still down in ${timeLeft(healthCheckTimeoutMs)}, ` +
         'a new node can replace it (rule S11)'
     : `wait for the learner ${name} to catch up, then promote it. The attempt times out in ` +
-        `${left(learnerTimeoutMs)} (rule S13)`;
+        `${timeLeft(learnerTimeoutMs)} (rule S13)`;
 }
 
 function stuckPeersStep({ context }: NodeSnapshot): string | null {
@@ -216,18 +217,18 @@ function missingMembersStep({ context }: NodeSnapshot, { members }: NextStepInpu
 
 /** Describes the pending restarts for cluster-wide settings that an operator requested. */
 function pendingRestartsStep({ context }: NodeSnapshot): string | null {
-  const { left = [], refusedBy = [], obstacle } = restartsUnderWay(context) ?? {};
+  const { left = [], refusedBy = [], obstacle: blocker } = restartsUnderWay(context) ?? {};
   if (refusedBy.length > 0) {
     return (
       `etcd on ${refusedBy.join(', ')} does not start with the desired ` +
-      `settings${obstacle === undefined ? '' : ` (${obstacle.replace(/\.$/, '')})`}. Repeat or ` +
+      `settings${blocker === undefined ? '' : ` (${blocker.replace(/\.$/, '')})`}. Repeat or ` +
       'withdraw the request, as the warning below describes'
     );
   }
   return left.length === 0
     ? null
     : `restart etcd on ${left.join(', ')}, one at a time, as requested (rule ` +
-        `S14)${obstacle === undefined ? '' : `. Currently blocked: ${obstacle}`}`;
+        `S14)${blocker === undefined ? '' : `. Currently blocked: ${blocker}`}`;
 }
 
 /** An e2d that has just adopted a running etcd knows nothing about the other members yet. */

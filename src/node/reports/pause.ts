@@ -35,10 +35,10 @@ export function pauseEvents(): (
       const message = 'the maintenance pause has ended, and e2d manages the cluster again';
       return [{ level: 'warn', news: 'cluster.resumed', rule: 'S14', sentence: message }];
     }
-    const words = describePauseAuthor(pause);
-    if (lastLogged?.words === words && atMs - lastLogged.atMs < remindEveryMs) return [];
-    lastLogged = { words, atMs };
-    const paused = `the cluster is paused${describePauseDuration(pause, formatWholeSeconds)} ${words}`;
+    const author = describePauseAuthor(pause);
+    if (lastLogged?.words === author && atMs - lastLogged.atMs < remindEveryMs) return [];
+    lastLogged = { words: author, atMs };
+    const paused = `the cluster is paused${describePauseDuration(pause, formatWholeSeconds)} ${author}`;
     const until = pause.isEndless ? 'until' : 'until the pause expires or';
     const message =
       `${paused}. e2d makes no changes and replaces no members ${until} you run ` +

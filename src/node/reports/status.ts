@@ -81,9 +81,9 @@ export interface StatusInputs extends BackupInputs {
   readonly certificates: readonly CertificateReport[];
   /** The peers with quorum whose TLS handshake with this node fails. */
   readonly distrusted?: readonly Peer[];
-  /** Null if the node has no gossip. */
+  /** The state of gossip's search for peers. Null if the node has no gossip. */
   readonly search: GossipSearch | null;
-  /** Null while etcd does not report it. */
+  /** The database's size and quota. Null while etcd does not report them. */
   readonly room: QuotaUsageReport | null;
   readonly diskFreeBytes?: number | null;
   /** The latest step of an etcd installation in progress. */
@@ -119,7 +119,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const peers = peerReports(snapshot);
   const etcd = etcdReport(snapshot, inputs);
   const quorum = quorumState(snapshot);
-  const known = identityOfPlan(context);
+  const planned = identityOfPlan(context);
   const reports = memberReports(context, inputs.clock.nowMs());
   const members = isStatusDenied(context)
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
@@ -151,8 +151,8 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
       witnesses: plausiblePeersWithQuorum(context).map(({ name }) => name),
     },
     cluster: {
-      id: status?.clusterId ?? known.clusterId,
-      lineage: known.lineage,
+      id: status?.clusterId ?? planned.clusterId,
+      lineage: planned.lineage,
       // Until the state dir has been read, only the flag is known.
       requiredSize: identity.requiredSize || context.settings.requiredSize,
       ...pendingChanges(context),
@@ -188,7 +188,7 @@ function allWarnings(
 ): readonly string[] {
   const all = [
     ...fallbackWarnings(snapshot.context),
-    ...ownWarnings(snapshot, inputs),
+    ...localWarnings(snapshot, inputs),
     ...causeWarnings(snapshot.context, inputs.memberMetrics ?? [], inputs.clock.nowMs()),
     ...searchWarnings(snapshot, inputs),
     ...withoutE2d.map(
@@ -226,7 +226,7 @@ function withOwnHealth(
   });
 }
 
-/** Warns a node that waits for peers that it may have wrong addresses for them, or they for it. */
+/** Warns of possibly wrong gossip addresses while this node is waiting for peers. */
 function searchWarnings(
   { context, hasTag }: NodeSnapshot,
   { search }: StatusInputs,
@@ -234,12 +234,12 @@ function searchWarnings(
   const hasPeerContact =
     context.answer.kind !== 'silent' || plausiblePeersWithQuorum(context).length > 0;
   if (search === null || hasTag('serving') || hasPeerContact) return [];
-  const { own, silent, hasNoOtherSeeds } = search;
-  if (silent.length > 0) {
-    return [`no peer responds at ${joinWithAnd(silent)}. This node's gossip address is ${own}`];
+  const { own: address, silent: unreachable, hasNoOtherSeeds } = search;
+  if (unreachable.length > 0) {
+    return [`no peer responds at ${joinWithAnd(unreachable)}. This node's gossip address is ${address}`];
   }
   return hasNoOtherSeeds && context.peers.length === 0
-    ? [`no peers are configured or discovered, only this node (${own})`]
+    ? [`no peers are configured or discovered, only this node (${address})`]
     : [];
 }
 
@@ -267,12 +267,12 @@ function peerWarnings({ peers }: NodeContext): readonly string[] {
  * Returns why etcd still trusts CAs other than those in its files, and the last certificate error.
  */
 function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
-  const { lastTurn, fault } = context.restart;
+  const { lastTurn: lockResult, fault } = context.restart;
   const fileStoreError = context.certificates.fault;
   const isRequested =
     context.identity.wantedSettings !== undefined || versionToCopyFor(context) !== null;
   const refused =
-    etcdHasOutdatedCas(context) && lastTurn?.kind === 'refused' ? [lastTurn.refusal.sentence] : [];
+    etcdHasOutdatedCas(context) && lockResult?.kind === 'refused' ? [lockResult.refusal.sentence] : [];
   return [
     ...refused.map((message) => `etcd needs a restart to load the changed CAs, but ${message}`),
     ...(fault === null || (fault.work === 'order' && !isRequested)
@@ -352,9 +352,9 @@ function ageOf(atMs: number | null, clock: Pick<Clock, 'nowMs'>): number | null 
  * Returns the leader's name according to the local etcd, or to the others if it does not answer.
  */
 function leaderName(context: NodeContext): string | null {
-  const own = ownStatus(context);
+  const status = ownStatus(context);
   const { members = [], statuses = {} } = context.observation ?? {};
-  const leaderId = own === null ? leaderStatus(statuses)?.memberId : own.leaderId;
+  const leaderId = status === null ? leaderStatus(statuses)?.memberId : status.leaderId;
   return members.find(({ id }) => id === leaderId)?.name ?? null;
 }
 
@@ -391,11 +391,11 @@ function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne']
     return { safe: false, reason: 'e2d cannot check the members without credentials' };
   }
   if (observation === null || !quorumIsHeld(context)) {
-    const witness = plausiblePeersWithQuorum(context)[0];
+    const peerWithQuorum = plausiblePeersWithQuorum(context)[0];
     const reason =
-      witness === undefined
+      peerWithQuorum === undefined
         ? 'quorum is lost or unknown'
-        : `etcd on this node is not serving, so check on ${witness.name}`;
+        : `etcd on this node is not serving, so check on ${peerWithQuorum.name}`;
     return { safe: false, reason };
   }
   if (corruptWarning(context) !== null) {
@@ -431,7 +431,7 @@ function minorWarnings(context: NodeContext, { lastErrorAgeMs }: StatusInputs): 
   return [...transient, ...foreignNodesWarning(context), ...fault];
 }
 
-function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {
+function localWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly string[] {
   const usage = databaseSizeWarnings(context, currentDatabaseSize(context, inputs));
   const hang =
     context.hangExcuse === null
@@ -461,12 +461,12 @@ function ownWarnings({ context }: NodeSnapshot, inputs: StatusInputs): readonly 
  */
 function currentDatabaseSize(
   context: NodeContext,
-  { room }: StatusInputs,
+  { room: usage }: StatusInputs,
 ): QuotaUsageReport | null {
-  const use = ownStatus(context);
-  if (room === null || use === null) return null;
-  const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes = room.inUseBytes } = use;
-  return { sizeBytes, inUseBytes, quotaBytes: room.quotaBytes };
+  const status = ownStatus(context);
+  if (usage === null || status === null) return null;
+  const { dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes = usage.inUseBytes } = status;
+  return { sizeBytes, inUseBytes, quotaBytes: usage.quotaBytes };
 }
 
 function databaseSizeWarnings(
