@@ -37,7 +37,7 @@ export interface EtcdSettings {
   readonly restarts?: Readonly<Record<string, number>>;
 }
 
-const names = {
+const fieldNames = {
   requiredSize: true,
   wantedSize: true,
   formerSizes: true,
@@ -49,8 +49,8 @@ const names = {
 
 /** Returns only the desired-state fields, always in the same order. */
 export function desiredStateIn(state: ClusterDesiredState): ClusterDesiredState {
-  const given = Object.keys(names)
+  const fields = Object.keys(fieldNames)
     .map((name) => [name, state[name as keyof ClusterDesiredState]] as const)
     .filter(([, value]) => value !== undefined);
-  return Object.fromEntries(given) as unknown as ClusterDesiredState;
+  return Object.fromEntries(fields) as unknown as ClusterDesiredState;
 }

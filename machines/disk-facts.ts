@@ -7,6 +7,7 @@ export interface DataOwner {
   readonly clusterId: ClusterId;
 }
 
+/** A member whose data is gone, as its machine remembers it outside the data disk. */
 export interface LostMember extends DataOwner {
   /** See `LogHighWaterMark`. Absent if it was not recorded. */
   readonly index?: number;
@@ -41,7 +42,7 @@ export type DataCheck =
   | { readonly damaged: 'wal'; readonly problem: string; readonly end: Required<LogEnd> }
   | { readonly damaged: null; readonly end: Required<LogEnd> };
 
-type CheckProgress = DataCheck | 'pending' | 'failed';
+type DataCheckState = DataCheck | 'pending' | 'failed';
 
 /** The state of the data dir as read before etcd starts. */
 export type OwnData =
@@ -71,7 +72,10 @@ export type OwnData =
        * The number of voters when the log had reached that index. Absent if it was not recorded.
        */
       readonly votersThen?: number;
-      /** See `LogReach.without`. A cluster that was rebuilt from one of them lacks those writes. */
+      /**
+       * See `LogHighWaterMark.without`. A cluster that was rebuilt from one of them lacks those
+       * writes.
+       */
       readonly servedWithout?: readonly KnownVoter[];
       /** The member that last ran on this machine, if this data belongs to a different member. */
       readonly ranLast?: DataOwner & { readonly name?: string };
@@ -79,7 +83,7 @@ export type OwnData =
   | {
       readonly kind: 'unreadable';
       readonly problem: string;
-      readonly check?: CheckProgress;
+      readonly check?: DataCheckState;
       readonly checkError?: string;
     }
   /** Data may exist but cannot be inspected right now, so this node can only wait (S1). */
@@ -102,7 +106,7 @@ export interface HostCheck {
   /** Changes exactly when the data files change. Null if there are no files. */
   readonly stamp: string | null;
   /** Present for data that is unreadable, or that etcd has rejected. */
-  readonly check?: CheckProgress;
+  readonly check?: DataCheckState;
   /** Why the check failed, if it did. */
   readonly checkError?: string;
   /** A message about another program that listens on one of etcd's addresses, if any. */

@@ -11,7 +11,7 @@ import { rollingRestartActors } from './rolling-restart/effects.ts';
 import { shutdownActors } from './shutdown/effects.ts';
 import { tlsMigrationActors } from './tls-migration/effects.ts';
 
-/** The effects and observers of all subjects. Event logs record these names. */
+/** The effects and observers of all charts. Event logs record these names. */
 export const declarations = {
   ...nodeActors,
   ...memberActors,

@@ -62,7 +62,9 @@ export interface LogEnd {
  */
 export type DataClaim = 'none' | 'readable' | 'unreadable' | 'unknown' | 'lost';
 
-/** The lifecycle phase that a node announces to its peers. */
+/**
+ * The lifecycle phase that a node announces. `surveying` means gathering facts to choose a path.
+ */
 export type NodeStatus =
   | 'surveying'
   | 'planning'
@@ -137,14 +139,17 @@ export interface Peer {
    */
   readonly withstands?: true;
   /**
-   * While the etcd settings are being changed: the mark of the settings that its etcd runs with.
+   * While the etcd settings are being changed: the hash of the settings that its etcd runs with.
    */
   readonly settingsMark?: string;
   /** The etcd version that was requested, or that keys will be copied for, once it is available. */
   readonly etcdFetched?: string;
-  /** The mark of requested settings with which its etcd fails to start. */
+  /** The hash of requested settings with which its etcd fails to start. */
   readonly refusedSettings?: string;
-  /** Why: a fallback or a preflight blocker, worded to follow "etcd on NAME". May be truncated. */
+  /**
+   * Why the requested settings are not in use: a fallback or a preflight blocker, worded to follow
+   * "etcd on NAME". May be truncated.
+   */
   readonly fallback?: string;
   /** The cloud instance id of its machine. */
   readonly machine?: string;
@@ -170,6 +175,7 @@ export interface Peer {
   readonly e2dVersion: string;
 }
 
+/** The end of a peer's raft log, as it is announced in gossip. */
 export interface PeerLog extends LogEnd {
   /** True for an older copy, which lacks entries that its member once had. */
   readonly isOlder: boolean;
@@ -226,6 +232,7 @@ export interface PinnedSnapshot {
   readonly replaces?: string;
   /** A lineage that had already replaced `replaces`. It is discarded too. */
   readonly successor?: string;
+  /** The cluster is rebuilt from one node after permanent quorum loss (S15). */
   readonly isRebuild?: true;
   /** The end of this node's log before the rebuild. The operator did not discard later entries. */
   readonly logEnd?: LogEnd;
@@ -239,6 +246,7 @@ export interface PinnedSnapshot {
   readonly leftBehind?: string;
   /** How many revision jumps every node applies. Absent means 1, and 0 means etcd cannot do it. */
   readonly jumps?: number;
+  /** Present if it is a copy of all keys that was made for another etcd version. */
   readonly copy?: VersionCopy;
 }
 
@@ -283,7 +291,7 @@ export interface EtcdLaunch {
    * Skips etcd's data comparison at startup. All members have the same data, or compare it later.
    */
   readonly isRestored?: true;
-  /** The cluster-wide etcd settings and their mark. Absent if there are none. */
+  /** The cluster-wide etcd settings and their hash (`mark`). Absent if there are none. */
   readonly settings?: Omit<EtcdSettings, 'restarts' | 'via'> & { readonly mark: string };
   /** The version in `settings` is new on this member, so no other binary may stand in for it. */
   readonly isVersionChange?: true;
@@ -344,11 +352,13 @@ export interface Identity extends ClusterDesiredState {
   readonly plan: PinnedPlan | null;
 }
 
+/** A voter of the cluster that ours was, or will be, restored from. */
 export interface FormerMember {
   readonly id: MemberId;
   readonly peerUrl: string;
 }
 
+/** A plan that this node has acknowledged and saved to disk, and its progress with it. */
 export interface PinnedPlan {
   readonly stage: PlanStage;
   readonly plan: BootstrapPlan;
@@ -381,7 +391,10 @@ export interface ClusterSummary extends KnownCluster {
   readonly requiredSize: number | null;
 }
 
-/** What a node without a running etcd learns from the etcd endpoints of other nodes. */
+/**
+ * What a node without a running etcd learns from the etcd endpoints of other nodes. `silent` means
+ * that no cluster gave a usable answer.
+ */
 export type ClusterAnswer =
   | {
       readonly kind: 'silent';

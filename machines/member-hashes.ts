@@ -11,8 +11,8 @@ export function hashesHaveSameMember(a: string, b: string): boolean {
   return a.slice(0, 4) === b.slice(0, 4);
 }
 
-/** Tells whether a peer's data may belong to this member. True if the peer announces no marks. */
+/** Tells whether a peer's data may belong to this member. True if the peer announces no hashes. */
 export function mayBeMember({ memberMarks }: Pick<Peer, 'memberMarks'>, id: MemberId): boolean {
-  const [own] = memberMarks ?? [];
-  return own === undefined || hashesHaveSameMember(own, memberHash(id, ''));
+  const [ownHash] = memberMarks ?? [];
+  return ownHash === undefined || hashesHaveSameMember(ownHash, memberHash(id, ''));
 }

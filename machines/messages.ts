@@ -27,7 +27,7 @@ export interface Messages {
   /** An operator has requested different etcd settings. */
   'settings.requested': undefined;
 
-  // How a path ends.
+  // How a lifecycle path ends.
   /** etcd can start. Without flags, it uses those from its admission. */
   'path.completed': EtcdLaunch | undefined;
   /** The node has to decide again. */

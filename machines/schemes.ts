@@ -35,7 +35,7 @@ export function enableTls(on?: readonly string[]): Remedy {
  * S28: returns the remedy for a failed TLS handshake with these peers. If they have quorum, this
  * node is the one to change. Otherwise either side may have the retired CA.
  */
-export function replaceCertificates(own: string, peers: readonly Peer[]): Remedy {
+export function replaceCertificates(ownName: string, peers: readonly Peer[]): Remedy {
   const names = peers.map(({ name }) => name);
   const cause = `The TLS handshake with ${names.join(', ')} fails, possibly because of a missed CA rotation.`;
   const fix = `with the cluster's current CA and with certificates from that CA: ${tlsOptions}.`;
@@ -44,7 +44,7 @@ export function replaceCertificates(own: string, peers: readonly Peer[]): Remedy
     : takeAction(
         'replace-certificates',
         `${cause} Run "e2d pki status" on both sides. Restart each node that has the retired CA ${fix}`,
-        [own, ...names],
+        [ownName, ...names],
       );
 }
 

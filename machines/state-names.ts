@@ -80,8 +80,8 @@ export function publicNameOf(stateId: string): string | null {
 }
 
 /** Returns the ids of the states that have this public name, the supervisor's first. */
-export function statesNamed(given: string): readonly string[] {
-  const name = retiredNames.get(given) ?? given;
+export function statesNamed(requestedName: string): readonly string[] {
+  const name = retiredNames.get(requestedName) ?? requestedName;
   const childStates = rows
     .filter(({ publicName }) => isWithin(name, publicName))
     .map(({ publicName, state }) => state + name.slice(publicName.length));

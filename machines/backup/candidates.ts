@@ -29,6 +29,7 @@ export interface Candidates {
   readonly candidates: readonly SnapshotEntry[];
   /** Why each candidate may be restored, by snapshot id. */
   readonly reasons: ReadonlyMap<string, string>;
+  /** The snapshots that were skipped, each with the reason. */
   readonly passedOver: readonly SkippedSnapshot[];
   /** The entries of `passedOver` that would rank above the first candidate if they were usable. */
   readonly obstructed: readonly SkippedSnapshot[];
@@ -126,10 +127,10 @@ export function snapshotBlocker(entry: SnapshotEntry, request: RestoreCapabiliti
 function snapshotKeyBlocker(entry: SnapshotEntry, { keyIds }: RestoreCapabilities): string | null {
   const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
   if (keyId === null || keyIds.includes(keyId)) return null;
-  const given =
+  const configuredKeys =
     keyIds.length === 0 ? 'no key is configured' : `configured keys: ${keyIds.join(', ')}`;
   return (
-    `It needs the encryption key ${keyId} (${given}). Pass that key with ` +
+    `It needs the encryption key ${keyId} (${configuredKeys}). Pass that key with ` +
     '--snapshot-decryption-key-file.'
   );
 }

@@ -44,6 +44,7 @@ export interface LiveHash {
 /** One revision of etcd: the events of one transaction, in etcd's order. */
 export interface StoredRevision {
   readonly revision: number;
+  /** When the revision was written, as far as the node that stored it could tell. */
   readonly seen: WriteTimeRange;
   /** The leases that first appear here. They must exist before the events are applied. */
   readonly leases: readonly StoredLease[];
@@ -66,9 +67,9 @@ export interface ChainPoint {
 export interface SegmentName {
   readonly first: number;
   readonly last: number;
-  /** The mark of the revision before the first. */
+  /** The running hash (`ChainPoint.mark`) of the revision before the first. */
   readonly before: string;
-  /** The mark of the last revision. */
+  /** The running hash of the last revision. */
   readonly after: string;
   /** When the last revision was seen, in whole seconds. */
   readonly seenMs: number;
@@ -126,7 +127,7 @@ export interface JoinedChain {
 
 interface ChainPath {
   readonly point: ChainPoint;
-  /** Null at the full snapshot. */
+  /** The last segment of the path, and the path up to it. Null at the full snapshot. */
   readonly by: { readonly segment: Segment; readonly from: ChainPath } | null;
   readonly steps: number;
 }
@@ -176,18 +177,18 @@ function commonEnd(paths: readonly ChainPath[]): {
   readonly end: ChainPath;
   readonly fork: ChainBreak | null;
 } {
-  const furthest = [...paths].sort((a, b) => a.point.revision - b.point.revision);
-  let [before] = furthest as [ChainPath];
-  for (const path of furthest) {
-    if (path !== before && path.point.revision === before.point.revision) {
-      const visited = new Set(pointsOf(before));
-      const end = pointsOf(path).find((one) => visited.has(one)) ?? before;
+  const byRevision = [...paths].sort((a, b) => a.point.revision - b.point.revision);
+  let [previous] = byRevision as [ChainPath];
+  for (const path of byRevision) {
+    if (path !== previous && path.point.revision === previous.point.revision) {
+      const visited = new Set(pointsOf(previous));
+      const end = pointsOf(path).find((one) => visited.has(one)) ?? previous;
       const [from, to] = [end.point.revision + 1, path.point.revision];
       return { end, fork: { kind: 'forked', from, to } };
     }
-    before = path;
+    previous = path;
   }
-  return { end: before, fork: null };
+  return { end: previous, fork: null };
 }
 
 /** Returns the path to each point that this path passes through, the last one first. */

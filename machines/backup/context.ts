@@ -11,5 +11,5 @@ export const backupContext = defineContext({
 export type BackupContext = ContextOf<typeof backupContext>;
 export type BackupUpdate = UpdateOf<typeof backupContext>;
 
-/** What status and other charts need in order to judge the backup. */
+/** The facts that status and other charts need to assess the backup. */
 export type BackupView = ClusterView<'observedAtMs' | 'backup' | 'changes'>;

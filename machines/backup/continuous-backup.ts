@@ -21,10 +21,12 @@ export function changeLogMustStop(context: BackupContext): boolean {
   return hasNewSnapshot || !changeLogIsDue(context);
 }
 
+/** Buffered changes are waiting for upload. */
 export function changesAreReady({ changes }: BackupContext): boolean {
   return changes?.followed?.waits ?? false;
 }
 
+/** Requests a watch on all changes since the latest full snapshot. */
 export function followRequest({ backup }: BackupContext): NodeObservers['followChanges'] {
   return { snapshotId: backup.last?.id ?? '' };
 }
@@ -68,8 +70,8 @@ export function recordStoredChanges(
 ): BackupUpdate {
   const { followed, fault: _, ...rest } = { ...context.changes };
   // More changes may have been buffered during the upload.
-  const waits = stored !== null && (followed?.revision ?? 0) > stored.revision;
-  const isBehind = waits && stored.snapshotId === followed?.snapshotId;
+  const hasMoreChanges = stored !== null && (followed?.revision ?? 0) > stored.revision;
+  const isBehind = hasMoreChanges && stored.snapshotId === followed?.snapshotId;
   return {
     changes: {
       ...rest,
@@ -80,6 +82,6 @@ export function recordStoredChanges(
   };
 }
 
-export function recordChangesError(context: BackupContext, fault: ErrorInfo): BackupUpdate {
-  return withChangeFacts(context, { fault, failures: (context.changes?.failures ?? 0) + 1 });
+export function recordChangesError(context: BackupContext, error: ErrorInfo): BackupUpdate {
+  return withChangeFacts(context, { fault: error, failures: (context.changes?.failures ?? 0) + 1 });
 }

@@ -38,9 +38,11 @@ export const backupActors = {
     },
     StoredChanges | null
   >('Uploads the buffered changes to the backup store.'),
+  /** Applies retention. "Thin" means prune; event logs record the name. */
   thinStore: effect<{ readonly lineage: string }, PruneResult>(
     'Prunes old snapshots of the lineage according to the retention rules.',
   ),
+  /** A "proof" is the stored result of a restore test. */
   readProofs: effect<{ readonly lineage: string }, RestoreTestStatus>(
     'Reads which snapshots were restore-tested, and when.',
   ),

@@ -31,7 +31,7 @@ export interface SnapshotFacts {
 
 /** The state of the change log that this node writes. */
 export interface ChangeFacts {
-  /** Absent until the position to continue from is known. */
+  /** How far this node has read etcd's changes. Absent until the starting position is known. */
   readonly followed?: FollowedChanges;
   /** The latest upload by this node. */
   readonly stored?: StoredChanges;
@@ -42,7 +42,7 @@ export interface ChangeFacts {
   };
   /** The number of consecutive failed uploads. */
   readonly failures: number;
-  /** The error. */
+  /** The error of the last upload. Absent if it succeeded. */
   readonly fault?: ErrorInfo;
 }
 

@@ -20,24 +20,24 @@ export function historiesOfLineage(
   lineage: string,
 ): readonly History[] {
   const lineages = snapshotsByLineage(entries);
-  const lived: History[] = [];
+  const histories: History[] = [];
   const visited = new Set<string>();
   let successor: E2dEntry | undefined;
   let name: string | null | undefined = lineage;
   while (typeof name === 'string' && !visited.has(name)) {
     visited.add(name);
-    const own: readonly E2dEntry[] = lineages.get(name) ?? [];
-    for (let remaining = own.filter((entry) => !isVersionCopy(entry)); remaining.length > 0; ) {
+    const stored: readonly E2dEntry[] = lineages.get(name) ?? [];
+    for (let remaining = stored.filter((entry) => !isVersionCopy(entry)); remaining.length > 0; ) {
       const snapshots = latestHistory(remaining);
-      lived.push({ lineage: name, snapshots, ...(successor && { heir: successor }) });
+      histories.push({ lineage: name, snapshots, ...(successor && { heir: successor }) });
       successor = snapshots.at(-1);
       remaining = remaining.slice(snapshots.length);
     }
-    const parent = own[0]?.record.parent;
-    const before: readonly (string | null | undefined)[] = [parent?.replaces, parent?.lineage];
-    name = before.find((one) => typeof one === 'string' && lineages.has(one));
+    const parent = stored[0]?.record.parent;
+    const parents: readonly (string | null | undefined)[] = [parent?.replaces, parent?.lineage];
+    name = parents.find((one) => typeof one === 'string' && lineages.has(one));
   }
-  return lived;
+  return histories;
 }
 
 /** A copy of the keys for another etcd version is not a state that its lineage ever had. */
@@ -55,25 +55,25 @@ export function historyOf(entry: E2dEntry, entries: readonly SnapshotEntry[]): H
 }
 
 /** Returns the index of the history that the cluster was in at a point; -1 if all began later. */
-export function historyIndexAt(point: PointInTime, lived: readonly History[]): number {
-  return lived.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, point)));
+export function historyIndexAt(point: PointInTime, histories: readonly History[]): number {
+  return histories.findIndex(({ snapshots }) => snapshots.some((entry) => isBefore(entry, point)));
 }
 
 /**
- * Returns other lineages that the cluster may have been at a point. They descend from `history`,
- * which had ended by then, and the current lineage does not descend from them.
+ * Returns other lineages that the cluster may have had at a point in time. They descend from
+ * `history`, which had ended by then, and the current lineage does not descend from them.
  */
 export function rivalsAt(
   point: PointInTime,
   history: History,
-  { entries, lived }: { entries: readonly SnapshotEntry[]; lived: readonly History[] },
+  { entries, lived: histories }: { entries: readonly SnapshotEntry[]; lived: readonly History[] },
 ): readonly string[] {
   const precedes = (entry: E2dEntry) => isBefore(entry, point);
   if (history.heir === undefined || !history.snapshots.every(precedes)) return [];
-  const others = [...snapshotsByLineage(entries)].filter(([name, own]) => {
-    const parent = own[0]?.record.parent;
+  const others = [...snapshotsByLineage(entries)].filter(([name, stored]) => {
+    const parent = stored[0]?.record.parent;
     const isChild = [parent?.lineage, parent?.replaces].includes(history.lineage);
-    return isChild && !lived.some((one) => one.lineage === name) && own.some(precedes);
+    return isChild && !histories.some((one) => one.lineage === name) && stored.some(precedes);
   });
   return others.map(([name]) => name);
 }

@@ -74,10 +74,10 @@ function historyOf(
   }: { readonly lineages: Lineages; readonly leaf: string; readonly isKnown: boolean },
 ): CurrentLineage {
   const order = rankSnapshots(lineages, leaf, isKnown);
-  const inside = new Set(order.map(({ entry }) => entry));
+  const ranked = new Set(order.map(({ entry }) => entry));
   const path = new Set(pathOf(lineages, leaf));
   const outside = entries
-    .filter((entry) => !inside.has(entry))
+    .filter((entry) => !ranked.has(entry))
     .map((entry) => ({ entry, sentence: whyOutside(entry, leaf, path) }));
   return { kind: 'one', lineage: leaf, order, outside };
 }
@@ -91,9 +91,9 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
   const lineages = lineagesOf(entries);
   const found = [successorOf(lineages, known)];
   for (const earlier of found) {
-    const before = lineages.get(earlier);
-    if (before === undefined) continue;
-    const successors = [...lineages.values()].filter((one) => continuesLineage(one, before));
+    const lineage = lineages.get(earlier);
+    if (lineage === undefined) continue;
+    const successors = [...lineages.values()].filter((one) => continuesLineage(one, lineage));
     for (const { name } of successors) if (!found.includes(name)) found.push(name);
   }
   return found;
@@ -104,12 +104,12 @@ type Parent = NonNullable<Lineage['parent']>;
 /** Returns the points of a lineage from which other lineages replaced it. */
 export function branchPointsOf(entries: readonly SnapshotEntry[], name: string): readonly Parent[] {
   const lineages = lineagesOf(entries);
-  const before = lineages.get(name);
-  if (before === undefined) return [];
+  const lineage = lineages.get(name);
+  if (lineage === undefined) return [];
   return [...lineages.values()].flatMap((descendant) => {
     const { parent } = descendant;
     if (parent?.lineage !== name || parent.isByHand) return [];
-    return parent.replaces !== undefined || continuesLineage(descendant, before) ? [parent] : [];
+    return parent.replaces !== undefined || continuesLineage(descendant, lineage) ? [parent] : [];
   });
 }
 
@@ -135,9 +135,9 @@ export function takeoverPoints(entries: readonly SnapshotEntry[]): ReadonlyMap<E
 
 function lineagesOf(entries: readonly SnapshotEntry[]): Lineages {
   return new Map(
-    [...snapshotsByLineage(entries)].map(([name, own]) => [
+    [...snapshotsByLineage(entries)].map(([name, snapshots]) => [
       name,
-      { name, parent: parentOf(own, entries), entries: own },
+      { name, parent: parentOf(snapshots, entries), entries: snapshots },
     ]),
   );
 }
@@ -219,10 +219,10 @@ function successorOf(lineages: Lineages, name: string): string {
  * Lists the snapshots of the leaf, then those of each ancestor up to the point from which its child
  * was restored.
  */
-function rankSnapshots(lineages: Lineages, leaf: string, known: boolean): RankedSnapshot[] {
+function rankSnapshots(lineages: Lineages, leaf: string, isKnown: boolean): RankedSnapshot[] {
   const order: RankedSnapshot[] = [];
   let restoredFrom: Lineage['parent'] = null;
-  let message = known
+  let message = isKnown
     ? `It belongs to this cluster's lineage ${leaf}.`
     : `It belongs to lineage ${leaf}, the latest in the backup store.`;
   for (const name of pathOf(lineages, leaf)) {

@@ -24,11 +24,11 @@ export function isBefore(entry: E2dEntry, point: PointInTime): boolean {
  */
 export function branchRevision(
   { record, id }: E2dEntry,
-  { entries, restored }: Restored,
+  { entries, restored }: BranchEvidence,
 ): number | null {
   if (restored?.id === id && restored.lineage !== record.lineage) {
-    const raisedBy = Math.floor((restored.revision - record.revision) / revisionJump);
-    return restored.revision - raisedBy * revisionJump;
+    const jumps = Math.floor((restored.revision - record.revision) / revisionJump);
+    return restored.revision - jumps * revisionJump;
   }
   const points = branchPointsOf(entries, record.lineage)
     .map(({ revision }) => revision)
@@ -36,7 +36,7 @@ export function branchRevision(
   return points.length === 0 ? null : largest(points);
 }
 
-interface Restored {
+interface BranchEvidence {
   readonly entries: readonly SnapshotEntry[];
   /** The snapshot that a node was restored from, and the revision at which it then started. */
   readonly restored: {

@@ -4,8 +4,9 @@ import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
 import { isNodeOfMember } from '../quorum.ts';
 
 /**
- * The managing node takes the snapshots once it is a settled voter. Another node takes over if the
- * managing node is missing, has no backup store, or fails to take them.
+ * The managing node takes the snapshots once it is a voter with a recorded identity (`isSettled`).
+ * Another node takes over if the managing node is missing, has no backup store, or fails to take
+ * them.
  */
 export function snapshotsAreOurs(context: ClusterView): boolean {
   const able = context.peers.filter(
@@ -31,7 +32,10 @@ export function snapshotsAreNotOurs(context: ClusterView): boolean {
   return !snapshotsAreOurs(context);
 }
 
-/** Another member is the leader, and its e2d is missing or failing. Both may be temporary. */
+/**
+ * This node backs up in place of the leader's e2d, which is missing or failing. Both may be
+ * temporary.
+ */
 export function standsInForLeader(context: ClusterView): boolean {
   const status = ownStatus(context);
   return snapshotsAreOurs(context) && status?.leaderId !== status?.memberId;
@@ -42,7 +46,10 @@ export function noLongerStandsIn(context: ClusterView): boolean {
   return !standsInForLeader(context);
 }
 
-/** Continuing a change log is cheap, and two nodes may write it at the same time. */
+/**
+ * Returns the delay before this node takes over the backups. Continuing a change log is cheap, and
+ * two nodes may write it at the same time.
+ */
 export function standInPauseMs({ settings }: ClusterView): number {
   if (settings.snapshots?.backupDelayMs !== undefined) return 1_000;
   return Math.min(settings.policy.healthCheckTimeoutMs, 30_000);

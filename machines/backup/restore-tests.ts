@@ -68,7 +68,7 @@ export function recordRestoreTest(
 
 export function recordRestoreTestError(
   context: BackupContext,
-  proofFault: ErrorInfo,
+  error: ErrorInfo,
 ): BackupUpdate {
-  return withSnapshotFacts(context, { proofFault });
+  return withSnapshotFacts(context, { proofFault: error });
 }

@@ -20,6 +20,7 @@ export interface RetentionRequest {
   readonly force?: boolean;
 }
 
+/** Whether retention keeps one snapshot, and why. */
 export interface Verdict {
   readonly id: string;
   readonly keep: boolean;
@@ -75,8 +76,8 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
   });
   const prunedEarly = countPrunedEarly(facts, kept);
   if (force || prunedEarly < MASS_PRUNE_THRESHOLD || prunedEarly * 2 <= entries.length) {
-    const stays = (entry: E2dEntry) => kept.has(entry) && keepsChanges(entry, policy, facts);
-    const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !stays(entry));
+    const keepsLog = (entry: E2dEntry) => kept.has(entry) && keepsChanges(entry, policy, facts);
+    const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
   const refusal =
@@ -88,39 +89,39 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
 
 function factsOf(request: RetentionRequest): LineageFacts {
   const { entries, lineage, nowMs, newestVerifiedId, chained = new Set() } = request;
-  const own = entries
+  const lineageEntries = entries
     .filter(isE2dEntry)
     .filter(({ record }) => record.lineage === lineage)
     .sort(byHistory);
-  const intact = own.filter((entry) => defectOf(entry) === null);
-  const firsts = (unitMs: number) =>
-    new Set([...firstOfEach(unitMs, own), ...firstOfEach(unitMs, intact)]);
+  const intact = lineageEntries.filter((entry) => defectOf(entry) === null);
+  const firstPerPeriod = (unitMs: number) =>
+    new Set([...firstOfEach(unitMs, lineageEntries), ...firstOfEach(unitMs, intact)]);
   const always = new Map<E2dEntry, string>();
-  const stays = (entry: E2dEntry | undefined, reason: string) => {
+  const keepAlways = (entry: E2dEntry | undefined, reason: string) => {
     if (entry !== undefined && !always.has(entry)) always.set(entry, reason);
   };
-  stays(own[0], 'Newest snapshot of its lineage.');
-  stays(intact[0], 'Newest snapshot of its lineage without a known defect.');
-  const verified = own.find(({ proof }) => proof?.outcome === 'proven');
-  stays(verified, 'Newest restore-tested snapshot of its lineage.');
-  stays(
-    own.find(({ id }) => id === newestVerifiedId),
+  keepAlways(lineageEntries[0], 'Newest snapshot of its lineage.');
+  keepAlways(intact[0], 'Newest snapshot of its lineage without a known defect.');
+  const verified = lineageEntries.find(({ proof }) => proof?.outcome === 'proven');
+  keepAlways(verified, 'Newest restore-tested snapshot of its lineage.');
+  keepAlways(
+    lineageEntries.find(({ id }) => id === newestVerifiedId),
     'Newest verified snapshot of its lineage.',
   );
-  const newestWithLog = own.find(({ id }) => chained.has(id));
-  stays(newestWithLog, 'Newest snapshot with a change log.');
-  for (const { abandoned, since } of [...rollBacksIn(own), ...rollBacksIn(intact)]) {
-    stays(abandoned, 'Last snapshot before a rollback.');
-    stays(since, 'First snapshot after a rollback.');
+  const newestWithLog = lineageEntries.find(({ id }) => chained.has(id));
+  keepAlways(newestWithLog, 'Newest snapshot with a change log.');
+  for (const { abandoned, since } of [...rollBacksIn(lineageEntries), ...rollBacksIn(intact)]) {
+    keepAlways(abandoned, 'Last snapshot before a rollback.');
+    keepAlways(since, 'First snapshot after a rollback.');
   }
   return {
-    entries: own,
+    entries: lineageEntries,
     nowMs,
-    agesMs: agesOf(own, nowMs),
+    agesMs: agesOf(lineageEntries, nowMs),
     always,
     chained,
-    firstOfHour: firsts(HOUR_MS),
-    firstOfDay: firsts(DAY_MS),
+    firstOfHour: firstPerPeriod(HOUR_MS),
+    firstOfDay: firstPerPeriod(DAY_MS),
   };
 }
 

@@ -57,12 +57,12 @@ export function snapshotBeforeChange(context: ClusterView<'pid'>): EffectInput<'
  */
 function reachableClusterLineage({ answer, peers }: ClusterView): string | null {
   if (answer.kind !== 'answers') return null;
-  const members = peers.filter(
+  const memberPeers = peers.filter(
     ({ liveness, peerUrl }) =>
       liveness === 'alive' && answer.members.some((one) => isListedAt(one, peerUrl)),
   );
   // A node that has only just started to serve may not have announced that yet.
-  const member = members.find(runsWithQuorum) ?? members[0];
+  const member = memberPeers.find(runsWithQuorum) ?? memberPeers[0];
   const restored = member?.plan?.stage === 'launched' ? member.plan.id : null;
   return restored ?? member?.lineage ?? answer.record?.lineage ?? null;
 }
@@ -77,10 +77,10 @@ export function knownMachines({
   settings,
 }: Pick<NodeContext, 'peers' | 'settings'>): Pick<EffectInput<'takeSnapshot'>, 'machines'> {
   const alivePeers = peers.filter(({ liveness }) => liveness === 'alive');
-  const known = [settings, ...alivePeers].map(({ peerUrl, machine = '' }) => [peerUrl, machine]);
-  return known.every(([, machine]) => machine === '')
+  const pairs = [settings, ...alivePeers].map(({ peerUrl, machine = '' }) => [peerUrl, machine]);
+  return pairs.every(([, machine]) => machine === '')
     ? {}
-    : { machines: Object.fromEntries(known) };
+    : { machines: Object.fromEntries(pairs) };
 }
 
 /** A membership change goes ahead without its snapshot after this time (S19). */

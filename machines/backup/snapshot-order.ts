@@ -71,9 +71,9 @@ export function snapshotsByLineage(
   const lineages = new Map<string, E2dEntry[]>();
   for (const entry of entries.filter(isE2dEntry).sort(byHistory)) {
     const { lineage } = entry.record;
-    const own = lineages.get(lineage) ?? [];
-    own.push(entry);
-    lineages.set(lineage, own);
+    const snapshots = lineages.get(lineage) ?? [];
+    snapshots.push(entry);
+    lineages.set(lineage, snapshots);
   }
   return lineages;
 }
@@ -81,13 +81,13 @@ export function snapshotsByLineage(
 /** Sorts snapshots, the latest first: within a lineage by history, and lineages by time. */
 export function sortSnapshots(entries: readonly SnapshotEntry[]): readonly SnapshotEntry[] {
   const others = entries.filter((entry) => !isE2dEntry(entry)).sort(byTime);
-  const lines = [others, ...snapshotsByLineage(entries).values()]
+  const queues = [others, ...snapshotsByLineage(entries).values()]
     .filter((line) => line.length > 0)
     .map((line) => ({ line, next: 0 }));
-  const headOf = ({ line, next }: (typeof lines)[number]) => line[next] as SnapshotEntry;
+  const headOf = ({ line, next }: (typeof queues)[number]) => line[next] as SnapshotEntry;
   const ordered: SnapshotEntry[] = [];
   while (ordered.length < entries.length) {
-    const remaining = lines.filter(({ line, next }) => next < line.length);
+    const remaining = queues.filter(({ line, next }) => next < line.length);
     const latest = remaining.reduce((a, b) => (byTime(headOf(a), headOf(b)) <= 0 ? a : b));
     ordered.push(headOf(latest));
     latest.next += 1;

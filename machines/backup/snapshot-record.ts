@@ -36,8 +36,8 @@ export interface SnapshotRecord {
   })[];
   readonly requiredSize: number;
   /**
-   * Changes whenever etcd's users or roles change, which the change log does not record. Absent
-   * without continuous backup.
+   * A value that changes whenever etcd's users or roles change, which the change log does not
+   * record. Absent without continuous backup.
    */
   readonly usersMark?: string;
   /** The cluster-wide etcd settings. Absent if none were ever requested. */

@@ -43,8 +43,8 @@ export function storedLineageState(
   lineage: string,
 ): StoredLineageState {
   const newest = snapshotsByLineage(entries).get(lineage)?.[0] ?? null;
-  const own = unknown.filter((one) => one.isOwn && (one.lineage ?? lineage) === lineage);
-  return { newest, isInDoubt: own.some((one) => newest === null || mayBeNewer(one, newest)) };
+  const unread = unknown.filter((one) => one.isOwn && (one.lineage ?? lineage) === lineage);
+  return { newest, isInDoubt: unread.some((one) => newest === null || mayBeNewer(one, newest)) };
 }
 
 /** The cluster as it is now, and the key that its next snapshot would be encrypted with. */
@@ -88,8 +88,8 @@ export function newestToContinue(
 }
 
 /**
- * Records what a restore of this snapshot discards: the mark of the newest snapshot of its lineage.
- * The mark is set if that snapshot is beyond the restored revision, or if an operator chose the
+ * Records what a restore of this snapshot discards: the id suffix of the newest snapshot of its
+ * lineage. It is set if that snapshot is beyond the restored revision, or if an operator chose the
  * restore point, because changes may follow it. It is computed when the snapshot is chosen, so
  * anything stored later shows that the original cluster is still running.
  */
@@ -101,8 +101,8 @@ export function discardedByRestore(
   if (entry.kind !== 'e2d') return {};
   const newest = snapshotsByLineage(entries).get(entry.record.lineage)?.[0];
   if (newest === undefined) return {};
-  const isPassed = areInSameHistory(newest, entry) && newest.record.revision < revision;
-  if (!isNamed && (newest.id === entry.id || isPassed)) return {};
+  const isCoveredByRestore = areInSameHistory(newest, entry) && newest.record.revision < revision;
+  if (!isNamed && (newest.id === entry.id || isCoveredByRestore)) return {};
   return { leftBehind: snapshotIdSuffix(newest.id) };
 }
 

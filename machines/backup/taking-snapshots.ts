@@ -72,6 +72,7 @@ export function snapshotIsToBeReplaced(context: BackupContext): boolean {
   return replacementReason(context) !== null;
 }
 
+/** Another node has started a change log after a newer snapshot. */
 export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChanges): boolean {
   return isSuperseded === true;
 }
@@ -82,7 +83,7 @@ const longestRetryMs = 300_000;
 
 /**
  * A new leader's first snapshot starts at once, and so does an overdue one. The others follow the
- * interval, even if this node gave up the duty for a moment in between.
+ * interval, even if another node was briefly responsible in between.
  */
 export function snapshotPauseMs(context: BackupContext): number {
   const { settings, backup, observedAtMs } = context;
@@ -137,8 +138,8 @@ export function recordSnapshot(context: BackupContext, last: TakenSnapshot): Bac
   return { backup: { ...backup, ...count, last, failures: 0, fault: null } };
 }
 
-export function recordSnapshotError(context: BackupContext, fault: ErrorInfo): BackupUpdate {
-  return withSnapshotFacts(context, { fault, failures: context.backup.failures + 1 });
+export function recordSnapshotError(context: BackupContext, error: ErrorInfo): BackupUpdate {
+  return withSnapshotFacts(context, { fault: error, failures: context.backup.failures + 1 });
 }
 
 export function recordPruning(context: BackupContext, thinning: PruneResult): BackupUpdate {

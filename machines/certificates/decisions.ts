@@ -28,8 +28,8 @@ export function rotationHasWork({ certificates: { reading, fault } }: Certificat
 }
 
 /**
- * etcd trusts other CAs than those in its files. False while either set is unknown, as it is for an
- * adopted etcd (S1).
+ * The CAs that etcd trusts differ from those in its files. False while either set is unknown, as it
+ * is for an adopted etcd (S1).
  */
 export function etcdHasOutdatedCas({ certificates: { reading } }: CertificateFacts): boolean {
   if (reading === null || reading.inEtcd === null) return false;
@@ -129,7 +129,7 @@ export function recordRenewalError(
 
 export function recordRotationError(
   context: CertificatesContext,
-  fault: ErrorInfo,
+  error: ErrorInfo,
 ): CertificatesUpdate {
-  return withCertificateFacts(context, { fault: { ...fault, work: 'rotation' } });
+  return withCertificateFacts(context, { fault: { ...error, work: 'rotation' } });
 }

@@ -60,8 +60,8 @@ export function nextRotationAction(
   if (to === null) return { kind: 'wait' };
   const isPhaseDone = members.every((member) => reportedStep(rotation, member) === 'done');
   if (isPhaseDone) return { kind: 'advance', to };
-  const wanted = members.flatMap(({ reissuable }) => reissuable);
-  const certificates = [...new Map(wanted.map((one) => [one.fingerprint, one])).values()];
+  const allReissuable = members.flatMap(({ reissuable }) => reissuable);
+  const certificates = [...new Map(allReissuable.map((one) => [one.fingerprint, one])).values()];
   return certificates.length === 0 ? { kind: 'wait' } : { kind: 'reissue', certificates };
 }
 

@@ -74,24 +74,24 @@ export function stepOf(progress: RotationProgress, phase: RotationPhase): Rotati
  * only once both its files and its running etcd trust them, because its own e2d must accept them
  * too.
  */
-export function rotationWork(phase: RotationPhase, own: RotationProgress): RotationWork | null {
+export function rotationWork(phase: RotationPhase, node: RotationProgress): RotationWork | null {
   switch (phase) {
     case 'trust-both':
-      return areFilesDone(own, phase) ? null : 'trust-both';
+      return areFilesDone(node, phase) ? null : 'trust-both';
     case 'reissue':
-      if (!areFilesDone(own, phase)) return 'trust-both';
-      return isEtcdDone(own, phase) && !areCertificatesDone(own, phase)
+      if (!areFilesDone(node, phase)) return 'trust-both';
+      return isEtcdDone(node, phase) && !areCertificatesDone(node, phase)
         ? 'take-certificates'
         : null;
     case 'drop-old':
-      if (!areCertificatesDone(own, phase)) return 'take-certificates';
-      return areFilesDone(own, phase) ? null : 'drop-old';
+      if (!areCertificatesDone(node, phase)) return 'take-certificates';
+      return areFilesDone(node, phase) ? null : 'drop-old';
     // A member that was down still has old files, which trust the CA that all others have dropped.
     case 'done':
-      return areFilesDone(own, phase) || !areCertificatesDone(own, phase) ? null : 'drop-old';
+      return areFilesDone(node, phase) || !areCertificatesDone(node, phase) ? null : 'drop-old';
     case 'abort':
     case 'aborted':
-      return areFilesDone(own, phase) || !areCertificatesDone(own, phase) ? null : 'drop-new';
+      return areFilesDone(node, phase) || !areCertificatesDone(node, phase) ? null : 'drop-new';
   }
 }
 
@@ -108,10 +108,10 @@ export interface OwnRotationState {
 
 export function rotationDemand(
   phase: RotationPhase,
-  own: RotationProgress,
+  node: RotationProgress,
   { hasFinished, isReissued }: OwnRotationState,
 ): RotationDemand {
-  const work = rotationWork(phase, own);
+  const work = rotationWork(phase, node);
   if (!isUnderWay(phase) && (work === null || hasFinished)) return null;
   return { work: work === 'take-certificates' && !isReissued ? null : work };
 }
@@ -119,10 +119,10 @@ export function rotationDemand(
 /** Tells whether a CA that the cluster has dropped is back in this node's files. */
 export function isDroppedCaBack(
   phase: RotationPhase,
-  own: RotationProgress,
+  node: RotationProgress,
   { hasFinished }: Pick<OwnRotationState, 'hasFinished'>,
 ): boolean {
-  return !isUnderWay(phase) && hasFinished && rotationWork(phase, own) !== null;
+  return !isUnderWay(phase) && hasFinished && rotationWork(phase, node) !== null;
 }
 
 /**
@@ -130,9 +130,9 @@ export function isDroppedCaBack(
  * finished rotation needs nothing more from it. If that CA returns later, it is taken as
  * deliberate.
  */
-export function hasDroppedOutgoingCa(phase: RotationPhase, own: RotationProgress): boolean {
+export function hasDroppedOutgoingCa(phase: RotationPhase, node: RotationProgress): boolean {
   return (
-    desiredTrust[phase] !== 'both' && areFilesDone(own, phase) && areCertificatesDone(own, phase)
+    desiredTrust[phase] !== 'both' && areFilesDone(node, phase) && areCertificatesDone(node, phase)
   );
 }
 

@@ -29,12 +29,12 @@ function approvalIn(
   if (command === undefined) return null;
   if (identity.lineage !== null && commandsFor !== identity.lineage) return null;
   if (peers.some(({ data, status }) => status === 'running' || data === 'readable')) return null;
-  const now = { ...context, ...recordBackupStore(context, reading) };
+  const updatedContext = { ...context, ...recordBackupStore(context, reading) };
   const lineage = reading.origin?.lineage ?? identity.lineage;
-  const risksDataLoss = ['S2', 'S29'].includes(makeDecision(now).decision?.rule ?? '');
+  const risksDataLoss = ['S2', 'S29'].includes(makeDecision(updatedContext).decision?.rule ?? '');
   if (risksDataLoss && command.lineage !== lineage) return null;
   const request = { kind: 'approve', snapshotId: command.backup, lineage } as const;
-  return refuseRestoreRequest(now, request) === null ? request : null;
+  return refuseRestoreRequest(updatedContext, request) === null ? request : null;
 }
 
 /** A command has arrived that names the backup to restore a lost cluster from (S4). */

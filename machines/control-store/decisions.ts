@@ -74,8 +74,8 @@ export function forgetControl(_: ControlContext): ControlUpdate {
   return { control: nothingToDo };
 }
 
-export function recordControlError(_: ControlContext, fault: ErrorInfo): ControlUpdate {
-  return { control: { step: null, problem: fault.message.replace(/\.$/, '') } };
+export function recordControlError(_: ControlContext, error: ErrorInfo): ControlUpdate {
+  return { control: { step: null, problem: error.message.replace(/\.$/, '') } };
 }
 
 /** From here on, the request is treated as if an operator had made it on this node. */

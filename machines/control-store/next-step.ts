@@ -101,12 +101,12 @@ function blocked(problem: string): ControlVerdict {
 
 /** S25: a copy of a cluster has the same backup store, and a request is never meant for both. */
 function foreignControlFilesMessage(owner: string): string {
-  const whose =
+  const problem =
     owner === 'unreadable'
       ? 'does not name a valid cluster'
       : `assigns them to another cluster (lineage ${owner})`;
   return (
-    `e2d.owner.json ${whose}. Give this cluster its own backup store, or delete that file if ` +
+    `e2d.owner.json ${problem}. Give this cluster its own backup store, or delete that file if ` +
     'the other cluster is permanently gone'
   );
 }
@@ -140,16 +140,16 @@ type Side = 'same' | 'file' | 'cluster' | 'both';
 function reconcileSpec(
   { spec, problems }: ControlFiles,
   { spec: agreed }: AgreedSpec,
-  own: ClusterSpec,
+  inCluster: ClusterSpec,
 ): ControlVerdict {
   if (spec === 'unreadable') return blocked(problems[0] ?? 'they are damaged');
-  if (spec === null) return withStep({ kind: 'write', spec: own });
+  if (spec === null) return withStep({ kind: 'write', spec: inCluster });
   const fieldsChangedIn = (side: Side) =>
-    fields.filter((field) => sideOf(spec[field], agreed?.[field], own[field]) === side);
+    fields.filter((field) => sideOf(spec[field], agreed?.[field], inCluster[field]) === side);
   if (fieldsChangedIn('both').length > 0) {
     return blocked(
       `the cluster spec was changed both in the file (${formatSpec(spec)}) and in the cluster ` +
-        `(${formatSpec(own)}). Make them match with "e2d ctl configure-cluster" or "e2d cluster set"`,
+        `(${formatSpec(inCluster)}). Make them match with "e2d ctl configure-cluster" or "e2d cluster set"`,
     );
   }
   const changed = fieldsChangedIn('file');
@@ -159,16 +159,16 @@ function reconcileSpec(
     const wanted = Object.fromEntries(changed.map((field) => [field, spec[field]]));
     return withStep({ kind: 'order', spec, wanted });
   }
-  if (fieldsChangedIn('cluster').length > 0) return withStep({ kind: 'write', spec: own });
+  if (fieldsChangedIn('cluster').length > 0) return withStep({ kind: 'write', spec: inCluster });
   const isKnown = agreed !== null && fields.every((field) => agreed[field] === spec[field]);
   return isKnown ? nothingToDo : withStep({ kind: 'agree', spec });
 }
 
 /** A field that the file omits counts as unchanged. */
-function sideOf<Value>(file: Value, agreed: Value | undefined, own: Value): Side {
-  if (!file || file === own) return 'same';
+function sideOf<Value>(file: Value, agreed: Value | undefined, cluster: Value): Side {
+  if (!file || file === cluster) return 'same';
   if (file === agreed) return 'cluster';
-  return own === agreed ? 'file' : 'both';
+  return cluster === agreed ? 'file' : 'both';
 }
 
 function specFieldProblem(field: Field, { memberCount, etcdVersion }: ClusterSpec): string | null {

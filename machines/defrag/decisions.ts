@@ -77,6 +77,7 @@ function clusterIsIdle(context: DefragContext): boolean {
   return areAllHealthy && !hasPendingRequest && observedPause(context) === null;
 }
 
+/** Some databases have no blocker, and none of those would stall its member for too long. */
 export function stallsAreShort(
   { settings: { defragMaxStallMs = 0 } }: DefragContext,
   databases: readonly MemberDatabase[],
@@ -100,13 +101,13 @@ function longUnreachable(context: DefragContext): readonly MemberId[] {
 }
 
 /** These requests go through this node's own etcd. */
-function ownRequest(context: DefragContext) {
+function localEtcdRequest(context: DefragContext) {
   return { ...changeRequest(context), endpoints: [context.settings.clientUrl] };
 }
 
 export function spaceRequest(context: DefragContext): EffectInput<'freeSpace'> {
   return {
-    ...ownRequest(context),
+    ...localEtcdRequest(context),
     absentIds: longUnreachable(context),
     ...because('S14', 'the database has reached its quota, and etcd rejects all writes'),
   };
@@ -125,7 +126,7 @@ export function defragmentationRequest(context: DefragContext): EffectInput<'def
   const { settings, defragmentation } = context;
   const databases = defragmentation?.databases ?? [];
   return {
-    ...ownRequest(context),
+    ...localEtcdRequest(context),
     memberIds: databases.map(({ memberId }) => memberId),
     maxStallMs: settings.defragMaxStallMs ?? 0,
     ...because(
@@ -159,7 +160,7 @@ export function recordDefragmentationError(context: DefragContext, fault: ErrorI
   return recordDefragmentation(context, { members: [], obstacle: { kind: 'failed', fault } });
 }
 
-const waits = {
+const pauses = {
   /** By this time, the members have been probed again. */
   defragmentedMs: 600_000,
   /** Another node is changing a member, or a snapshot is in progress. */
@@ -172,9 +173,9 @@ const waits = {
 
 export function defragmentationPauseMs({ defragmentation }: DefragContext): number {
   const { members = [], obstacle } = defragmentation?.outcome ?? {};
-  if (obstacle && isTemporary({ members, obstacle })) return waits.defragmentationRetryMs;
+  if (obstacle && isTemporary({ members, obstacle })) return pauses.defragmentationRetryMs;
   const hasHelped = obstacle === undefined && members.length > 0 && members.every(hasReleasedSpace);
   const isSkipping = defragmentation?.skipped !== undefined;
-  if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return waits.diskSpaceMs;
-  return hasHelped ? waits.defragmentedMs : waits.uselessDefragmentationMs;
+  if (isSkipping && (hasHelped || defragmentation.outcome === undefined)) return pauses.diskSpaceMs;
+  return hasHelped ? pauses.defragmentedMs : pauses.uselessDefragmentationMs;
 }

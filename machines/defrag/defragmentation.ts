@@ -40,7 +40,9 @@ export interface MemberDatabase extends DatabaseUse {
 
 /** A database that was defragmented. The inherited sizes are those from before. */
 export interface Defragmented extends MemberDatabase {
+  /** The size of the database after the defragmentation. */
   readonly laterBytes: number;
+  /** How long the member was unavailable. */
   readonly stallMs: number;
 }
 

@@ -67,7 +67,10 @@ export function checkDefragmentationSpace(
   return checkDiskSpace(demand, freeBytes);
 }
 
-/** The same check where the defragmentation is about to start. Unknown space does not refuse. */
+/**
+ * The same check where the defragmentation is about to start. Unknown free space is no reason to
+ * refuse.
+ */
 export function refuseWithoutDiskSpace(
   member: Member,
   inUseBytes: number,

@@ -18,7 +18,7 @@ export type DefragBlocker =
   /** `wasUnderWay` is set if etcd failed during the defragmentation itself. */
   | { readonly kind: 'failed'; readonly fault: ErrorInfo; readonly wasUnderWay?: true };
 
-/** The outcome of an attempt to make a full database accept writes again. */
+/** The outcome of an attempt to make a full database accept writes again. `made` is success. */
 export type SpaceOutcome =
   | {
       readonly kind: 'made';

@@ -14,12 +14,11 @@ export function isQuotaUsageLow({ inUseBytes, quotaBytes }: QuotaUsageReport): b
 }
 
 /**
- * Returns the space that the last attempt left if live data takes up most of the quota, or else
- * null.
+ * Returns the quota usage after the last attempt to free space if it is still high, or else null.
  */
 export function scarceQuotaSpace({ space }: Pick<NodeContext, 'space'>): QuotaUsageReport | null {
-  const left = space?.kind === 'made' ? space.room : undefined;
-  return left === undefined || isQuotaUsageLow(left) ? null : left;
+  const usage = space?.kind === 'made' ? space.room : undefined;
+  return usage === undefined || isQuotaUsageLow(usage) ? null : usage;
 }
 
 /** etcd has raised the alarm for a full database, so all members reject writes. */

@@ -17,7 +17,7 @@ export interface AbsenceProbe {
   readonly index: number;
   /** The voters that are not running, each with the number of consecutive probes it has missed. */
   readonly missing: readonly { readonly voter: KnownVoter; readonly looks: number }[];
-  /** See `LogReach.without`. */
+  /** See `LogHighWaterMark.without`. */
   readonly without: readonly KnownVoter[];
 }
 
@@ -54,19 +54,19 @@ function isPeerOfVoter(peer: Peer, voter: Member): boolean {
  */
 export function nextAbsenceProbe(
   { index, voters, running }: VoterObservation,
-  before: AbsenceProbe,
+  previous: AbsenceProbe,
 ): AbsenceProbe {
   const isAbsent = ({ peerUrls }: KnownVoter) => !peerUrls.some((url) => running.includes(url));
-  const missedProbesBefore = new Map(before.missing.map(({ voter, looks }) => [voter.id, looks]));
+  const missedProbesBefore = new Map(previous.missing.map(({ voter, looks }) => [voter.id, looks]));
   const missing = voters
     .filter(isAbsent)
     .map((voter) => ({ voter, looks: 1 + (missedProbesBefore.get(voter.id) ?? 0) }));
-  const known = before.without.filter(isAbsent);
-  const hasWritten = before.index > 0 && index > before.index;
+  const stillAbsent = previous.without.filter(isAbsent);
+  const hasWritten = previous.index > 0 && index > previous.index;
   const newlyAbsent = missing
     .filter(({ looks }) => hasWritten && looks > absentAfterProbes)
-    .filter(({ voter }) => !known.some(({ id }) => id === voter.id));
-  return { index, missing, without: [...known, ...newlyAbsent.map(({ voter }) => voter)] };
+    .filter(({ voter }) => !stillAbsent.some(({ id }) => id === voter.id));
+  return { index, missing, without: [...stillAbsent, ...newlyAbsent.map(({ voter }) => voter)] };
 }
 
 /** Adds to a member's data the absent voters that its machine has recorded. */
@@ -92,8 +92,8 @@ export function sourcesThatMissedWrites(
   // After a second restore the parent is another lineage, whose revisions are not comparable.
   const descendsFromOurs =
     identity.lineage !== null && [lineage, replaces].includes(identity.lineage);
-  const hasAll = logEnd?.revision !== undefined && logEnd.revision <= revision;
-  if (descendsFromOurs && hasAll) return [];
+  const hasAllWrites = logEnd?.revision !== undefined && logEnd.revision <= revision;
+  if (descendsFromOurs && hasAllWrites) return [];
   const source = descendsFromOurs ? ownerOfData(snapshotId) : null;
   const listed = data.kind === 'readable' ? data.members : undefined;
   // The source had already left our cluster, which kept writing without it.

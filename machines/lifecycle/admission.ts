@@ -91,8 +91,8 @@ function decideOwnEntry(facts: LifecycleFacts, answer: ReachableAnswer, entry: M
  * Tells whether a listed member ran on this machine. Addresses get reused, so only the machine that
  * was the member can say that its data is lost. A named node is recognised by its name. An unnamed
  * node lost its generated name with the disk. A member with an empty name has never started, and is
- * a free place for the machine at this address. Either the cluster was bootstrapped with it, or it
- * admitted this node and e2d exited before recording that.
+ * a vacant entry for the machine at this address. Either the cluster was bootstrapped with it, or
+ * it admitted this node and e2d exited before recording that.
  */
 function ranOnThisMachine({ id, name }: Member, { data, identity }: LifecycleFacts): boolean {
   const lost = lostMemberOf(data)?.memberId;

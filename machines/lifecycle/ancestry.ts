@@ -7,6 +7,7 @@ const maxRecordedAncestors = 8;
 /** The number of ancestors in gossip, where space is tighter. */
 const maxGossipedAncestors = 4;
 
+/** The part of a cluster record or an identity that says what its lineage was restored from. */
 type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
 
 /**
@@ -47,10 +48,10 @@ export function areRivalReplacements(a: Restored, b: Restored): boolean {
 /** Returns the lineages before the parent, for the record of a restored lineage. */
 export function ancestorsBefore(
   parent: LineageParent,
-  ...known: readonly (Restored | null)[]
+  ...sources: readonly (Restored | null)[]
 ): readonly Ancestor[] {
   if (parent.isByHand && parent.replaces === undefined) return [];
-  return mergeAncestors(known.flatMap((one) => (one === null ? [] : ancestorsOf(one))));
+  return mergeAncestors(sources.flatMap((one) => (one === null ? [] : ancestorsOf(one))));
 }
 
 /** A lineage and its ancestors, in the compact form that fits into gossip. */
@@ -107,8 +108,8 @@ export function haveCommonOrigin(a: Ancestry, b: Ancestry): boolean {
 }
 
 function lineageHashes({ lineage, parentLineage, kin = [] }: Ancestry): readonly string[] {
-  const named = [lineage, parentLineage].flatMap((one) => (one ? [ancestorHash(one)] : []));
-  return [...named, ...kin];
+  const hashes = [lineage, parentLineage].flatMap((one) => (one ? [ancestorHash(one)] : []));
+  return [...hashes, ...kin];
 }
 
 /** Tells whether the first lineage descends from the second. */

@@ -33,27 +33,27 @@ export function chooseCluster<Seen extends SeenCluster>(
   query: ClusterQuery,
 ): readonly Seen[] {
   if (query.clusterId !== null) {
-    const own = seen.filter(({ clusterId }) => clusterId === query.clusterId);
+    const sameCluster = seen.filter(({ clusterId }) => clusterId === query.clusterId);
     const successors = seen.filter((one) => isRebuiltFrom(query, one));
     const replacement = successors.filter(({ clusterId }) => clusterId === query.successor);
-    const chosen = firstNonEmpty(replacement, own, successors).slice(0, 1);
+    const chosen = firstNonEmpty(replacement, sameCluster, successors).slice(0, 1);
     // A node that lost its data may join a cluster of the same origin, but never an unrelated one.
     return firstNonEmpty(
       chosen,
       seen.filter(({ record }) => record !== null && haveCommonOrigin(query, descentOf(record))),
     );
   }
-  const listing = seen.filter(({ members }) => memberAt(members, query.peerUrl) !== undefined);
-  const fitting = seen.filter(
+  const listingUs = seen.filter(({ members }) => memberAt(members, query.peerUrl) !== undefined);
+  const matchingSize = seen.filter(
     ({ record }) => record === null || fitsSize(record, query.requiredSize),
   );
-  return firstNonEmpty(listing, fitting, seen);
+  return firstNonEmpty(listingUs, matchingSize, seen);
 }
 
 /**
  * S22: tells whether a new node may belong to a cluster other than the only one that answered.
- * `silent` lists the clusters that serve according to gossip but have not answered. One slow answer
- * must not decide which cluster the node joins.
+ * `unresponsive` lists the clusters that serve according to gossip but have not answered. One slow
+ * answer must not decide which cluster the node joins.
  */
 export function mayBelongToOtherCluster(
   { members }: SeenCluster,
@@ -103,12 +103,12 @@ export function waitForOwnCluster(
     .filter((peer) => peer.clusterId === lost.clusterId)
     // The peer's plan, such as a rebuild, is ignored.
     .filter((peer) => isForeignNode({ ...peer, plan: null }, answering));
-  const holders = clusterPeers.filter(
+  const peersWithData = clusterPeers.filter(
     (peer) => peer.data === 'readable' && !peer.wasRemoved && !peer.mayBeCopy,
   );
-  // If that cluster has quorum, it was probed too and has no place for this node.
-  if (holders.length === 0 || clusterPeers.some(runsWithQuorum)) return null;
-  const names = namesOf(holders);
+  // If that cluster has quorum, it was probed too and has no vacancy for this node.
+  if (peersWithData.length === 0 || clusterPeers.some(runsWithQuorum)) return null;
+  const names = namesOf(peersWithData);
   return {
     kind: 'wait',
     rule: 'S22',
@@ -119,7 +119,7 @@ export function waitForOwnCluster(
     remedies: [
       runCommand(['recover'], {
         when: 'If its quorum does not return',
-        on: holders.map(({ name }) => name),
+        on: peersWithData.map(({ name }) => name),
       }),
       takeAction('fix-cause', `To join the other cluster instead, remove ${lost.rememberedIn}.`),
     ],

@@ -58,7 +58,7 @@ export function unreachableSinceKey(missing: string, shutdownNumber: number): st
   return `${missing}, silent since shutdown ${shutdownNumber}`;
 }
 
-interface Missing {
+interface MissingMembers {
   /** A clause that says that all required nodes are present and have no data. */
   readonly situation: string;
   /** The names and addresses of the old members. */
@@ -69,7 +69,7 @@ interface Missing {
 /** S29: new machines restore once the members of a cleanly stopped cluster stay unreachable. */
 export function restoreAfterShutdown(
   facts: LifecycleFacts,
-  { situation, missing, cited }: Missing,
+  { situation, missing, cited }: MissingMembers,
 ): Decision | null {
   const shutdown = usableShutdown(facts);
   if (shutdown === null) return null;
@@ -88,7 +88,7 @@ export function restoreAfterShutdown(
 /** S2: explains why new machines do not restore yet while old members are missing. */
 export function waitForMissing(
   facts: LifecycleFacts,
-  { situation, missing, cited }: Missing,
+  { situation, missing, cited }: MissingMembers,
 ): Decision {
   const shutdown = usableShutdown(facts);
   if (shutdown !== null) {

@@ -39,15 +39,15 @@ export function isOutdated(
 export function withNewerDesiredState(identity: Identity, record: ClusterRecord | null): Identity {
   if (record === null || record.lineage !== identity.lineage) return identity;
   if ((record.edition ?? 0) <= (identity.edition ?? 0)) return identity;
-  const { wantedSize, formerSizes, leaving, edition, settings, wantedSettings, ...known } =
+  const { wantedSize, formerSizes, leaving, edition, settings, wantedSettings, ...rest } =
     identity;
-  return { ...known, ...desiredStateIn(record) };
+  return { ...rest, ...desiredStateIn(record) };
 }
 
 /**
  * S22: returns the record that a voter adopts when it records its identity. This is the record in
- * etcd, unless that is outdated or belongs to another cluster. The record of a lineage that was
- * restored from ours is accepted.
+ * etcd (`standing`), unless that is outdated or belongs to another cluster. The record of a lineage
+ * that was restored from ours is accepted.
  */
 export function settledRecord(
   { remembered, standing }: Readonly<Record<'remembered' | 'standing', ClusterRecord>>,

@@ -19,7 +19,7 @@ export function decideBrokenData(facts: LifecycleFacts): Decision | null {
   );
 }
 
-/** Names the way out if damaged data, here or on peers, keeps the cluster from having quorum. */
+/** Says how to recover if damaged data, here or on peers, keeps the cluster from having quorum. */
 export function decideOnDamage(facts: LifecycleFacts, cause: string): Decision | null {
   const found = adviseOnDamage(facts);
   if (found === null) return null;

@@ -67,14 +67,14 @@ export function followRestoreRequest(facts: LifecycleFacts): Decision | null {
 }
 
 function restoreOnRequest(facts: LifecycleFacts, rule: 'S2' | 'S15', request: string): Decision {
-  const isOwn = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
-  const lost = isOwn ? 'that this node does not have' : 'after the restore point';
+  const usesOwnData = facts.order?.kind === 'rebuild' && facts.order.snapshotId === null;
+  const lostWrites = usesOwnData ? 'that this node does not have' : 'after the restore point';
   return {
     kind: 'act',
     path: 'restore-from-snapshot',
     rule,
     reason:
-      `${request}. Writes ${lost} will be discarded ` +
+      `${request}. Writes ${lostWrites} will be discarded ` +
       `(lineage ${facts.order?.lineage ?? facts.identity.lineage})`,
     facts: cite(facts, { lineage: facts.identity.lineage }),
   };
@@ -320,6 +320,7 @@ function votersElsewhere(facts: LifecycleFacts): SnapshotOrigin['voters'] {
   const data = dataClaim(facts.data, identity);
   const own = { ...identity, data, lostMember, machine, machineIsUnknown };
   const initialNodes = [own, ...bootstrapPeers(facts)];
+  // Returns the nodes here that may be this voter, judging by address, name and member id.
   const inPlaceOf = ({ id = '', name, peerUrls }: Voter) =>
     initialNodes.filter((node) => {
       if (node === own && id === lostMember) return true;

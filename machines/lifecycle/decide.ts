@@ -127,10 +127,10 @@ function decideWithData(facts: LifecycleFacts): Decision {
 }
 
 function restartReason({ data }: LifecycleFacts): string {
-  const lacking = describeOlderCopy(data);
-  return lacking === null
+  const olderCopy = describeOlderCopy(data);
+  return olderCopy === null
     ? 'this node has data, and restarts from it'
-    : `${lacking}. No node has newer data, so this node restarts from the copy. Only a ` +
+    : `${olderCopy}. No node has newer data, so this node restarts from the copy. Only a ` +
         'snapshot may have the missing writes';
 }
 
@@ -152,7 +152,7 @@ function askForOtherEtcd(facts: LifecycleFacts): Decision | null {
   return { kind: 'ask', rule: 'S23', reason: conflict.sentence, ...advice, facts: cited };
 }
 
-/** S3: old data is moved aside only once the cluster has a free place for this node. */
+/** S3: old data is moved aside only once the cluster has a vacancy for this node. */
 function rejoinAfterRemoval(facts: LifecycleFacts, answer: ReachableAnswer): Decision {
   const { identity } = facts;
   const id = identity.memberId;

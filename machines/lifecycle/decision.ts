@@ -13,7 +13,7 @@ export type LifecyclePath =
 /** The facts that a decision is based on, small enough to print. */
 export type CitedFacts = Readonly<Record<string, string | number | boolean | null>>;
 
-interface Reasoned {
+interface Justification {
   readonly rule: RuleId;
   /** One sentence for the operator, with the relevant facts. */
   readonly reason: string;
@@ -21,7 +21,7 @@ interface Reasoned {
 }
 
 /** What a node must do next, decided from the facts that it knows. */
-export type Decision = Reasoned &
+export type Decision = Justification &
   (
     | {
         readonly kind: 'act';

@@ -24,17 +24,20 @@ export interface SecondDisk {
   readonly isNewer: boolean;
 }
 
-/** Returns the marks of these members, this node's first. Empty if this node is not among them. */
+/**
+ * Returns the `memberHash` of each of these members, this node's first. Empty if this node is not
+ * among them.
+ */
 export function memberHashesOf(
   { data, identity }: Pick<LifecycleFacts, 'data' | 'identity'>,
   members: readonly Pick<KnownVoter, 'id' | 'peerUrls'>[] = listedIn(data),
 ): readonly string[] {
   const ownId = memberOfData({ data, identity });
-  const own = members.find(({ id }) => id === ownId);
-  if (own === undefined) return [];
+  const ownMember = members.find(({ id }) => id === ownId);
+  if (ownMember === undefined) return [];
   const { movedFrom } = identity;
-  const listed = movedFrom === undefined ? own : { ...own, peerUrls: [movedFrom] };
-  return [listed, ...members.filter((member) => member !== own)].flatMap(({ id, peerUrls }) =>
+  const listed = movedFrom === undefined ? ownMember : { ...ownMember, peerUrls: [movedFrom] };
+  return [listed, ...members.filter((member) => member !== ownMember)].flatMap(({ id, peerUrls }) =>
     peerUrls.slice(0, 1).map((url) => memberHash(id, url)),
   );
 }
@@ -60,17 +63,17 @@ export function diskOf(
  * data. After a disk is copied to a new machine, the member runs there, but the old machine may
  * come back. With its vote, other members could form a quorum that lacks the writes since the copy.
  */
-export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null {
+export function secondDisk(ownDisk: Disk, peers: readonly Peer[]): SecondDisk | null {
   const clusterPeers = peers.filter(
     (peer) =>
       isAliveOrSuspect(peer) &&
       peer.clusterId !== null &&
-      peer.clusterId === own.clusterId &&
+      peer.clusterId === ownDisk.clusterId &&
       !peer.mayBeCopy,
   );
-  const newer = clusterPeers.find((peer) => isStaleCopy(own, peer));
+  const newer = clusterPeers.find((peer) => isStaleCopy(ownDisk, peer));
   if (newer !== undefined) return { peer: newer, isNewer: true };
-  const older = clusterPeers.find((peer) => isStaleCopy(peer, own));
+  const older = clusterPeers.find((peer) => isStaleCopy(peer, ownDisk));
   return older === undefined ? null : { peer: older, isNewer: false };
 }
 
@@ -79,11 +82,11 @@ export function secondDisk(own: Disk, peers: readonly Peer[]): SecondDisk | null
  * has only changed address is listed at the address in its own data, or at its current one.
  */
 function isStaleCopy(older: Disk, newer: Disk): boolean {
-  const [own] = older.memberMarks ?? [];
-  if (own === undefined || !isNewer(newer, older)) return false;
-  const listed = (newer.memberMarks ?? []).filter((hash) => hashesHaveSameMember(hash, own));
-  const here = own.slice(0, 4) + memberHash('', older.peerUrl).slice(4);
-  return listed.length > 0 && !listed.includes(own) && !listed.includes(here);
+  const [olderHash] = older.memberMarks ?? [];
+  if (olderHash === undefined || !isNewer(newer, older)) return false;
+  const listed = (newer.memberMarks ?? []).filter((hash) => hashesHaveSameMember(hash, olderHash));
+  const currentHash = olderHash.slice(0, 4) + memberHash('', older.peerUrl).slice(4);
+  return listed.length > 0 && !listed.includes(olderHash) && !listed.includes(currentHash);
 }
 
 /**

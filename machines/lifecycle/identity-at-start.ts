@@ -24,7 +24,7 @@ interface RefusedStart {
 
 export type IdentityAtStart =
   | { readonly kind: 'known'; readonly identity: Identity }
-  /** See `newcomer`. */
+  /** The node needs a new identity. See `newIdentity`. */
   | {
       readonly kind: 'new';
       /** Null if the node needs a new id. */
@@ -109,6 +109,7 @@ function refuseStart(
   const mayMove =
     memberId !== null || data.kind === 'none' || isSameAddress(peerUrl, wanted.peerUrl);
   const isPinned = plan !== null || !mayMove;
+  // Returns a refusal if the flag's value has changed. It does not throw.
   const assertMigratable = (flag: string, known: string, given: string) =>
     refuseChange({ flag, known, given, dataDir });
   return (
@@ -171,9 +172,9 @@ function coordinatesPlan({ nodeId, plan }: Identity): boolean {
  * list is updated.
  */
 function movedTo(peerUrl: string, remembered: Identity): Identity {
-  const { movedFrom = remembered.peerUrl, mayBeCopy: _, ...known } = remembered;
+  const { movedFrom = remembered.peerUrl, mayBeCopy: _, ...rest } = remembered;
   const isBack = isSameAddress(movedFrom, peerUrl) || remembered.memberId === null;
-  return isBack ? { ...known, peerUrl } : { ...remembered, peerUrl, movedFrom };
+  return isBack ? { ...rest, peerUrl } : { ...remembered, peerUrl, movedFrom };
 }
 
 function isSame(a: Identity, b: Identity): boolean {

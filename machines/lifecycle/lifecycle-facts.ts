@@ -31,6 +31,7 @@ export interface LifecycleFacts {
   readonly adoptedPid: number | null;
   /** True once our etcd has exited because its member was removed from the cluster. */
   readonly removedByCluster: boolean;
+  /** What the etcd endpoints of the other nodes reported. */
   readonly answer: ClusterAnswer;
   readonly peers: readonly Peer[];
   /** The etcds at addresses where gossip sees no node. */
@@ -41,6 +42,7 @@ export interface LifecycleFacts {
   readonly etcdVersion: string;
   /** The etcd version that last ran on this data, or null if it is unknown. */
   readonly lastEtcdVersion: string | null;
+  /** What is known about the backup store. */
   readonly store: StoreFact;
   /** A message that describes the last listing of the backup store. */
   readonly storeSentence: string | null;
@@ -65,6 +67,7 @@ export interface LifecycleFacts {
   readonly shutdownCheck?: ShutdownCheck | undefined;
 }
 
+/** The answer of the one cluster that responded with a linearizable member list. */
 export type ReachableAnswer = Extract<ClusterAnswer, { kind: 'answers' }>;
 
 /** Returns the member whose data was here, if the data is gone and the machine remembers it. */
@@ -145,6 +148,7 @@ function eligiblePeers(facts: PeerView): readonly Peer[] {
   );
 }
 
+/** Counts the nodes that could create or restore a cluster, including this one. */
 export function presentNodes(facts: LifecycleFacts): number {
   return 1 + bootstrapPeers(facts).length;
 }

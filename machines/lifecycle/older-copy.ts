@@ -37,6 +37,7 @@ export function withLastMember(
   return isSameMember(last, member) ? data : { ...data, ranLast: last };
 }
 
+/** Returns the end of the data's raft log as gossip announces it; undefined if it is unknown. */
 export function logOf({ logEnd, reached, ranLast }: ReadableData): PeerLog | undefined {
   return logEnd && { ...logEnd, isOlder: reached !== undefined || ranLast !== undefined };
 }
@@ -154,6 +155,7 @@ function mayVoteAgain(facts: LifecycleFacts): boolean {
   const { nodeId } = facts.identity;
   const size = memberCount(facts);
   const { logs, lost } = knownLogs(facts);
+  // This node's rank, which is the number of logs that sort before its own.
   const before = logs.findIndex((log) => log.nodeId === nodeId);
   if (before < 0 || logs.length + lost < size || missingEntriesAreLost(facts)) return false;
   const voters = logs.filter(({ isOlder }, at) => at > 0 && (!isOlder || at <= before));
@@ -195,23 +197,23 @@ export function describeOlderCopy(data: OwnData): string | null {
  * nodes that were never members. A lost member also counts if only its machine remembers it.
  */
 function knownLogs({ data, identity, peers }: LifecycleFacts) {
-  const own = data.kind === 'readable' ? logOf(data) : undefined;
+  const ownLog = data.kind === 'readable' ? logOf(data) : undefined;
   const clusterPeers = peers.filter(
     ({ liveness, clusterId, wasRemoved }) =>
       liveness === 'alive' && clusterId === identity.clusterId && !wasRemoved,
   );
   const logs = [
-    ...(own === undefined ? [] : [{ nodeId: identity.nodeId, ...own }]),
+    ...(ownLog === undefined ? [] : [{ nodeId: identity.nodeId, ...ownLog }]),
     ...clusterPeers.flatMap(({ nodeId, log }) => (log === undefined ? [] : [{ nodeId, ...log }])),
   ].sort((a, b) => byMostCompleteLog(a, b) || (a.nodeId < b.nodeId ? -1 : 1));
   const isOurs = ({ lostMember }: Peer) =>
     data.kind === 'readable' && data.members?.some(({ id }) => id === lostMember) === true;
-  const empty = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
+  const emptyPeers = peers.filter(({ liveness, data }) => liveness === 'alive' && data === 'none');
   const peersWithLostData = clusterPeers.filter(
     (peer) => peer.data === 'lost' || peer.data === 'unreadable',
   );
-  const lost = peersWithLostData.length + empty.filter(isOurs).length;
-  return { logs, lost, newcomers: empty.filter((peer) => !peer.wasMember) };
+  const lost = peersWithLostData.length + emptyPeers.filter(isOurs).length;
+  return { logs, lost, newcomers: emptyPeers.filter((peer) => !peer.wasMember) };
 }
 
 /** Sorts the most complete log first, using raft's comparison. */

@@ -4,9 +4,9 @@ import { runsWithQuorum } from '../quorum.ts';
 /** What a node that has acknowledged a plan can conclude about it from its peers. */
 
 /**
- * S2: tells whether a participant of a rollback plan has released it and serves the old cluster.
- * Its writes since then are in no snapshot. It is also possible that the coordinator has seen its
- * acknowledgement and this node has not yet.
+ * S2: tells whether a participant of a rollback plan has withdrawn from it and serves the old
+ * cluster. Its writes since then are in no snapshot. It is also possible that the coordinator has
+ * seen its acknowledgement and this node has not yet.
  */
 export function hasReleasedPlan(
   peer: Peer,

@@ -107,6 +107,7 @@ function nextStep(facts: PlanFacts): PlanStep {
     : stepAsParticipant(facts, pinned.plan);
 }
 
+/** Returns the next step of a node that has not acknowledged a plan. */
 function stepUnbound(facts: PlanFacts): PlanStep {
   const { identity, restore } = facts;
   const offered = proposalsNaming(facts).find((peer) => isOrdered(peer) || !isApproved(facts));
@@ -147,10 +148,10 @@ function candidatesOf(facts: PlanFacts): readonly PlannedMember[] {
     const proposer = peers.find((one) => one.plan?.id === plan?.id && one.plan?.proposal);
     return plan?.stage === 'acknowledged' && proposer?.liveness === 'alive' && !isOrdered(proposer);
   };
-  const free = eligiblePeers(facts).filter(
+  const available = eligiblePeers(facts).filter(
     (peer) => peer.plan === null || (isApproved(facts) && isReady(peer)),
   );
-  return [ownMember(facts), ...free.map(plannedMember)].sort(byNodeId);
+  return [ownMember(facts), ...available.map(plannedMember)].sort(byNodeId);
 }
 
 /** Tells whether an operator asked this node to restore a lost cluster. */
@@ -166,7 +167,7 @@ function isOrdered({ plan }: Peer): boolean {
 /**
  * Returns the peers that may share our plan: those without data or, in a rollback, our cluster's.
  */
-function eligiblePeers(facts: PlanFacts, replaces = replacedBy(facts)): readonly Peer[] {
+function eligiblePeers(facts: PlanFacts, replaces = lineageToReplace(facts)): readonly Peer[] {
   return replaces === undefined
     ? bootstrapPeers(facts)
     : facts.peers.filter((peer) => peer.lineage === replaces && takesPart(peer));
@@ -176,7 +177,7 @@ function takesPart({ liveness, status }: Peer): boolean {
   return liveness === 'alive' && (status === 'running' || status === 'restoring');
 }
 
-function replacedBy({ restore }: PlanFacts): string | undefined {
+function lineageToReplace({ restore }: PlanFacts): string | undefined {
   return restore?.order?.kind === 'goBack' ? (restore.order.lineage ?? undefined) : undefined;
 }
 

@@ -132,9 +132,9 @@ export function rivalIn(
  */
 export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   const { answer, identity, peers } = facts;
-  const known =
+  const knownSuccessor =
     answer.kind === 'answers' ? null : (successorIn(facts, answer) ?? identity.supersededBy);
-  const successor = facts.successor ?? known?.clusterId ?? identity.clusterId;
+  const successor = facts.successor ?? knownSuccessor?.clusterId ?? identity.clusterId;
   if (successor === identity.clusterId) return null;
   const clusterPeers = peers
     .filter(({ clusterId, liveness }) => clusterId === successor && liveness === 'alive')
@@ -152,6 +152,7 @@ export function waitForSuccessor(facts: LifecycleFacts): Decision | null {
   return { kind: 'wait', ...common, reason, ...advice };
 }
 
+/** Tells whether these members have the addresses of a majority of our cluster's members. */
 function hasOurMachines(data: OwnData, members: readonly Member[]): boolean {
   const known = data.kind === 'readable' ? (data.members ?? []) : [];
   const ours = known.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));

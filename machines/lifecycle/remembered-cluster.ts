@@ -34,25 +34,25 @@ export function askForForgottenSize(facts: LifecycleFacts): Decision | null {
 export function askForReachedSize(facts: LifecycleFacts): Decision | null {
   const { identity, origin, data } = facts;
   const { requiredSize: own, clusterId } = identity;
-  const reached = origin?.requiredSize ?? 1;
+  const backupSize = origin?.requiredSize ?? 1;
   const present = presentNodes(facts);
   // Peers count regardless of their flags. Otherwise no node might ever see enough others.
   const empty = facts.peers.filter(
     ({ liveness, data }) => liveness === 'alive' && (data === 'none' || data === 'lost'),
   );
   // A cluster restored in order to grow uses the size in its flags. A single node knows no peers.
-  const isOther = data.kind === 'none' && clusterId === null && own > 1 && reached > 1;
-  if (!isOther || own === reached || 1 + empty.length < Math.min(own, reached)) return null;
-  const start = restartWith(['-n', String(reached)], 'all nodes');
+  const mayDiffer = data.kind === 'none' && clusterId === null && own > 1 && backupSize > 1;
+  if (!mayDiffer || own === backupSize || 1 + empty.length < Math.min(own, backupSize)) return null;
+  const start = restartWith(['-n', String(backupSize)], 'all nodes');
   const when = `To restore it with ${own} members instead`;
   return {
     kind: 'ask',
     rule: 'S4',
     reason:
-      `the newest snapshot is from a cluster of ${reached} members, but this node was started ` +
+      `the newest snapshot is from a cluster of ${backupSize} members, but this node was started ` +
       `with -n ${own}`,
     ...(present < own ? advise(start) : advise(start, runCommand(['restore', 'latest'], { when }))),
-    facts: cite(facts, { present, reachedSize: reached }),
+    facts: cite(facts, { present, reachedSize: backupSize }),
   };
 }
 

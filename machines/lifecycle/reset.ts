@@ -70,7 +70,7 @@ export function membershipOf({ identity, data, marked }: NodeRecords): Membershi
   const owners = [identity, readable?.member, ...marked];
   const memberIds = distinct(owners.map((owner) => owner?.memberId));
   const voters = [...marked.flatMap(({ voters = [] }) => voters), ...(readable?.members ?? [])];
-  const own = voters.find(({ id }) => memberIds.includes(id));
+  const ownVoter = voters.find(({ id }) => memberIds.includes(id));
   // The database may list a member without its name, which a marker still has.
   const nameOf = (id: MemberId) => voters.find((one) => one.id === id && one.name)?.name ?? id;
   const members = [
@@ -82,8 +82,8 @@ export function membershipOf({ identity, data, marked }: NodeRecords): Membershi
   ];
   const byUrl = new Map(members.map(({ name, peerUrl }) => [peerUrl, { name, peerUrl }]));
   return {
-    name: identity?.name ?? (own?.name || null),
-    peerUrl: identity?.peerUrl ?? own?.peerUrls[0] ?? null,
+    name: identity?.name ?? (ownVoter?.name || null),
+    peerUrl: identity?.peerUrl ?? ownVoter?.peerUrls[0] ?? null,
     lineage: distinct([identity, ...marked].map((record) => record?.lineage))[0] ?? null,
     memberIds,
     clusterIds: distinct(owners.map((owner) => owner?.clusterId)),

@@ -100,7 +100,7 @@ export function withoutNeedlessRestore(identity: Identity, data: OwnData): Ident
   return { ...identity, ...data.member, plan: null };
 }
 
-/** A plan that a node launched on a request to discard a lineage, and that lineage. */
+/** A plan that a node launched on a request to discard a lineage, and that lineage (`left`). */
 interface LaunchedRollback {
   readonly plan: BootstrapPlan;
   readonly left: string;
@@ -118,6 +118,7 @@ export function hasLeftLineage(identity: Identity): boolean {
   return launchedRollbackOf(identity) !== null;
 }
 
+/** Tells whether a live peer takes part in the rollback plan, or has already completed it. */
 function isFollowedBy({ plan }: LaunchedRollback, peer: Peer): boolean {
   return peer.liveness === 'alive' && (peer.plan?.id === plan.id || peer.lineage === plan.id);
 }
@@ -221,13 +222,13 @@ export function withoutUnconfirmedPlans({
 }
 
 /** Returns the next step of a rollback plan, given what this node knows about its peers. */
-export function rollbackPlanStep(known: RollbackFacts): PlanStep {
-  const restore = { choice: null, hasFetched: true, order: known.order };
-  const isCalledOff = known.order?.kind === 'callOff';
-  const { identity } = known;
+export function rollbackPlanStep(facts: RollbackFacts): PlanStep {
+  const restore = { choice: null, hasFetched: true, order: facts.order };
+  const isCalledOff = facts.order?.kind === 'callOff';
+  const { identity } = facts;
   return planStep({
     identity,
-    peers: withoutUnconfirmedPlans(known),
+    peers: withoutUnconfirmedPlans(facts),
     nonce: '',
     restore,
     isCalledOff,

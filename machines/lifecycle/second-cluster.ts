@@ -46,15 +46,15 @@ export function servesReplaced(peer: Peer, { members, snapshot }: BootstrapPlan)
  */
 function isRestoredFromSameSnapshot(
   peer: Peer,
-  own: Identity,
+  identity: Identity,
   { id, members, snapshot }: BootstrapPlan,
 ): boolean {
-  if (own.requiredSize === 1 || members.length > 1 || peer.liveness !== 'alive') return false;
-  const { stage, proposal, id: planned } = peer.plan ?? {};
+  if (identity.requiredSize === 1 || members.length > 1 || peer.liveness !== 'alive') return false;
+  const { stage, proposal, id: peerPlanId } = peer.plan ?? {};
   const isAboutToStart =
-    stage === 'launched' && planned !== id && proposal?.snapshot?.sha256 === snapshot?.sha256;
+    stage === 'launched' && peerPlanId !== id && proposal?.snapshot?.sha256 === snapshot?.sha256;
   // A plain file has no lineage, so any serving peer may have been restored from it.
-  const { parentLineage: parent } = own;
+  const { parentLineage: parent } = identity;
   const mayBeSame =
     parent === undefined ? snapshot?.isByHand === true : peer.parentLineage === parent;
   return isAboutToStart || (mayBeSame && runsWithQuorum(peer));

@@ -23,14 +23,14 @@ export function shadowIdentity(
   const { memberId, clusterId } = seen.owner;
   const isKnown = remembered?.clusterId === clusterId;
   const known = isKnown ? remembered : newIdentity(started, remembered?.nodeId ?? newNodeId(), {});
-  const listed = seen.members.find(({ id }) => id === memberId)?.name;
+  const listedName = seen.members.find(({ id }) => id === memberId)?.name;
   return {
     ...known,
     peerUrl,
     memberId,
     clusterId,
     // A node without a configured name uses the name of its member.
-    name: started.name ?? (listed || known.name),
+    name: started.name ?? (listedName || known.name),
     requiredSize: Math.max(started.requiredSize, votersOf(seen.members).length),
     plan: null,
   };

@@ -18,21 +18,21 @@ export function askForOtherSize(facts: LifecycleFacts, answer: ReachableAnswer):
   const { identity, data, peers } = facts;
   const { clusterId, members } = answer;
   const size = sizeOfCluster(answer, peers);
-  const lost = lostMemberOf(data)?.clusterId;
+  const lostClusterId = lostMemberOf(data)?.clusterId;
   const isKnown =
     identity.clusterId !== null ||
-    lost === clusterId ||
+    lostClusterId === clusterId ||
     memberAt(members, identity.peerUrl) !== undefined;
   if (isKnown || size === undefined || fitsSize(size, identity.requiredSize)) return null;
-  const { requiredSize: own } = identity;
+  const { requiredSize: ownSize } = identity;
   const { requiredSize: theirs } = size;
   return {
     kind: 'ask',
     rule: 'S22',
-    reason: `this node was started with -n ${own}, but the running cluster has size ${theirs}`,
+    reason: `this node was started with -n ${ownSize}, but the running cluster has size ${theirs}`,
     ...advise(
       restartWith(['-n', String(theirs)]),
-      runCommand(['cluster', 'set', '--size', String(own)], {
+      runCommand(['cluster', 'set', '--size', String(ownSize)], {
         when: 'To resize that cluster instead',
         on: members.map(memberName),
       }),

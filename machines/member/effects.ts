@@ -61,7 +61,7 @@ export const memberActors = {
   rememberReach: effect<{
     /** The size in the cluster record. */
     readonly requiredSize: number;
-    /** See `LogReach.without`. */
+    /** See `LogHighWaterMark.without`. */
     readonly servedWithout?: readonly KnownVoter[];
   }>('Records the raft log position outside the data, to detect an older copy of the disk.'),
 

@@ -7,12 +7,15 @@ import type { Crashes } from './crashes.ts';
 
 /** What the member chart knows about this node's etcd and about the other members. */
 export interface MemberFacts {
+  /** The latest probe of this node's etcd. */
   readonly probe: OwnProbe | null;
+  /** The latest probe of all members. */
   readonly observation: MembersObservation | null;
   /** When the members were last probed, whether they answered or not. */
   readonly observedAtMs: number | null;
   /** Since when each member has been unreachable from this node, by member id. */
   readonly silentSinceMs: Readonly<Record<MemberId, number>>;
+  /** The members that may have to be removed. */
   readonly suspicions: readonly Suspicion[];
   /** True once the etcd that was last started has answered. */
   readonly hasServed: boolean;
@@ -25,9 +28,9 @@ export interface MemberFacts {
   readonly crashes: Crashes | undefined;
   /** A message about the outdated flags of an adopted etcd. Null if they are current or unknown. */
   readonly outdatedFlags: string | null;
-  /** The mark of the cluster-wide settings that etcd was last started with. */
+  /** The hash of the cluster-wide settings that etcd was last started with. */
   readonly startedWith: string;
-  /** The mark of the cluster-wide settings that etcd failed to start with, or null. */
+  /** The hash of the cluster-wide settings that etcd failed to start with, or null. */
   readonly refusedSettings: string | null;
   /** The preflight blocker that made this node refuse settings. Null if none did. */
   readonly settingsBlocker: { readonly mark: string; readonly cause: string } | null;

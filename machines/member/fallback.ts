@@ -32,6 +32,7 @@ const dataExits: readonly EtcdExitKind[] = ['newer-data', 'corrupt-data'];
 /** These exits concern membership, or come from an operator's signal. */
 const unrelatedExits: readonly EtcdExitKind[] = ['member-mismatch', 'peers-unreachable', 'stopped'];
 
+/** Tells whether an exit of etcd is blamed on the requested settings, causing a fallback. */
 export function exitRefusesSettings(context: MemberContext, kind: EtcdExitKind): boolean {
   const { hasServed, failedStarts, restart } = context;
   if (!runsRequested(context)) return false;

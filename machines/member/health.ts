@@ -25,8 +25,8 @@ export function etcdFails(context: MemberContext): boolean {
 /** Most members have different data, and etcd did not compare its data when it started (S2). */
 export function ownDataDiffers({ probe, identity }: MemberContext): boolean {
   const { dataVerdict, alarms = [] } = probe ?? {};
-  const isNamed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
-  return isNamed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
+  const isListed = dataVerdict?.kind === 'differing' && dataVerdict.names.includes(identity.name);
+  return isListed && dataVerdict.copies === undefined && !alarms.includes('corrupt');
 }
 
 /** etcd receives its log well before it has applied it. This is the delay per megabyte of data. */

@@ -17,12 +17,12 @@ const noLaunch: EtcdLaunch = {
 
 export function launchRequest(context: MemberContext): EffectInput<'launchEtcd'> {
   const { launch, identity, data, failedStarts, lastExit } = context;
-  const { isRestored, ...plain } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
+  const { isRestored, ...baseLaunch } = { ...(launch ?? noLaunch), ...settingsOfLaunch(context) };
   // When two members differ, it is unknown which one is damaged. This member may be the third,
   // which settles that.
   const skipsDataCheck = failedStarts === 0 ? isRestored : lastExit?.kind === 'disputed-data';
   return {
-    launch: skipsDataCheck ? { ...plain, isRestored: true } : plain,
+    launch: skipsDataCheck ? { ...baseLaunch, isRestored: true } : baseLaunch,
     name: identity.name,
     premise: data.kind === 'readable' ? 'data' : 'no-data',
     ...joinDuringVersionChange(context),
@@ -63,16 +63,16 @@ export function etcdIsAdopted({ adoptedPid }: MemberContext): boolean {
 /** Forgets the previous etcd process, so that a failed start cannot lead to adopting it (S16). */
 export function beginLaunch(context: MemberContext): MemberUpdate {
   const startedWith = settingsOfLaunch(context).settings?.mark ?? noSettingsHash;
-  const unknown = { outdatedFlags: null, hasServed: false, hangExcuse: null };
-  return { ...forgetEtcd(), ...unknown, startedWith };
+  const cleared = { outdatedFlags: null, hasServed: false, hangExcuse: null };
+  return { ...forgetEtcd(), ...cleared, startedWith };
 }
 
-export function recordLaunchError(context: MemberContext, fault: ErrorInfo): MemberUpdate {
-  const isDataNewer = fault.code === 'E2D_ETCD_VERSION';
+export function recordLaunchError(context: MemberContext, error: ErrorInfo): MemberUpdate {
+  const isDataNewer = error.code === 'E2D_ETCD_VERSION';
   return {
-    send: [message('error.reported', fault)],
+    send: [message('error.reported', error)],
     failedStarts: context.failedStarts + 1,
-    ...recordFallbackFailure(context, { failure: fault.message, isDataNewer }),
+    ...recordFallbackFailure(context, { failure: error.message, isDataNewer }),
   };
 }
 

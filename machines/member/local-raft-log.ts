@@ -12,16 +12,16 @@ type LogView = ClusterView<'data' | 'dataIsSeen' | 'hasServed'>;
  */
 export function logFor(context: LogView): Pick<Peer, 'log'> {
   const { data, dataIsSeen, hasServed } = context;
-  const known = data.kind === 'readable' && !quorumIsHeld(context) ? logOf(data) : undefined;
-  if (known === undefined) return {};
-  const now = ownStatus(context);
-  if (now) {
-    const { raftTerm: term, raftIndex: index, revision } = now;
-    return { log: { ...known, term, index, revision } };
+  const logOnDisk = data.kind === 'readable' && !quorumIsHeld(context) ? logOf(data) : undefined;
+  if (logOnDisk === undefined) return {};
+  const status = ownStatus(context);
+  if (status) {
+    const { raftTerm: term, raftIndex: index, revision } = status;
+    return { log: { ...logOnDisk, term, index, revision } };
   }
   // If etcd has served since the disk was read, it has written more.
   const hasGrown = data.kind === 'readable' && data.hasGrown === true;
-  return dataIsSeen || !(hasServed || hasGrown) ? { log: known } : {};
+  return dataIsSeen || !(hasServed || hasGrown) ? { log: logOnDisk } : {};
 }
 
 /**
@@ -29,6 +29,6 @@ export function logFor(context: LogView): Pick<Peer, 'log'> {
  */
 export function secondDiskSeen(context: LogView): SecondDisk | null {
   const { observation, peers } = context;
-  const seen = observation === null ? {} : { members: observation.members };
-  return secondDisk(diskOf(context, { ...seen, log: logFor(context).log }), peers);
+  const knownMembers = observation === null ? {} : { members: observation.members };
+  return secondDisk(diskOf(context, { ...knownMembers, log: logFor(context).log }), peers);
 }

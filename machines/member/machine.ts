@@ -31,7 +31,9 @@ const active = memberSetup.createStateConfig({
     quorum: quorumRegion,
     // The member's role: learner or voter.
     standing: memberRoleRegion,
+    /** Detects a hung etcd. */
     pulse: hangDetectionRegion,
+    /** Detects a second cluster of the same origin. */
     succession: splitBrainRegion,
   },
 });

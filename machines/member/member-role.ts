@@ -139,9 +139,9 @@ export function publishRequest({ identity }: MemberContext): EffectInput<'publis
 
 export function recordSettleError(
   { failedSettles }: MemberContext,
-  fault: ErrorInfo,
+  error: ErrorInfo,
 ): MemberUpdate {
-  return { failedSettles: failedSettles + 1, send: [message('error.reported', fault)] };
+  return { failedSettles: failedSettles + 1, send: [message('error.reported', error)] };
 }
 
 export function recordSettled(): MemberUpdate {

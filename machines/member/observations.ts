@@ -59,8 +59,8 @@ function withoutForeignAnswers(
   return { status: error, linearizable: error, serializable: error, alarms: [] };
 }
 
-export function recordProbe(context: MemberContext, seen: OwnProbe): MemberUpdate {
-  const probe = withoutForeignAnswers(context, seen);
+export function recordProbe(context: MemberContext, rawProbe: OwnProbe): MemberUpdate {
+  const probe = withoutForeignAnswers(context, rawProbe);
   const serves = probe.linearizable === 'ok';
   const failedStarts = serves ? 0 : context.failedStarts;
   return { probe, failedStarts };

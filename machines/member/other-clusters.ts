@@ -18,6 +18,7 @@ import { quorumIsHeld } from './status.ts';
  */
 export const rebuildMs = 5_000;
 
+/** The cluster that answered was restored from this one, or to replace the same lineage (S15). */
 export function answerIsRebuilt(context: MemberContext, answer: ClusterAnswer): boolean {
   const applicable = applicableAnswer({ ...context, answer });
   return applicable.kind === 'answers' && isRebuiltFrom(context.identity, applicable);
@@ -46,8 +47,8 @@ export function clusterHasOldAddress(
   answer: ClusterAnswer,
 ): boolean {
   if (identity.movedFrom === undefined || answer.kind !== 'answers') return false;
-  const own = answer.members.find(({ id }) => id === identity.memberId);
-  return own !== undefined && !isListedAt(own, settings.peerUrl);
+  const ownMember = answer.members.find(({ id }) => id === identity.memberId);
+  return ownMember !== undefined && !isListedAt(ownMember, settings.peerUrl);
 }
 
 /**
@@ -122,7 +123,7 @@ export function rivalsAreGone(context: MemberContext): boolean {
 /**
  * The cluster that answered was restored from this one, no matter where or by whom (S15). If this
  * one has only just started to serve again, an operator has to choose between them. A cluster
- * without quorum counts only if this one was given up for it.
+ * without quorum counts only if an operator discarded this one for it.
  */
 export function clusterIsContinued(context: MemberContext, answer: ClusterAnswer): boolean {
   if (answer.kind !== 'answers') return successorIn(context, answer) !== null;

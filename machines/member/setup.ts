@@ -179,7 +179,9 @@ export const memberSetup = chartSetup({
     // The back-off before another attempt to record this node's identity.
     settleRetry: (context) => backoffMs(context.failedSettles, [1_000, 30_000], context),
     refusalRetry: refusalRetryMs,
+    /** How long this cluster must have had quorum to count as established (S15). */
     establishment: 10_000,
+    /** The time that gossip takes to reach every node. */
     hearsay: gossipDelayMs,
   },
 });

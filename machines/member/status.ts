@@ -97,9 +97,9 @@ export function hasLeaveOnExitRequest({ leaving = [], memberId }: Identity): boo
  */
 export function isMisplaced({ identity, observation, settings }: ClusterView): boolean {
   const members = observation?.members ?? [];
-  const own = members.find(({ id }) => id === identity.memberId);
+  const listed = members.find(({ id }) => id === identity.memberId);
   const mayMove = members.length === 1 || identity.movedFrom !== undefined;
-  return mayMove && own !== undefined && !isListedAt(own, settings.peerUrl);
+  return mayMove && listed !== undefined && !isListedAt(listed, settings.peerUrl);
 }
 
 /** Returns how many entries this member's log lacks according to the leader, or null. */
@@ -113,9 +113,9 @@ export function ownLag(context: Pick<NodeContext, 'observation' | 'probe'>): num
   const { observation } = context;
   const ownId = ownStatus(context)?.memberId;
   if (!observation || ownId === undefined) return null;
-  const own = observation.statuses[ownId];
+  const status = observation.statuses[ownId];
   const committed = committedIndex(observation.statuses);
-  return own && committed !== undefined ? committed - own.raftAppliedIndex : null;
+  return status && committed !== undefined ? committed - status.raftAppliedIndex : null;
 }
 
 /** The error code that replaces every answer from an etcd of another cluster. */

@@ -18,6 +18,7 @@ export function changeIsRefused(_: unknown, outcome: ChangeOutcome): boolean {
   return outcome.kind === 'refused';
 }
 
+/** The change was refused under S14 for another reason than a pause, such as the hourly cap. */
 export function changeIsCapped(_: unknown, outcome: ChangeOutcome): boolean {
   if ('isPaused' in outcome) return false;
   return outcome.kind === 'refused' && outcome.refusal.rule === 'S14';

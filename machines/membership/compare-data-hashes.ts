@@ -54,15 +54,15 @@ export function isUndecided(verdict: DataVerdict): boolean {
  * hash is unknown while the majority agrees, or if the members differ without a majority.
  */
 export function isSuspect(name: string, members: readonly HashedMember[]): boolean {
-  const own = members.find((one) => one.name === name)?.hash ?? null;
+  const ownHash = members.find((one) => one.name === name)?.hash ?? null;
   const majority = trustedMajorityHash(members);
-  return majority === undefined ? isUndecided(compareDataHashes(members)) : own !== majority;
+  return majority === undefined ? isUndecided(compareDataHashes(members)) : ownHash !== majority;
 }
 
 /** Tells whether a majority of all members has the same data as this one. */
 export function matchesMajorityHash(name: string, members: readonly HashedMember[]): boolean {
-  const own = members.find((one) => one.name === name)?.hash ?? null;
-  return own !== null && own === trustedMajorityHash(members);
+  const ownHash = members.find((one) => one.name === name)?.hash ?? null;
+  return ownHash !== null && ownHash === trustedMajorityHash(members);
 }
 
 /** Returns the majority's hash. If any member differs, possible copies are not counted. */

@@ -28,8 +28,8 @@ function ownDeparture(context: RemovalView): MembershipChange | null {
   // While the cluster is paused, each attempt would take a snapshot and then be refused.
   if (observation === null || observedPause(context) !== null) return null;
   const { members, statuses } = observation;
-  const places = [...peers, settings];
-  const member = departingMember({ ...identity, members, statuses, peers, places });
+  const zones = [...peers, settings];
+  const member = departingMember({ ...identity, members, statuses, peers, places: zones });
   if (member === undefined) return null;
   return { kind: 'remove', memberId: member.id, ground: { kind: 'ordered' } };
 }

@@ -67,6 +67,7 @@ export const membershipActors = {
       removes: ({ change }) => (change.kind === 'remove' ? change.memberId : null),
     },
   ),
+  /** Completes a resize. */
   concludeSize: effect<{ readonly size: number }>(
     'Writes to the cluster record that the cluster has reached its desired size.',
   ),

@@ -13,8 +13,8 @@ export type MembershipChange =
       readonly memberId: MemberId;
       readonly peerUrl: string;
       /**
-       * True if its etcd cannot have reached the others from there. If they do hear it, this is a
-       * copy.
+       * True if its etcd cannot have reached the others from the new address. If they are in
+       * contact with the member anyway, the data at that address is a copy.
        */
       readonly isUnheard: boolean;
     }

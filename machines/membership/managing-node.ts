@@ -13,13 +13,13 @@ export function isManagingNode(facts: {
   readonly members: readonly Member[];
   readonly peers: readonly Peer[];
 }): boolean {
-  const { own, leaderId, members, peers } = facts;
-  if (leaderId === own.memberId) return true;
+  const { own: thisNode, leaderId, members, peers } = facts;
+  if (leaderId === thisNode.memberId) return true;
   const running = peers.filter(runsWithQuorum);
   const leader = members.find(({ id }) => id === leaderId);
   if (leader && running.some((peer) => isNodeOfMember(peer, leader))) return false;
   const voterPeers = running.filter((peer) =>
     votersOf(members).some((member) => isNodeOfMember(peer, member)),
   );
-  return voterPeers.every((peer) => own.name < peer.name);
+  return voterPeers.every((peer) => thisNode.name < peer.name);
 }

@@ -15,6 +15,7 @@ export interface SizeStep {
 
 export interface SizePlan {
   readonly members: number;
+  /** How many members may fail before the first step (negative without quorum). */
   readonly margin: number;
   readonly steps: readonly SizeStep[];
 }
@@ -23,16 +24,16 @@ export interface SizePlan {
  * Plans a resize from the current state. Standby nodes join one at a time, or members leave
  * according to S25. The node that carries it out plans again before each step.
  */
-export function planSize(facts: ResizeFacts, standingBy: readonly string[]): SizePlan {
+export function planSize(facts: ResizeFacts, standbyNames: readonly string[]): SizePlan {
   const desiredSize = desiredSizeOf(facts);
   const joining = Math.max(0, desiredSize - facts.members.length);
   const { members } = facts;
   const margin = marginOf(facts);
-  const steps = [...joins(members.length, margin, joining, standingBy), ...leaves(facts)];
+  const steps = [...joinSteps(members.length, margin, joining, standbyNames), ...leaveSteps(facts)];
   return { members: members.length, margin, steps };
 }
 
-function joins(
+function joinSteps(
   members: number,
   margin: number,
   count: number,
@@ -50,14 +51,14 @@ function joins(
   });
 }
 
-function leaves(facts: ResizeFacts): readonly SizeStep[] {
+function leaveSteps(facts: ResizeFacts): readonly SizeStep[] {
   const member = departingMember(facts);
   if (member === undefined) return [];
   const members = facts.members.filter(({ id }) => id !== member.id);
   const statuses = without(facts.statuses, member.id);
   const next = { ...facts, members, statuses };
   const step = { name: memberName(member), members: members.length, margin: marginOf(next) };
-  return [{ kind: 'leaves', ...step }, ...leaves(next)];
+  return [{ kind: 'leaves', ...step }, ...leaveSteps(next)];
 }
 
 function without<T>(record: Readonly<Record<MemberId, T>>, id: MemberId) {

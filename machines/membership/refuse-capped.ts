@@ -36,10 +36,10 @@ function raiseCap(cap: number, text: string): Remedy {
 const minuteMs = 60_000;
 
 /** A machine that keeps losing its disk is replaced with a back-off of up to 16 minutes. */
-function refuseRepeatedDiskLoss(lost: RecentDiskLosses | undefined, cap: number): Refusal | null {
-  const times = lost?.memberIds.length ?? 0;
-  if (lost === undefined || times < cap) return null;
-  const leftMs = Math.min(2 ** (times - cap), 16) * minuteMs - lost.sinceMs;
+function refuseRepeatedDiskLoss(losses: RecentDiskLosses | undefined, cap: number): Refusal | null {
+  const times = losses?.memberIds.length ?? 0;
+  if (losses === undefined || times < cap) return null;
+  const leftMs = Math.min(2 ** (times - cap), 16) * minuteMs - losses.sinceMs;
   if (leftMs <= 0) return null;
   return {
     rule: 'S14',

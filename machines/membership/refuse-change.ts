@@ -366,6 +366,7 @@ function refuseWithoutReplacement(
   evidence: ClusterEvidence,
 ): Refusal | null {
   const members = evidence.members.filter((one) => one !== member);
+  // True if a new member is to take the place of this one.
   const isSucceeded = !member.learner && members.length < desiredSizeOf(evidence);
   return isSucceeded ? refuseAddition(peerUrl, { ...evidence, members }) : null;
 }

@@ -14,6 +14,7 @@ export type SwitchoverDecision =
 /** Why leadership is not transferred, and what an operator can do. */
 export interface SwitchoverRefusal {
   readonly kind: 'refused';
+  /** The cause of the refusal. `leaderSilent` means that the leader is unreachable. */
   readonly obstacle:
     | 'noQuorum'
     | 'leaderSilent'
@@ -28,8 +29,8 @@ export interface SwitchoverRefusal {
 }
 
 /**
- * Decides which voter should become the leader: the one named by `wanted` or, if that is null, the
- * healthy voter with the most advanced log.
+ * Decides which voter should become the leader: the one named by `requestedName` or, if that is
+ * null, the healthy voter with the most advanced log.
  */
 export function decideSwitchover(
   view: MemberView,
@@ -73,10 +74,10 @@ export function chooseNextLeader(
 /** Returns the leader that a majority of the voters report, or null. */
 export function followedLeader({ members, statuses }: MemberView): MemberId | null {
   const voters = votersOf(members);
-  const followed = voters.flatMap(({ id }) => statuses[id]?.leaderId ?? []);
+  const reportedLeaders = voters.flatMap(({ id }) => statuses[id]?.leaderId ?? []);
   const isMajority = (leaderId: MemberId) =>
-    followed.filter((id) => id === leaderId).length >= quorumOf(voters.length);
-  return followed.find(isMajority) ?? null;
+    reportedLeaders.filter((id) => id === leaderId).length >= quorumOf(voters.length);
+  return reportedLeaders.find(isMajority) ?? null;
 }
 
 function refuseNextLeader(to: Member, leader: Member, view: MemberView): SwitchoverRefusal | null {

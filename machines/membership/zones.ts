@@ -5,9 +5,8 @@ import { isListedAt } from '../quorum.ts';
 export type NodeZone = Pick<Peer, 'peerUrl' | 'zone'>;
 
 /** Returns the zone of a member's machine, as its node reports it. */
-export function zoneOf(member: Pick<Member, 'peerUrls'>, places: readonly NodeZone[]) {
-  return places.find(({ peerUrl, zone }) => zone !== undefined && isListedAt(member, peerUrl))
-    ?.zone;
+export function zoneOf(member: Pick<Member, 'peerUrls'>, nodes: readonly NodeZone[]) {
+  return nodes.find(({ peerUrl, zone }) => zone !== undefined && isListedAt(member, peerUrl))?.zone;
 }
 
 /**
@@ -24,8 +23,8 @@ export function spareInFreeZone({
   readonly members: readonly Member[];
   readonly peers: readonly Peer[];
 }): Peer | undefined {
-  const taken = members.map((member) => zoneOf(member, peers));
-  if (zone === undefined || !taken.includes(zone)) return undefined;
+  const memberZones = members.map((member) => zoneOf(member, peers));
+  if (zone === undefined || !memberZones.includes(zone)) return undefined;
   return peers.find(
     (peer) =>
       peer.liveness === 'alive' &&
@@ -33,6 +32,6 @@ export function spareInFreeZone({
       (peer.data === 'none' || peer.data === 'lost') &&
       peer.needsOperator === undefined &&
       peer.zone !== undefined &&
-      !taken.includes(peer.zone),
+      !memberZones.includes(peer.zone),
   );
 }

@@ -18,7 +18,7 @@ import { rollingRestart } from '../rolling-restart/machine.ts';
 import { shutdown } from '../shutdown/machine.ts';
 import { tlsMigration } from '../tls-migration/machine.ts';
 
-/** The paths. At most one is active, and none while the member is. */
+/** The lifecycle paths. At most one is active, and none while the member chart is. */
 const paths = {
   'restart-existing': restartExisting,
   join,
@@ -30,7 +30,7 @@ const paths = {
   'undo-restore': undoRestore,
 };
 
-/** The member and the duties, which are active together while the node runs etcd. */
+/** The member chart and the background tasks, which are active while the node runs etcd. */
 export const whileRunning = {
   member,
   membership,

@@ -73,6 +73,7 @@ export function isAdmitted({ decision }: SupervisorContext): boolean {
   return decision?.kind === 'act' && decision.isAdmitted === true;
 }
 
+/** The decision requires an operator. */
 export function decisionAsks({ decision }: SupervisorContext): boolean {
   return decision?.kind === 'ask';
 }
@@ -81,6 +82,7 @@ export function decisionNoLongerAsks(context: SupervisorContext): boolean {
   return !decisionAsks(context);
 }
 
+/** The configuration contradicts the facts, so waiting would not help. */
 export function decisionRefuses({ decision }: SupervisorContext): boolean {
   return decision?.kind === 'refuse';
 }
@@ -107,6 +109,7 @@ export function removalIsNoLongerUnconfirmed(context: SupervisorContext): boolea
   return !removalIsUnconfirmed(context);
 }
 
+/** Disregards etcd's unconfirmed report that its member was removed, so that etcd starts again. */
 export function doubtRemoval(_: SupervisorContext): SupervisorUpdate {
   return { removedByCluster: false };
 }

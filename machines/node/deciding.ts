@@ -35,13 +35,13 @@ function whenDecidedTo<Path extends LifecyclePath>(path: Path) {
   } as const;
 }
 
-const membersAreLost = {
+const onMembersPresumedLost = {
   target: 'surveying',
   actions: ['presumeMembersLost', 'decideIfDataIsChecked'],
   meta: { rule: 'S2' },
 } as const;
 
-const presumeLost = { guard: 'presumptionIsAllowed', ...membersAreLost } as const;
+const presumeLost = { guard: 'presumptionIsAllowed', ...onMembersPresumedLost } as const;
 
 const awaitMachinesGone = {
   id: 'awaitMachinesGone',
@@ -50,7 +50,7 @@ const awaitMachinesGone = {
     machines: machinesMissed(context),
     ...because('S2', 'a machine that is permanently gone cannot return with newer data'),
   }),
-  onDone: membersAreLost,
+  onDone: onMembersPresumedLost,
   onError: {
     actions: withError('recordError'),
   },

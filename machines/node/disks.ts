@@ -71,9 +71,9 @@ export function recordPlace(
   place: MachinePlacement | undefined,
 ): SupervisorUpdate {
   if (place === undefined) return {};
-  const { machineIsUnknown: _, ...known } = settings;
+  const { machineIsUnknown: _, ...rest } = settings;
   // A zone that the operator configured takes precedence.
-  return { settings: { ...place, ...known } };
+  return { settings: { ...place, ...rest } };
 }
 
 /**
@@ -81,21 +81,21 @@ export function recordPlace(
  * replaced data is checked again.
  */
 function rejectionIfDataUnchanged(
-  { condemned }: SupervisorContext,
+  { condemned: rejection }: SupervisorContext,
   { stamp }: HostCheck,
 ): SupervisorFacts['condemned'] {
-  if (condemned === null || stamp === null) return null;
-  return condemned.stamp === null || condemned.stamp === stamp ? { ...condemned, stamp } : null;
+  if (rejection === null || stamp === null) return null;
+  return rejection.stamp === null || rejection.stamp === stamp ? { ...rejection, stamp } : null;
 }
 
 function observedData(
   { adoptedPid }: SupervisorContext,
   { data, check, checkError }: HostCheck,
-  condemned: SupervisorFacts['condemned'],
+  rejection: SupervisorFacts['condemned'],
 ): OwnData {
   // etcd is running on this data, so the state of the files does not matter.
   if (adoptedPid !== null) return data.kind === 'readable' ? data : anyData;
-  const seen: OwnData = condemned ? { kind: 'unreadable', problem: condemned.problem } : data;
+  const seen: OwnData = rejection ? { kind: 'unreadable', problem: rejection.problem } : data;
   if (seen.kind !== 'unreadable' || check === undefined) return seen;
   // etcd's last error often names the wrong file, so the check has precedence.
   const isExplained = typeof check === 'object' && check.damaged !== null;
@@ -159,6 +159,7 @@ export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorU
   };
 }
 
+/** The cloud provider has reported this machine's instance id or zone. */
 export function placeIsKnown(_: SupervisorContext, place: MachinePlacement | undefined): boolean {
   return place !== undefined;
 }

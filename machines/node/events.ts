@@ -57,7 +57,7 @@ export type NodeEvent =
   | {
       readonly type: 'members.unlisted';
       readonly atMs: number;
-      /** The error. */
+      /** Why the member list could not be read. */
       readonly fault: ErrorInfo;
       /** Absent in event logs of earlier versions. The last member list then applies. */
       readonly members?: readonly Member[];

@@ -25,12 +25,14 @@ export interface SupervisorFacts {
   readonly dataIsSeen: boolean;
   /** A message that names the process occupying one of etcd's addresses, or null (S22). */
   readonly occupied: string | null;
+  /** A message about a configured address that this machine has permanently lost, or null. */
   readonly lostAddress: string | null;
   /** Data that etcd rejected as damaged. `stamp` is null until the data is checked again. */
   readonly condemned: { readonly problem: string; readonly stamp: string | null } | null;
   readonly store: StoreFact;
   /** A message that describes the last reading of the backup store. */
   readonly storeSentence: string | null;
+  /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly storeOrigin: SnapshotOrigin | null;
   /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
@@ -53,6 +55,7 @@ export interface SupervisorFacts {
   /** The etcd version that last ran on this node's data, or null if it is unknown. */
   readonly lastEtcdVersion: string | null;
   readonly pid: number | null;
+  /** The process id of an etcd that was already running, and that this node adopts (S16). */
   readonly adoptedPid: number | null;
   readonly removedByCluster: boolean;
   /** The other nodes in gossip, except for `strangers`. */
@@ -63,6 +66,7 @@ export interface SupervisorFacts {
   readonly unheard: EtcdWithoutGossip;
   /** As in the event `gossip.changed`. */
   readonly undiscovered: readonly string[];
+  /** What the etcd endpoints of the other nodes reported. */
   readonly answer: ClusterAnswer;
   /** The cluster that has replaced this node's cluster (S15). */
   readonly successor: ClusterId | null;

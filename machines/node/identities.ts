@@ -71,8 +71,8 @@ export function identityOfPlan(context: Pick<NodeContext, 'identity' | 'data'>):
 }
 
 /**
- * Returns the identity of a settled member. The plan is dropped because the cluster is known to
- * exist, unless it is a rollback plan, which still binds the node.
+ * Returns the identity of a voter, with the ids that its etcd reports. The plan is dropped because
+ * the cluster is known to exist, unless it is a rollback plan, which still binds the node.
  */
 export function settledIdentity(context: ClusterView): Identity {
   const { identity } = context;

@@ -17,10 +17,10 @@ import { onReports } from './reports.ts';
 import { running, yielding } from './running.ts';
 import { nodeSetup } from './setup.ts';
 
-const takeRequest = [withField('acceptRequest', 'order'), 'startRequestDeadline'] as const;
+const acceptRequestActions = [withField('acceptRequest', 'order'), 'startRequestDeadline'] as const;
 const decideAgain = { target: 'deciding', actions: 'forgetAnswer' } as const;
-const admitted = { target: 'makingRoom', actions: withData('becomeLearner') } as const;
-const completed = { target: 'running', actions: withData('recordLaunchFlags') } as const;
+const onAdmitted = { target: 'makingRoom', actions: withData('becomeLearner') } as const;
+const onPathCompleted = { target: 'running', actions: withData('recordLaunchFlags') } as const;
 
 /** Each path is a separate chart, which runs while the supervisor is in the matching state. */
 const paths = nodeSetup.createStateConfig({
@@ -28,7 +28,7 @@ const paths = nodeSetup.createStateConfig({
     restartingExisting: {
       description: 'restart-existing: this node has its data, and etcd starts from it.',
       invoke: supervise('restart-existing'),
-      on: { 'path.completed': completed },
+      on: { 'path.completed': onPathCompleted },
     },
     registeringAddress: {
       description: 'This node has its data, but the cluster must first learn its new address.',
@@ -38,27 +38,27 @@ const paths = nodeSetup.createStateConfig({
     joining: {
       description: 'join: a cluster is running, and this node is not a member yet.',
       invoke: supervise('join'),
-      on: { 'member.admitted': admitted, 'path.ended': decideAgain },
+      on: { 'member.admitted': onAdmitted, 'path.ended': decideAgain },
     },
     replacingSelf: {
       description: 'remove-dead-then-rejoin: this node’s member has lost its data.',
       invoke: supervise('remove-dead-then-rejoin'),
-      on: { 'member.admitted': admitted, 'path.ended': decideAgain },
+      on: { 'member.admitted': onAdmitted, 'path.ended': decideAgain },
     },
     makingRoom: {
       description: 'The cluster has admitted this node. Old data is moved aside (S3).',
       invoke: supervise('clear-data'),
-      on: { 'path.completed': completed },
+      on: { 'path.completed': onPathCompleted },
     },
     bootstrappingNew: {
       description: 'bootstrap-new: there is no cluster and no backup (S7).',
       invoke: supervise('bootstrap-new'),
       on: {
-        'path.completed': completed,
+        'path.completed': onPathCompleted,
         'path.ended': 'deciding',
         'operator.restore.requested': {
           guard: withField('cancellationIsAllowed', 'order'),
-          actions: takeRequest,
+          actions: acceptRequestActions,
           meta: { rule: 'S7' },
         },
       },
@@ -67,7 +67,7 @@ const paths = nodeSetup.createStateConfig({
       description: 'restore-from-snapshot: the data is lost, or a restore was requested (S4).',
       invoke: supervise('restore-from-snapshot'),
       on: {
-        'path.completed': completed,
+        'path.completed': onPathCompleted,
         'path.ended': { target: 'deciding', actions: ['keepEtcd', 'finishRequest'] },
         'restore.waiting': { target: 'deciding', actions: ['keepEtcd', 'forgetAnswer'] },
         'restore.outdated': { target: 'takingBack', actions: 'finishRequest' },
@@ -77,13 +77,13 @@ const paths = nodeSetup.createStateConfig({
         'operator.restore.requested': [
           {
             guard: withField('cancellationIsAllowed', 'order'),
-            actions: takeRequest,
+            actions: acceptRequestActions,
             meta: { rule: 'S2' },
           },
           // The snapshot that is being retried may be permanently unusable.
           {
             guard: withField('approvalIsAllowed', 'order'),
-            actions: takeRequest,
+            actions: acceptRequestActions,
             meta: { rule: 'S4' },
           },
         ],

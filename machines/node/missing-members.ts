@@ -23,6 +23,7 @@ export function missingMembersCanBePresumedLost(context: SupervisorContext): boo
   return membersMissed(context) !== null && isPossible;
 }
 
+/** The operator has configured a time after which missing members are presumed lost. */
 export function presumptionIsAllowed({ settings }: SupervisorContext): boolean {
   return (settings.snapshots?.presumeLostAfterMs ?? null) !== null;
 }
@@ -60,6 +61,7 @@ export function awaitUnreachableRequest(context: SupervisorContext): EffectInput
   };
 }
 
+/** Presumes the old members lost, because they stayed unreachable after a clean shutdown (S29). */
 export function recordSilence({
   membersMissed: missed,
   storeOrigin,

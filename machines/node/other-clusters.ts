@@ -57,7 +57,7 @@ export function standByRequest(context: SupervisorContext): EffectInput<'writeId
   };
 }
 
-/** This node's data was given up for another cluster, and that is not recorded yet. */
+/** An operator discarded this node's cluster for another, and that is not recorded yet. */
 export function successorIsNew(context: SupervisorContext): boolean {
   const { data, answer, identity } = context;
   const successor = data.kind === 'readable' ? successorIn(context, answer) : null;

@@ -76,10 +76,10 @@ function joinLaunch(
   members: Extract<ChangeOutcome, { kind: 'done' }>['members'],
   identity: Identity,
 ): EtcdLaunch {
-  const own = memberAt(members, identity.peerUrl);
+  const ownMember = memberAt(members, identity.peerUrl);
   const pairs = members.flatMap((member) =>
     member.peerUrls.map(
-      (url) => `${member === own ? identity.name : member.name || member.id}=${url}`,
+      (url) => `${member === ownMember ? identity.name : member.name || member.id}=${url}`,
     ),
   );
   return {

@@ -55,10 +55,10 @@ export function recordDesiredState(
   context: SupervisorContext,
   answer: ClusterAnswer,
 ): SupervisorUpdate {
-  const { identity: known } = context;
-  if (answer.kind !== 'answers' || answer.clusterId !== known.clusterId) return {};
-  const identity = withNewerDesiredState(known, answer.record);
-  return identity === known ? {} : { identity, send: [message('settings.requested')] };
+  const { identity: current } = context;
+  if (answer.kind !== 'answers' || answer.clusterId !== current.clusterId) return {};
+  const identity = withNewerDesiredState(current, answer.record);
+  return identity === current ? {} : { identity, send: [message('settings.requested')] };
 }
 
 /** An unusable key file changes nothing. */

@@ -19,7 +19,7 @@ export interface Prepared {
   readonly undiscovered?: readonly string[];
   /** Absent if no etcd was adopted, or if its flags are current. */
   readonly outdatedFlags?: string;
-  /** The mark of the cluster-wide settings that the adopted etcd was started with, if any. */
+  /** The hash of the cluster-wide settings that the adopted etcd was started with, if any. */
   readonly startedWith?: string;
   /** Present if the adopted etcd was started as a fallback. */
   readonly fallback?: FailedSettings;

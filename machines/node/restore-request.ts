@@ -37,6 +37,7 @@ export function requestMayExpire({ order }: SupervisorContext): boolean {
   return order !== null && order.kind !== 'rebuild';
 }
 
+/** Cancels the acknowledged plan, as an operator's `callOff` request would. */
 export function callOffPlan({ identity: { lineage } }: SupervisorContext): SupervisorUpdate {
   return { order: { kind: 'callOff', snapshotId: null, lineage } };
 }

@@ -215,6 +215,7 @@ const baseSetup = chartSetup({
     removalDoubt: (context) => backoffMs(context.failedStarts, [5_000, 60_000], context),
     // All nodes read the backup store every two seconds, and gossip the result.
     comparison: 10_000,
+    /** How long a lost address may stay missing before e2d exits. */
     contradictionHeld: 3_000,
     // Two clusters that step down for each other have both stopped answering by then.
     rivalHeld: 5_000,

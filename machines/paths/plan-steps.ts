@@ -75,9 +75,9 @@ function identityAfterStep(context: PlanContext): Identity {
     case 'acknowledge': {
       const { snapshot } = step.plan;
       const former = snapshot && !snapshot.isOrdered ? formerMembersIn(context) : {};
-      const { takesOver: _, ...known } = identity;
+      const { takesOver: _, ...rest } = identity;
       const plan = { stage: 'acknowledged', plan: step.plan } as const;
-      return { ...known, ...former, ...shutdownToClaim(context), plan };
+      return { ...rest, ...former, ...shutdownToClaim(context), plan };
     }
     case 'commit':
       return { ...identity, plan: { stage: 'committed', plan: step.plan } };

@@ -21,7 +21,7 @@ export function warning(cause: string, remedy: string): Finding {
   return { severity: 'warning', cause, remedy };
 }
 
-/** For a check that usually blocks, where the operation is safe or necessary all the same. */
+/** For a check that usually blocks, where the operation is safe or necessary anyway. */
 export function asWarning({ cause, remedy }: Finding): Finding {
   return warning(cause, remedy);
 }

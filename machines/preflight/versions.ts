@@ -19,7 +19,7 @@ export function launchSteps({
   const { via = [], flags, version } = wantedSettings;
   const remaining = via.slice(via.indexOf(settings.version ?? '') + 1);
   return [
-    ...remaining.map((stop) => ({ flags: settings.flags, version: stop })),
+    ...remaining.map((intermediate) => ({ flags: settings.flags, version: intermediate })),
     { flags, ...(version !== undefined && { version }) },
   ];
 }

@@ -60,8 +60,8 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
     (one) => one.data === 'readable' && !one.wasRemoved && !one.mayBeCopy,
   );
   const size = facts.identity.requiredSize;
-  const lacking = quorumOf(size) - intact.length - unknown.length;
-  if (damaged.length === 0 || lacking <= 0 || facts.peers.some(runsWithQuorum)) return null;
+  const shortOfQuorum = quorumOf(size) - intact.length - unknown.length;
+  if (damaged.length === 0 || shortOfQuorum <= 0 || facts.peers.some(runsWithQuorum)) return null;
   const cause = causeOf(damaged, size);
   const unread = isBeingChecked(facts.data) ? nodes.slice(0, 1) : unknown;
   const option = unread.length > 0 ? null : bestRecoveryOption(nodes, facts);
@@ -80,7 +80,7 @@ export function adviseOnDamage(facts: DamageFacts): DamageAdvice | null {
   return {
     reason: `${cause}${option.reason}`,
     advice: adviceOf(remedies),
-    isPermanent: size - nodes.length < lacking,
+    isPermanent: size - nodes.length < shortOfQuorum,
   };
 }
 
@@ -112,7 +112,7 @@ function bestRecoveryOption(
   nodes: readonly Node[],
   { store, data }: DamageFacts,
 ): RecoveryOption | null {
-  // "e2d recover" needs the node's lineage. Intact data is never passed over for lack of one.
+  // "e2d recover" needs the node's lineage. Intact data is never skipped for lack of one.
   const eligible = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
   const survivors = eligible.map((node) => survivorOf(node, node.isOwn));
   const on = nodes.filter((node) => node.data !== 'none').map(({ name }) => name);

@@ -232,8 +232,8 @@ function whySourceIsUnusable(
  * Rejects a snapshot from before the cluster was rolled back: its revision cannot be compared with
  * those of the present history.
  */
-function rolledBackReason(source: Source, history: number): string | null {
-  return source.kind === 'snapshot' && source.snapshot.ordinal < history
+function rolledBackReason(source: Source, latestOrdinal: number): string | null {
+  return source.kind === 'snapshot' && source.snapshot.ordinal < latestOrdinal
     ? 'the cluster was rolled back after it was taken'
     : null;
 }

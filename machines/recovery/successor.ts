@@ -16,10 +16,10 @@ export interface SuccessorFacts {
 export function successorKnown({ identity, data, peers }: SuccessorFacts): Successor | null {
   const own = descentOf(identity);
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
-  const last = data.kind === 'readable' ? data.ranLast?.clusterId : undefined;
-  if (last !== undefined && last !== identity.clusterId) {
-    const clusterPeer = alive.find(({ clusterId }) => clusterId === last);
-    return { clusterId: last, lineage: clusterPeer?.lineage ?? null };
+  const lastClusterId = data.kind === 'readable' ? data.ranLast?.clusterId : undefined;
+  if (lastClusterId !== undefined && lastClusterId !== identity.clusterId) {
+    const clusterPeer = alive.find(({ clusterId }) => clusterId === lastClusterId);
+    return { clusterId: lastClusterId, lineage: clusterPeer?.lineage ?? null };
   }
   const successorPeer = alive
     .filter(({ clusterId }) => clusterId !== null && clusterId !== identity.clusterId)

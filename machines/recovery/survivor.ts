@@ -53,20 +53,20 @@ export function isUnchecked(
 export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
   const { name, clientUrl, clusterId, data, log, salvage } = node;
   const hasData = data !== 'none' && data !== 'lost';
-  const known = { name, isOwn, clientUrl, clusterId, hasData };
+  const base = { name, isOwn, clientUrl, clusterId, hasData };
   if (data !== 'unreadable') {
     const status = log && clusterId !== null ? statusFromDisk(clusterId, log) : null;
-    return { ...known, status, problem: hasData ? null : 'it has no data' };
+    return { ...base, status, problem: hasData ? null : 'it has no data' };
   }
   if (isUnchecked(node)) {
     const problem = 'it is damaged, and how much of it is readable is unknown';
-    return { ...known, damage: 'unchecked', status: null, problem };
+    return { ...base, damage: 'unchecked', status: null, problem };
   }
   if (salvage === undefined || clusterId === null) {
-    return { ...known, damage: 'total', status: null, problem: 'it is damaged' };
+    return { ...base, damage: 'total', status: null, problem: 'it is damaged' };
   }
   const status = statusFromDisk(clusterId, { ...salvage, isOlder: false });
-  return { ...known, damage: salvage.isSuspect ? 'unexplained' : 'wal', status, problem: null };
+  return { ...base, damage: salvage.isSuspect ? 'unexplained' : 'wal', status, problem: null };
 }
 
 function statusFromDisk(

@@ -16,6 +16,7 @@ export const requestsContext = defineContext({
 type RequestsContext = ContextOf<typeof requestsContext>;
 type RequestsUpdate = UpdateOf<typeof requestsContext>;
 
+/** A claim is a rollback that a peer announces, and that the cluster has not confirmed yet. */
 function uncheckedClaims({ peers, identity, vouchedPlan }: RequestsContext): readonly Peer[] {
   if (identity.plan !== null) return [];
   return peers.filter((peer) => proposesToReplace(peer, identity) && peer.plan?.id !== vouchedPlan);

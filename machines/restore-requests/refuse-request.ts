@@ -24,33 +24,33 @@ export const requestView = [
 
 type RequestView = Pick<NodeContext, (typeof requestView)[number]>;
 
-const notSettled = 'this node is not yet a voter in a cluster with quorum';
+const notVoterMessage = 'this node is not yet a voter in a cluster with quorum';
 
-const allMustRun = 'a rollback needs all of them';
+const allMustRunMessage = 'a rollback needs all of them';
 
 /** Some refusals also occur for a few seconds after the nodes have started. */
 export function isTransientAfterStart(refusal: string): boolean {
-  return refusal === notSettled || refusal.endsWith(allMustRun);
+  return refusal === notVoterMessage || refusal.endsWith(allMustRunMessage);
 }
 
 /** Returns why an operator's request cannot be carried out now, or null if it can. */
 export function refuseRestoreRequest(
   context: RequestView,
-  order: OperatorRestoreRequest,
+  request: OperatorRestoreRequest,
 ): string | null {
-  if (order.kind === 'callOff') return refuseCancellation(context, order);
+  if (request.kind === 'callOff') return refuseCancellation(context, request);
   const { plan, lineage } = context.identity;
   const isKnownOnlyByPlan =
-    order.kind === 'rebuild' && lineage === null && localLineage(context) !== null;
+    request.kind === 'rebuild' && lineage === null && localLineage(context) !== null;
   if (plan !== null && !isKnownOnlyByPlan)
     return `this node has already agreed to plan ${plan.plan.id}`;
-  switch (order.kind) {
+  switch (request.kind) {
     case 'approve':
-      return refuseApproval(context, order);
+      return refuseApproval(context, request);
     case 'goBack':
-      return refuseRollback(context, order);
+      return refuseRollback(context, request);
     case 'rebuild':
-      return refuseRebuilding(context, order);
+      return refuseRebuilding(context, request);
   }
 }
 
@@ -58,9 +58,9 @@ export function refuseRestoreRequest(
  * Only the coordinator can have committed, so a cancellation must go to it while it is alive.
  * Before the commit, it can cancel its own request.
  */
-function refuseCancellation(context: RequestView, order: OperatorRestoreRequest): string | null {
+function refuseCancellation(context: RequestView, request: OperatorRestoreRequest): string | null {
   const { identity, peers } = context;
-  if (order.lineage !== identity.lineage) return refuseLineage(context, order);
+  if (request.lineage !== identity.lineage) return refuseLineage(context, request);
   const pinned = identity.plan;
   if (pinned !== null && pinned.stage !== 'acknowledged') {
     return 'the plan is already committed, and is being carried out';
@@ -90,7 +90,7 @@ function refuseCancellation(context: RequestView, order: OperatorRestoreRequest)
 
 function refuseApproval(
   { data, store, storeSentence, settings, decision }: RequestView,
-  order: OperatorRestoreRequest,
+  request: OperatorRestoreRequest,
 ): string | null {
   if (data.kind === 'unknown') return `this node may have data (S1): ${data.problem}`;
   if (data.kind === 'unreadable')
@@ -98,7 +98,7 @@ function refuseApproval(
   if (data.kind !== 'none') {
     return 'this node has data, which takes precedence over any snapshot (S2)';
   }
-  const isNamed = order.snapshotId !== null;
+  const isNamed = request.snapshotId !== null;
   const isAuto = store === 'snapshot' && settings.restorePolicy === 'auto';
   if (isAuto && decision?.kind !== 'ask' && decision?.rule !== 'S29' && !isNamed) {
     return (
@@ -111,12 +111,12 @@ function refuseApproval(
   return `the backup store has no restorable snapshot (${storeSentence ?? store})`;
 }
 
-function refuseRollback(context: RequestView, order: OperatorRestoreRequest): string | null {
+function refuseRollback(context: RequestView, request: OperatorRestoreRequest): string | null {
   const { identity, peers } = context;
-  const lineageRefusal = refuseLineage(context, order);
+  const lineageRefusal = refuseLineage(context, request);
   if (lineageRefusal !== null) return lineageRefusal;
   if (!isSettled(context)) {
-    return notSettled;
+    return notVoterMessage;
   }
   const { requiredSize } = identity;
   const listed = votersOf(context.observation?.members ?? []).length;
@@ -133,14 +133,14 @@ function refuseRollback(context: RequestView, order: OperatorRestoreRequest): st
   );
   const present = clusterPeers.length + 1;
   if (present === requiredSize) {
-    return order.etcdVersion === undefined ? null : refuseCopying(context, clusterPeers);
+    return request.etcdVersion === undefined ? null : refuseCopying(context, clusterPeers);
   }
   const absent = (context.observation?.members ?? [])
     .filter(({ id }) => id !== identity.memberId)
     .filter((member) => !clusterPeers.some((peer) => isNodeOfMember(peer, member)))
     .map(memberName);
   const missing = absent.length === 0 ? '' : ` (missing: ${absent.join(', ')})`;
-  return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRun}`;
+  return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRunMessage}`;
 }
 
 function refuseCopying(context: RequestView, clusterPeers: readonly Peer[]): string | null {
@@ -197,10 +197,10 @@ function recoverableRevision(context: RequestView): number | undefined {
 }
 
 function refuseLineage(context: RequestView, { lineage }: OperatorRestoreRequest): string | null {
-  const here = localLineage(context);
-  if (here === null) return 'this node does not belong to a cluster yet';
-  if (here === lineage) return null;
-  return `the request names lineage ${lineage}, but this cluster has lineage ${here}`;
+  const ownLineage = localLineage(context);
+  if (ownLineage === null) return 'this node does not belong to a cluster yet';
+  if (ownLineage === lineage) return null;
+  return `the request names lineage ${lineage}, but this cluster has lineage ${ownLineage}`;
 }
 
 /** Tells whether this node's path is a recovery from its own data, without a stored snapshot. */
@@ -210,17 +210,17 @@ export function recoversFromOwnData({ path, order, identity }: NodeContext): boo
   return isOwnData(identity.plan?.plan.snapshot?.id ?? identity.parent?.snapshotId ?? '');
 }
 
-export function requestIsAllowed(context: RequestView, order: OperatorRestoreRequest): boolean {
-  return refuseRestoreRequest(context, order) === null;
+export function requestIsAllowed(context: RequestView, request: OperatorRestoreRequest): boolean {
+  return refuseRestoreRequest(context, request) === null;
 }
 
 export function cancellationIsAllowed(
   context: RequestView,
-  order: OperatorRestoreRequest,
+  request: OperatorRestoreRequest,
 ): boolean {
-  return order.kind === 'callOff' && requestIsAllowed(context, order);
+  return request.kind === 'callOff' && requestIsAllowed(context, request);
 }
 
-export function approvalIsAllowed(context: RequestView, order: OperatorRestoreRequest): boolean {
-  return order.kind === 'approve' && requestIsAllowed(context, order);
+export function approvalIsAllowed(context: RequestView, request: OperatorRestoreRequest): boolean {
+  return request.kind === 'approve' && requestIsAllowed(context, request);
 }

@@ -20,7 +20,7 @@ export type SettingsView = Pick<NodeContext, (typeof settingsView)[number]> & Re
 export const restartContext = defineContext({
   publishes: { restart: noRestart, fetchedEtcd: null, loweredSettings: undefined },
   privateFields: {
-    /** The mark of the requested settings before which a snapshot was taken. */
+    /** The hash of the requested settings before which a snapshot was taken. */
     securedSettings: null as string | null,
     /** The number of consecutive failed attempts to take that snapshot. */
     failedSnapshots: 0,

@@ -28,9 +28,9 @@ export function restartIsDue(context: RestartContext): boolean {
 }
 
 /**
- * e2d sees no quorum, and etcd trusts other CAs than those in its files, so a restart may be
- * enough. This is false if the files would reject the other nodes: etcd may be rejecting only e2d
- * and still be voting, and a restart would cut it off.
+ * e2d sees no quorum, and the CAs that etcd trusts differ from those in its files, so a restart may
+ * be enough. This is false if the files would reject the other nodes: etcd may be rejecting only
+ * e2d and still be voting, and a restart would cut it off.
  */
 export function etcdMayBeCutOff(context: RestartContext): boolean {
   const refusesOthers = context.certificates.reading?.refusesOthers === true;

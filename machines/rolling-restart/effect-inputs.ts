@@ -42,6 +42,7 @@ export function fetchForCopy(
   };
 }
 
+/** Requests that etcd downgrade its data to the requested minor version. */
 export function storageRequest(context: RestartContext): EffectInput<'lowerStorage'> {
   const minor = requestedMinor(context);
   const statuses = Object.values(context.observation?.statuses ?? {});

@@ -13,11 +13,12 @@ export type RestartLockOutcome =
       /** etcd must be stopped before this time on the monotonic clock, or not at all. */
       readonly untilMs: number;
     }
-  /** The preflight found that etcd would not start with the settings that have this mark (S27). */
+  /** The preflight found that etcd would not start with the settings whose hash is `mark` (S27). */
   | { readonly kind: 'blocked'; readonly mark: string; readonly cause: string }
   | Extract<ChangeOutcome, { readonly kind: 'refused' | 'busy' | 'failed' }>;
 
 export const rollingRestartActors = {
+  /** A "turn" is the restart lock. Event logs record the name. */
   takeTurn: effect<
     ChangeRequest & {
       /** The requested settings, which must pass the preflight first. Absent for other restarts. */

@@ -5,7 +5,7 @@ export interface RestartFacts {
   readonly restart: RestartState;
   /** The requested etcd version whose binary is on this node, or null. */
   readonly fetchedEtcd: string | null;
-  /** The mark of the settings for which etcd has downgraded its data. */
+  /** The hash of the settings for which etcd has downgraded its data. */
   readonly loweredSettings: string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { shellWords } from '../shell-quote.ts';
 
 /** Requested settings that failed on this node, so that it returned to the previous ones (S27). */
 export interface FailedSettings {
-  /** The mark of the settings that failed. */
+  /** The hash of the settings that failed. */
   readonly mark: string;
   /** Why they failed, as a sentence. */
   readonly reason: string;

@@ -80,8 +80,10 @@ const chart = chartSetup({
     countFailedSnapshot,
   },
   delays: {
+    /** The back-off after any denied or failed restart, whatever the restart is for. */
     certificateRetry: restartRetryMs,
     cutOffPause: 10_000,
+    /** How long this node waits for etcd to restart and serve again. */
     turnDeadline: 60_000,
     trial: versionTrialMs,
   },

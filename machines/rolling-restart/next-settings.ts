@@ -21,14 +21,14 @@ export function nextSettings({
   const { via = [], ...wanted } = wantedSettings;
   const [intermediate] = via.slice(via.indexOf(settings.version ?? '') + 1);
   if (intermediate !== undefined) return { ...settings, version: intermediate };
-  const [now, then] = [timeoutsIn(settings), timeoutsIn(wanted)];
+  const [current, target] = [timeoutsIn(settings), timeoutsIn(wanted)];
   const between = {
-    heartbeat: Math.min(now.heartbeat, then.heartbeat),
-    election: Math.max(now.election, then.election),
+    heartbeat: Math.min(current.heartbeat, target.heartbeat),
+    election: Math.max(current.election, target.election),
   };
-  const isAt = (one: typeof now) =>
+  const isAt = (one: typeof current) =>
     one.heartbeat === between.heartbeat && one.election === between.election;
-  if (isAt(now) || isAt(then)) return wanted;
+  if (isAt(current) || isAt(target)) return wanted;
   const flags = {
     ...wanted.flags,
     'heartbeat-interval': String(between.heartbeat),
@@ -55,10 +55,10 @@ export function settingsAfterRestore(
   { etcdVersion: version }: Partial<VersionCopy> = {},
 ): Pick<ClusterDesiredState, 'settings' | 'wantedSettings'> {
   const { flags = {} } = before ?? {};
-  const own = version === undefined ? {} : { version };
+  const versionField = version === undefined ? {} : { version };
   return {
     ...(version === undefined ? {} : { settings: { flags: {}, version } }),
-    ...(Object.keys(flags).length === 0 ? {} : { wantedSettings: { flags, ...own } }),
+    ...(Object.keys(flags).length === 0 ? {} : { wantedSettings: { flags, ...versionField } }),
   };
 }
 
@@ -82,12 +82,13 @@ export function sortFlags(flags: EtcdSettings['flags']): EtcdSettings['flags'] {
   return Object.fromEntries(Object.entries(flags).sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** The mark of an etcd that was started without any cluster-wide settings. */
+/** The settings hash of an etcd that was started without any cluster-wide settings. */
 export const noSettingsHash = '0';
 
 /**
- * Returns a short hash (mark) of the settings that a member's etcd starts with. A different mark
- * means that it must restart, either for new settings or because an operator requested a restart.
+ * Returns a short hash of the settings that a member's etcd starts with. Fields call it `mark`. A
+ * different hash means that it must restart, either for new settings or because an operator
+ * requested a restart.
  */
 export function settingsHash(settings: EtcdSettings, memberId: string | null): string {
   const { flags, version, restarts = {} } = settings;

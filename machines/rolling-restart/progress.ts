@@ -9,7 +9,7 @@ import type { SettingsView } from './context.ts';
 import { describeFallback, type Fallback, withdrawalAdvice, withFullStop } from './fallback.ts';
 import { nextSettings, noSettingsHash, settingsHash } from './next-settings.ts';
 
-/** The mark of the settings that are currently requested for this member. */
+/** The hash of the settings that are currently requested for this member. */
 export function requestedSettingsHash({ identity }: Pick<NodeContext, 'identity'>): string {
   return settingsHash(nextSettings(identity), identity.memberId);
 }
@@ -51,13 +51,13 @@ function ownFallback(context: SettingsView): Fallback | null {
  */
 function ownSettings(context: SettingsView): EtcdSettings {
   const { identity, fetchedEtcd, etcdVersion } = context;
-  const { wantedSettings, ...reached } = identity;
+  const { wantedSettings, ...withoutRequest } = identity;
   const hasBinary =
     !versionChanges(context) ||
     fetchedEtcd === requestedVersion(context) ||
     !lacksBinary(etcdVersion || undefined, context);
   const isDue = hasBinary && !waitsForDowngrade(context);
-  return nextSettings(refusesSettings(context) || !isDue ? reached : identity);
+  return nextSettings(refusesSettings(context) || !isDue ? withoutRequest : identity);
 }
 
 /** An earlier minor version is requested, so etcd must downgrade its data first (S23). */
@@ -82,7 +82,7 @@ export function requestedMinor(context: Pick<NodeContext, 'identity'>): string {
   return version === null ? '' : minorOf(version);
 }
 
-/** Returns the settings for a launch of etcd and their mark, if there are any. */
+/** Returns the settings for a launch of etcd and their hash, if there are any. */
 export function settingsOfLaunch(
   context: SettingsView,
 ): Pick<EtcdLaunch, 'settings' | 'isVersionChange' | 'fallback'> {
@@ -198,8 +198,8 @@ export function versionToCopyFor({
 export function versionToFetch(context: SettingsView): string | null {
   if (etcdIsMissing(context)) return requestedVersion(context);
   if (context.identity.wantedSettings !== undefined) return null;
-  const copied = versionToCopyFor(context);
-  return copied === context.fetchedEtcd ? null : copied;
+  const copyVersion = versionToCopyFor(context);
+  return copyVersion === context.fetchedEtcd ? null : copyVersion;
 }
 
 /**
@@ -297,8 +297,8 @@ function fallbackMessages(context: SettingsView): readonly string[] {
     });
   // Until the previous binary answers or fails, it is not known whether the fallback works.
   const isDecided = own !== null && (own.hasServed === true || own.failure !== undefined);
-  const here = isDecided ? describeFallback(own) : ownBlocker(context);
-  const all = here === null ? others : [`${identity.name} ${here}`, ...others];
+  const ownMessage = isDecided ? describeFallback(own) : ownBlocker(context);
+  const all = ownMessage === null ? others : [`${identity.name} ${ownMessage}`, ...others];
   return all.map((message) => withFullStop(`etcd on ${message}`));
 }
 
@@ -317,9 +317,9 @@ export function restartsUnderWay(context: SettingsView): RestartReport | null {
   const lacking = namesOf(withoutBinary(members, context)).join(', ');
   const missingBinaryMessage = `waiting for ${lacking} to prepare etcd ${requestedVersion(context)}`;
   const cause = lacking === '' ? why : missingBinaryMessage;
-  const awaited =
+  const waitReason =
     unhealthy.length === 0 ? cause : `${namesOf(unhealthy).join(', ')} must be healthy first`;
-  const blocker = fault?.work === 'order' ? fault.message : awaited;
+  const blocker = fault?.work === 'order' ? fault.message : waitReason;
   const fallbacks = fallbackMessages(context);
   const refusedBy = namesOf(members.filter((member) => isRefusedBy(member, context)));
   // A node whose etcd is down lists no members.

@@ -21,6 +21,7 @@ export function becomeBusy(context: RestartContext): RestartUpdate {
   return withRestart(context, { isUnderWay: true });
 }
 
+/** Records the answer to a request for the restart lock. */
 export function takeTurn(context: RestartContext, outcome: RestartLockOutcome): RestartUpdate {
   if (outcome.kind !== 'granted') {
     const deniedRestarts = context.restart.deniedRestarts + 1;
@@ -40,7 +41,9 @@ export function skipRestart(context: RestartContext, outcome: RestartLockOutcome
   return withRestart(context, { turn: { leaseId, untilMs: null, isUsed: true } });
 }
 
-/** A member without quorum restarts without the lock, because the cluster cannot miss it. */
+/**
+ * A member without quorum restarts without the lock, because its absence costs the cluster nothing.
+ */
 export function restartWithoutLock(context: RestartContext): RestartUpdate {
   return withRestart(context, { turn: { leaseId: null, untilMs: null, isUsed: false } });
 }

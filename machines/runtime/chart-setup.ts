@@ -74,7 +74,7 @@ export function chartSetup<
   Actions extends Functions<ContextOf<Definition>, UpdateOf<Definition>>,
   Delay extends string,
   Child extends string = never,
->(parts: {
+>(options: {
   readonly context: Definition;
   readonly invokes: readonly Invoked[];
   readonly children?: Readonly<Record<Child, Chart>>;
@@ -96,31 +96,31 @@ export function chartSetup<
   { readonly rule?: RuleId; readonly command?: string },
   { readonly rule?: RuleId }
 > {
-  type Given = { readonly context: ContextOf<Definition> };
-  const invoked = parts.invokes.map((name) => [
+  type Args = { readonly context: ContextOf<Definition> };
+  const invoked = options.invokes.map((name) => [
     name,
     name in observerDescriptions ? observer : effect,
   ]);
   return setup({
     actors: {
       ...Object.fromEntries(invoked),
-      ...mapValues<Chart, AnyStateMachine>(parts.children ?? {}, ({ machine }) => machine),
+      ...mapValues<Chart, AnyStateMachine>(options.children ?? {}, ({ machine }) => machine),
     },
     guards: mapValues(
-      parts.guards,
+      options.guards,
       (guard) =>
-        ({ context }: Given, given: never) =>
+        ({ context }: Args, given: never) =>
           guard(context, given),
     ),
-    actions: mapValues(parts.actions, (update) =>
+    actions: mapValues(options.actions, (update) =>
       enqueueActions(({ context, enqueue }, given) => {
-        const { send = [], ...changes } = update(context as Given['context'], given as never);
+        const { send = [], ...changes } = update(context as Args['context'], given as never);
         if (differs(context, changes)) enqueue.assign(() => changes);
         for (const event of send) enqueue.emit(event);
       }),
     ),
-    delays: mapValues(parts.delays, (delay) =>
-      typeof delay === 'number' ? delay : ({ context }: Given) => delay(context),
+    delays: mapValues(options.delays, (delay) =>
+      typeof delay === 'number' ? delay : ({ context }: Args) => delay(context),
     ),
   } as never) as never;
 }

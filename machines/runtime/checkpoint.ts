@@ -13,7 +13,9 @@ import { chartState } from '../state-names.ts';
 import { mapValues } from './chart-setup.ts';
 import { type NodeSnapshot, nodeSnapshot } from './snapshot.ts';
 
-/** The charts at rest, as plain data: enough to continue a replay from there. */
+/**
+ * The state of all charts between two steps, as plain data: enough to continue a replay from there.
+ */
 export interface Checkpoint {
   readonly value: StateValue;
   readonly context: NodeContext;
@@ -52,10 +54,10 @@ export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnaps
   const context: NodeContext = { ...initial, ...pick(recorded, Object.keys(initial)) };
   const unclaimed = new Set(checkpoint.children);
   const restore = (name: ChartName): AnyMachineSnapshot => {
-    const own = checkpoint.actors?.[name];
-    const kept = own?.context ?? pick(recorded, Object.keys(contexts[name].privateFields));
+    const saved = checkpoint.actors?.[name];
+    const kept = saved?.context ?? pick(recorded, Object.keys(contexts[name].privateFields));
     const snapshot: AnyMachineSnapshot = machines[name].resolveState({
-      value: own?.value ?? chartState(name, checkpoint.value),
+      value: saved?.value ?? chartState(name, checkpoint.value),
       context: { ...chartContext(name, context), ...kept },
     });
     const invoked = snapshot._nodes.flatMap(({ invoke }) => invoke.map(({ id }) => id));

@@ -9,7 +9,10 @@ export interface ShadowNames {
   readonly nameOf: (id: MemberId) => string;
 }
 
-/** How a shadow reports an effect that would change the cluster. It never runs the effect. */
+/**
+ * How a shadow (`--observe`) reports an effect that would change the cluster. It never runs the
+ * effect.
+ */
 export interface ShadowWording<Input> {
   /** Completes the sentence "e2d would have ...". Equal inputs must get the same words. */
   readonly words: (input: Input, names: ShadowNames) => string;
@@ -31,13 +34,13 @@ interface Declaration<Kind, Types> {
  * must stop, when the chart leaves the state that requested it. Every input also has a `reason`.
  */
 export function effect<Input = unknown, Output = null>(
-  message: string,
+  description: string,
   shadow?: ShadowWording<Input>,
 ): Declaration<'effect', { input: Input & { readonly reason: Reason }; output: Output }> {
-  return { kind: 'effect', sentence: message, shadow };
+  return { kind: 'effect', sentence: description, shadow };
 }
 
 /** Declares an observer, which sends events for as long as the state that invokes it lasts. */
-export function observer<Input = null>(message: string): Declaration<'observer', Input> {
-  return { kind: 'observer', sentence: message };
+export function observer<Input = null>(description: string): Declaration<'observer', Input> {
+  return { kind: 'observer', sentence: description };
 }

@@ -26,15 +26,15 @@ export type Action = ExecutableActionObject;
 let onMicrostep: ((snapshot: AnyMachineSnapshot) => void) | null = null;
 
 // XState's pure functions create an actor for each call, which costs more than most events do.
-const idle = createActor(createMachine({}), {
+const idleActor = createActor(createMachine({}), {
   inspect: (report) => {
     if (report.type === '@xstate.microstep') onMicrostep?.(report.snapshot as AnyMachineSnapshot);
   },
 });
 const noop = () => {};
 const scope: AnyActorScope = {
-  self: idle,
-  system: idle.system,
+  self: idleActor,
+  system: idleActor.system,
   id: '',
   sessionId: '',
   logger: noop,

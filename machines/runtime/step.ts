@@ -208,7 +208,8 @@ class StepInProgress {
 
   /**
    * An effect or a timer that is cancelled in the step that requested it never begins. A write of
-   * the identity does: a node that finds its successor and joins it at once must still record that.
+   * the identity is the exception: a node that finds its successor and joins it at once must still
+   * record that.
    */
   #request(effect: StepEffect): void {
     const undone = effect.kind === 'stop' ? 'start' : effect.kind === 'cancel' ? 'schedule' : null;

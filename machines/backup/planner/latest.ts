@@ -108,7 +108,7 @@ interface SnapshotSelection {
   /** The newest usable snapshot. */
   readonly first: SnapshotEntry;
   readonly newer: readonly SkippedSnapshot[];
-  /** The newer snapshots that may be sound, and that only an operator may skip (S1). */
+  /** The newer snapshots that may be intact, and that only an operator may skip (S1). */
   readonly doubts: readonly SkippedSnapshot[];
 }
 
@@ -195,13 +195,13 @@ interface EndOptions {
 /** Plans the newest stored revision of the history whose last usable snapshot is `newest`. */
 function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOptions): Outcome {
   const { requester, unusable } = options;
-  const whole = historyOf(newest, contents.entries);
-  const later = unusable.filter((entry) => !whole.snapshots.includes(entry));
+  const fullHistory = historyOf(newest, contents.entries);
+  const later = unusable.filter((entry) => !fullHistory.snapshots.includes(entry));
   const unlisted = later.filter(({ id }) => !contents.logs.has(id));
   if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
   const end = abandonedAt(newest, contents, options) ?? Infinity;
-  const snapshots = whole.snapshots.filter(({ record }) => record.revision <= end);
-  const history = { lineage: whole.lineage, snapshots };
+  const snapshots = fullHistory.snapshots.filter(({ record }) => record.revision <= end);
+  const history = { lineage: fullHistory.lineage, snapshots };
   const { lineage } = history;
   for (const size of windowSizes(snapshots.length)) {
     const isLast = size >= snapshots.length;
@@ -215,7 +215,7 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
     const previous = snapshots[0] ?? newest;
     const plan = planFor({ revision, previous, preferred: undefined, isPinned: false }, view);
     if (plan !== null) {
-      const refused = conflictIn(plan, contents) ?? changesBeyond(plan, later, contents);
+      const refused = conflictIn(plan, contents) ?? refuseLaterChanges(plan, later, contents);
       return refused === null ? withGapWarning(plan, view) : { ...refused, revision };
     }
     if (isLast) return { ...refuseUnreachable(revision, view, contents), revision };
@@ -224,12 +224,12 @@ function planEndOf(newest: E2dEntry, contents: StoreContents, options: EndOption
 }
 
 function refuseUnreachable(revision: number, view: View, contents: StoreContents): Refusal {
-  const what = `the latest revision (${revision})`;
-  const gap = gapBefore(revision, what, view);
+  const target = `the latest revision (${revision})`;
+  const gap = gapBefore(revision, target, view);
   const orphan = orphanLogs(view.history, contents).find((log) => newestIn(log) === revision);
   if (orphan === undefined) return gap;
   const cause = `its changes follow snapshot ${orphan.start.snapshotId}, whose e2d.json is missing or unreadable`;
-  return { ...gap, message: `Cannot restore ${what}: ${cause}.` };
+  return { ...gap, message: `Cannot restore ${target}: ${cause}.` };
 }
 
 /** Returns the revision after which a restore discarded this history; null if none did. */
@@ -308,7 +308,8 @@ function conflictIn(
   );
 }
 
-function changesBeyond(
+/** Refuses a plan if a newer, unusable snapshot of a later history has stored changes. */
+function refuseLaterChanges(
   { entry, revision }: RestorePlan,
   later: readonly E2dEntry[],
   { logs }: StoreContents,

@@ -46,10 +46,10 @@ export function planRestore(
 /** Returns the histories that the requester's cluster went through, the latest first. */
 export function historiesOf(
   entries: readonly SnapshotEntry[],
-  { lineages: [known], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
+  { lineages: [lineage], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
 ): readonly History[] | Refusal {
-  if (known !== undefined && isLineageCertain) return historiesOfLineage(entries, known);
-  const current = currentLineage(entries, known ?? null);
+  if (lineage !== undefined && isLineageCertain) return historiesOfLineage(entries, lineage);
+  const current = currentLineage(entries, lineage ?? null);
   if (current.kind === 'ambiguous') return ambiguous(current.leaves);
   return current.lineage === null ? [] : historiesOfLineage(entries, current.lineage);
 }
@@ -60,21 +60,21 @@ function historyAt(
   { entries }: StoreContents,
   requester: Requester,
 ): History | Refusal {
-  const lived = historiesOf(entries, requester);
-  if ('kind' in lived) return lived;
-  const history = lived[historyIndexAt(point, lived)] ?? lived.at(-1);
-  const what = describePointInTime(point);
+  const histories = historiesOf(entries, requester);
+  if ('kind' in histories) return histories;
+  const history = histories[historyIndexAt(point, histories)] ?? histories.at(-1);
+  const pointText = describePointInTime(point);
   if (history === undefined) {
     return refusal(
       'noSnapshot',
-      `Cannot restore ${what}: the backup store holds no snapshot taken by e2d.`,
+      `Cannot restore ${pointText}: the backup store holds no snapshot taken by e2d.`,
     );
   }
-  const rivals = rivalsAt(point, history, { entries, lived });
+  const rivals = rivalsAt(point, history, { entries, lived: histories });
   if (rivals.length === 0) return history;
   return refusal(
     'ambiguous',
-    `Cannot restore ${what}: at that point, the cluster may have been lineage ` +
+    `Cannot restore ${pointText}: at that point, the cluster may have been lineage ` +
       `${history.lineage} or ${rivals.join(' or ')}.`,
   );
 }

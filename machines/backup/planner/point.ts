@@ -7,6 +7,7 @@ import { type Bounds, boundsAt, lastRecorded } from './time.ts';
 import type { Outcome, Refusal, Requester, StoreContents } from './types.ts';
 import { lowestId, minLogs, planFor, type View, viewOf, whyUnusable, windowSizes } from './view.ts';
 
+/** A revision or a time to restore. With `from`, it is in the history of that snapshot. */
 export type Point = Exclude<PointInTime, { kind: 'latest' }> & { readonly from?: string };
 
 /** Plans a revision or a time within one history. */
@@ -59,11 +60,11 @@ function planInView(
     .slice(snapshots.indexOf(previous))
     .find(({ record }) => record.revision <= revision);
   const target = { revision, previous: last ?? previous, preferred: point.from, isPinned: true };
-  const what =
+  const pointText =
     point.kind === 'time'
       ? `${describePointInTime(point)} (revision ${revision})`
       : describePointInTime(point);
-  return planFor(target, view) ?? gapBefore(revision, what, view, point.kind === 'time');
+  return planFor(target, view) ?? gapBefore(revision, pointText, view, point.kind === 'time');
 }
 
 function refuseBeforeFirstSnapshot(point: Point, view: View): Refusal {

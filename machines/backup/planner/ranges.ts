@@ -21,14 +21,14 @@ export function rangesOf(
   requester: Requester,
 ): readonly RestorableRange[] {
   const view = viewOf(history, contents, requester);
-  const heldUntil = lastRecorded(view);
+  const lastRecordedAt = lastRecorded(view);
   const ranges: RestorableRange[] = [];
   for (const entry of view.bases.toReversed()) {
     const fromRevision = entry.record.revision;
     if (fromRevision <= (ranges.at(-1)?.toRevision ?? 0)) continue;
     const toRevision = replayPathFrom(entry, view.runs).revision;
     const fromMs = takenAtMs(entry);
-    const toMs = heldUntil.get(toRevision) ?? fromMs;
+    const toMs = lastRecordedAt.get(toRevision) ?? fromMs;
     ranges.push({ lineage: history.lineage, fromRevision, toRevision, fromMs, toMs });
   }
   return ranges;

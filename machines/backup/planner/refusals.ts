@@ -12,6 +12,7 @@ export function refusal(
   return { kind: 'refusal', reason, message, nearest };
 }
 
+/** Refuses a restore because it is unknown which of these lineages is meant. */
 export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
   return refusal(
@@ -51,7 +52,7 @@ export function nearestPoints(
 /** Refuses a revision that the stored changes do not lead to. */
 export function gapBefore(
   revision: number,
-  what: string,
+  pointText: string,
   view: View,
   isKnownToExist = true,
 ): Refusal {
@@ -60,11 +61,11 @@ export function gapBefore(
   const cause =
     reached === undefined
       ? 'no usable snapshot precedes it'
-      : gapAfter(reached, revision, view, isKnownToExist);
-  return refusal('gap', `Cannot restore ${what}: ${cause}.`, nearest);
+      : describeGap(reached, revision, view, isKnownToExist);
+  return refusal('gap', `Cannot restore ${pointText}: ${cause}.`, nearest);
 }
 
-function gapAfter(
+function describeGap(
   reached: number,
   wanted: number,
   { logs, history }: View,
@@ -88,6 +89,7 @@ function gapAfter(
   return `the backup store is missing ${missing}`;
 }
 
+/** Formats a range for a message: "revision 7" or "revisions 7 to 9". */
 export function revisions(from: number, to: number): string {
   return from === to ? `revision ${from}` : `revisions ${from} to ${to}`;
 }

@@ -52,8 +52,8 @@ export function rangesAfter(
   for (let { revision } = snapshot; revision < upTo; ) {
     const first = revision + 1;
     const usable = runs.filter((run) => run.first <= first && run.last >= first);
-    const own = usable.find(({ snapshotId }) => snapshotId === snapshot.id);
-    const run = own ?? usable.toSorted((a, b) => b.last - a.last)[0];
+    const ownRun = usable.find(({ snapshotId }) => snapshotId === snapshot.id);
+    const run = ownRun ?? usable.toSorted((a, b) => b.last - a.last)[0];
     if (run === undefined) break;
     revision = Math.min(run.last, upTo);
     ranges.push({ ...run, first, last: revision });
@@ -64,7 +64,7 @@ export function rangesAfter(
 /** Returns the newest revision that a log shows to have been stored; 0 if it is empty. */
 export function newestIn({ listed, coverage }: ChangeLog): number {
   const stored = listed.reduce((newest, { last }) => Math.max(newest, last), 0);
-  // Only an idle record waits until the segments before it are stored.
+  // Only an idle record counts, because only it is written after the segments before it.
   const idle = coverage.filter(({ kind }) => kind === 'idle');
   return idle.reduce((newest, { revision }) => Math.max(newest, revision), stored);
 }

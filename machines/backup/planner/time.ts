@@ -23,10 +23,10 @@ interface Evidence {
 
 /** S26: only a later record can show that nothing more had been written by a time. */
 export function boundsAt(timeMs: number, view: View, { times }: StoreContents): Bounds | Unread {
-  const around = view.runs.flatMap((run) => segmentsAround(timeMs, run));
-  const unread = around.filter(({ key }) => !times.has(key));
+  const nearbySegments = view.runs.flatMap((run) => segmentsAround(timeMs, run));
+  const unread = nearbySegments.filter(({ key }) => !times.has(key));
   if (unread.length > 0) return { kind: 'unread', timesOf: unread };
-  const fromContent = around.flatMap(({ key, range }) =>
+  const fromContent = nearbySegments.flatMap(({ key, range }) =>
     (times.get(key) ?? []).flatMap(({ fromMs, toMs }, index): Evidence[] => [
       { revision: range.first + index, reachedMs: toMs, heldMs: -Infinity },
       {
@@ -36,16 +36,17 @@ export function boundsAt(timeMs: number, view: View, { times }: StoreContents): 
       },
     ]),
   );
-  const evidence = [...fromNames(view), ...fromContent];
+  const evidence = [...evidenceFromListing(view), ...fromContent];
   const lowest = evidence
     .filter(({ reachedMs }) => reachedMs <= timeMs)
     .reduce((newest, { revision }) => Math.max(newest, revision), 0);
   const highest = evidence
     .filter(({ heldMs }) => heldMs >= timeMs)
-    // Two nodes hear of one write at slightly different times. The earlier one is right.
+    // Two nodes see one write at slightly different times. The earlier one is right.
     .filter(({ revision, heldMs }) => revision >= lowest || heldMs > timeMs + secondMs)
     .reduce((oldest, { revision }) => Math.min(oldest, revision), Infinity);
-  // The time printed for a snapshot means that snapshot, unless the log knows better.
+  // The time printed for a snapshot selects that snapshot, unless the change log shows a later
+  // revision.
   const isOfSnapshot = view.history.snapshots.some(
     (entry) => takenAtMs(entry) === timeMs && entry.record.revision === highest,
   );
@@ -55,14 +56,14 @@ export function boundsAt(timeMs: number, view: View, { times }: StoreContents): 
 /** Returns the last time at which the store recorded each revision. */
 export function lastRecorded(view: View): ReadonlyMap<number, number> {
   const times = new Map<number, number>();
-  for (const { revision, reachedMs, heldMs } of fromNames(view)) {
+  for (const { revision, reachedMs, heldMs } of evidenceFromListing(view)) {
     times.set(revision, Math.max(heldMs, reachedMs - secondMs, times.get(revision) ?? 0));
   }
   return times;
 }
 
 /** Returns the evidence that a listing gives without reading any segment. */
-function fromNames({ history, logs }: View): readonly Evidence[] {
+function evidenceFromListing({ history, logs }: View): readonly Evidence[] {
   const ofSnapshots = history.snapshots.map((entry) => {
     const heldMs = takenAtMs(entry);
     return { revision: entry.record.revision, reachedMs: heldMs + secondMs, heldMs };

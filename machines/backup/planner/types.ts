@@ -14,15 +14,17 @@ export interface ChangeLog extends JoinedChain {
   };
   /** Every segment, including those that `segments` does not reach. */
   readonly listed: readonly Segment[];
+  /** Records of idle periods, user changes and gaps, which the segments cannot show. */
   readonly coverage: readonly CoverageRecord[];
 }
 
 /**
  * What has been read from the backup store. A week of change logs is slow to list, so the planner
- * asks for the parts it needs. It never takes an unread part for an empty one.
+ * asks for the parts it needs. It never treats an unread part as empty.
  */
 export interface StoreContents {
   readonly entries: readonly SnapshotEntry[];
+  /** Entries that may be snapshots, but whose metadata could not be read. */
   readonly unknown: readonly UnknownSnapshot[];
   /** By snapshot id. It includes logs whose snapshot is missing. */
   readonly logs: ReadonlyMap<string, ChangeLog>;
@@ -42,6 +44,7 @@ interface LastSeen {
   readonly id: string;
   readonly lineage: string;
   readonly revision?: number;
+  /** An operator requested the restore from this backup. */
   readonly isChosen?: true;
 }
 

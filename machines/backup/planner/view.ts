@@ -43,7 +43,10 @@ export interface Target {
   readonly isPinned: boolean;
 }
 
-/** Picks the best of the ways to a revision; null if there is none. They all give the same keys. */
+/**
+ * Picks the best snapshot and changes that lead to a revision; null if there is none. They all give
+ * the same keys.
+ */
 export function planFor(target: Target, view: View): RestorePlan | null {
   const { revision, previous, preferred, isPinned } = target;
   const { snapshots } = view.history;
@@ -70,6 +73,7 @@ export function planFor(target: Target, view: View): RestorePlan | null {
   return { kind: 'plan', ...best, isPinned, skipped: [], warnings };
 }
 
+/** Compares the etcd users and roles of two snapshots. True if either does not record them. */
 export function haveSameUsers({ record: a }: E2dEntry, { record: b }: E2dEntry): boolean {
   return a.usersMark === undefined || b.usersMark === undefined || a.usersMark === b.usersMark;
 }

@@ -55,8 +55,8 @@ export function learnerRequest(context: AdmissionContext): EffectInput<'addLearn
 export function replacementRequest(context: AdmissionContext): EffectInput<'replaceMember'> {
   const { answer, settings } = context;
   const members = answer.kind === 'answers' ? answer.members : [];
-  const own = memberAt(members, settings.peerUrl);
-  return { ...learnerRequest(context), memberId: own?.id ?? '' };
+  const ownMember = memberAt(members, settings.peerUrl);
+  return { ...learnerRequest(context), memberId: ownMember?.id ?? '' };
 }
 
 /**
@@ -79,15 +79,15 @@ export function addressRequest(context: AdmissionContext): EffectInput<'changeMe
  */
 export function addressIdentityRequest(context: AdmissionContext): EffectInput<'writeIdentity'> {
   const { identity, lastOutcome } = context;
-  const { movedFrom: _, mayBeCopy: __, ...known } = identity;
+  const { movedFrom: _, mayBeCopy: __, ...rest } = identity;
   return lastOutcome?.kind === 'refused'
     ? {
         identity: { ...identity, mayBeCopy: true },
         ...because('S22', lastOutcome.refusal.sentence),
       }
     : {
-        identity: known,
-        ...because('S22', `the cluster now lists this member at ${known.peerUrl}`),
+        identity: rest,
+        ...because('S22', `the cluster now lists this member at ${rest.peerUrl}`),
       };
 }
 

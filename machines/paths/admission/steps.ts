@@ -33,6 +33,7 @@ export const admissionSetup = chartSetup({
   },
   actions: { recordOutcome, recordAdmission, forgetFailures },
   delays: {
+    /** How long a node lets a spare in a better zone join first. */
     deference: 10_000,
     securingDeadline: preChangeSnapshotTimeoutMs,
     changeRetry: changeRetryMs,

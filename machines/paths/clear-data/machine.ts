@@ -37,8 +37,8 @@ function admittedIdentityRequest({ identity }: ClearDataContext): EffectInput<'w
   };
 }
 
-function recordMoveError({ failedMoves }: ClearDataContext, fault: ErrorInfo): ClearDataUpdate {
-  return { failedMoves: failedMoves + 1, send: [message('error.reported', fault)] };
+function recordMoveError({ failedMoves }: ClearDataContext, error: ErrorInfo): ClearDataUpdate {
+  return { failedMoves: failedMoves + 1, send: [message('error.reported', error)] };
 }
 
 function complete(): ClearDataUpdate {

@@ -38,15 +38,16 @@ export function lastBackupRequest(context: RestoreContext): EffectInput<'takeSna
   };
 }
 
+/** Requests the download of the etcd version that all keys are to be copied for. */
 export function copyBinaryRequest(context: RestoreContext): EffectInput<'fetchEtcd'> {
   return fetchForCopy(context, { version: context.order?.etcdVersion ?? '', isOwn: true });
 }
 
 export function choiceRequest(context: RestoreContext): EffectInput<'chooseSnapshot'> {
   const others = context.peers.filter(({ liveness }) => liveness === 'alive');
-  const foundFit = others.flatMap(({ fit }) => (fit === undefined ? [] : [fit]));
+  const verified = others.flatMap(({ fit }) => (fit === undefined ? [] : [fit]));
   const isAlone = context.identity.requiredSize === 1;
-  return { order: context.order, foundFit: isAlone ? null : foundFit, ...fetchRequest(context) };
+  return { order: context.order, foundFit: isAlone ? null : verified, ...fetchRequest(context) };
 }
 
 export function fetchRequest(context: RestoreContext): EffectInput<'fetchAhead'> {
@@ -84,6 +85,7 @@ export function confirmationRequest(context: RestoreContext): EffectInput<'vouch
   };
 }
 
+/** Requests the last check that the cluster to be restored or rebuilt is still lost. */
 export function lossRequest({
   pid,
   hasServed,

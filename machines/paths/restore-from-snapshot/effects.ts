@@ -11,7 +11,10 @@ import type { TakeoverRequest } from '../../shutdown/facts.ts';
 /** A restore request that is checked with the running cluster. */
 export interface PlanToConfirm {
   readonly plan: BootstrapPlan;
-  /** The coordinator writes the plan's id to etcd. The other nodes find it there, or refuse. */
+  /**
+   * True on the coordinator, which writes the plan's id to etcd. The other nodes find it there, or
+   * refuse.
+   */
   readonly isOwn: boolean;
 }
 

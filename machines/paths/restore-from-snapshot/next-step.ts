@@ -71,8 +71,8 @@ export function rollbackIsRequested({ order, identity }: RestoreContext): boolea
 }
 
 /**
- * Without this check, writes could be blocked before a node finds that it cannot get the other etcd
- * version (S2).
+ * A node lacks the etcd version that all keys are to be copied for. Without this check, writes
+ * could be blocked before a node finds that it cannot get the other etcd version (S2).
  */
 export function copyLacksEtcd(context: RestoreContext): boolean {
   return rollbackIsRequested(context) && withoutEtcdForCopy(context).length > 0;
@@ -101,7 +101,7 @@ export function commitNeedsSnapshot({ order, planStep, securedPlan }: RestoreCon
 
 /**
  * Members of the lost cluster may have returned during the download and restore, which can take
- * hours (S2). An operator who requested the restore has already given up their data.
+ * hours (S2). An operator who requested the restore has already agreed to discard their data.
  */
 export function lossIsUnconfirmed({ planStep, securedPlan }: RestoreContext): boolean {
   if (planStep?.kind !== 'commit' || planStep.plan.id === securedPlan) return false;

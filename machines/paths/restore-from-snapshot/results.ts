@@ -79,15 +79,16 @@ export function recordFetched(_: RestoreContext): RestoreUpdate {
   return { hasFetched: true };
 }
 
-export function recordUsableSnapshot(_: RestoreContext, fit: string | null): RestoreUpdate {
-  return { fit };
+export function recordUsableSnapshot(_: RestoreContext, snapshotId: string | null): RestoreUpdate {
+  return { fit: snapshotId };
 }
 
 /** A node without a valid snapshot checks again, because the coordinator may need its result. */
-export function fetchAgainIfUnusable({ fit }: RestoreContext): RestoreUpdate {
-  return { hasFetched: fit !== null };
+export function fetchAgainIfUnusable({ fit: snapshotId }: RestoreContext): RestoreUpdate {
+  return { hasFetched: snapshotId !== null };
 }
 
+/** Records that the plan has passed the last check before its commit (S2). */
 export function recordLastCheck({ identity }: RestoreContext): RestoreUpdate {
   return { securedPlan: identity.plan?.plan.id ?? null };
 }

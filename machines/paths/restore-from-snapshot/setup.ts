@@ -98,6 +98,7 @@ export const restoreSetup = chartSetup({
   },
   delays: {
     planRetry: planRetryMs,
+    /** The time that gossip takes to reach every node. */
     hearsay: gossipDelayMs,
     // The binary may have to come over a slow link, and a failed download is retried.
     equippingDeadline: 600_000,

@@ -9,6 +9,7 @@ const undoContext = defineContext({
   reads: ['settings'],
 });
 
+/** Records whether the data from before the restore can still be put back. */
 function recordWayBack(_: unknown, way: 'gone' | 'open') {
   return { wayBackIsGone: way === 'gone' };
 }
