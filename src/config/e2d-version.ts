@@ -4,9 +4,9 @@ import { packageRoot } from '../files/package-root.ts';
 
 /** Returns the version from e2d's package.json, which is above both the sources and the build. */
 export function e2dVersion(): string {
-  const found: unknown = JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8'));
-  const known = typeof found === 'object' && found !== null && 'version' in found;
-  return known && typeof found.version === 'string' ? found.version : 'unknown';
+  const manifest: unknown = JSON.parse(readFileSync(join(packageRoot(), 'package.json'), 'utf8'));
+  const hasVersion = typeof manifest === 'object' && manifest !== null && 'version' in manifest;
+  return hasVersion && typeof manifest.version === 'string' ? manifest.version : 'unknown';
 }
 
 /** Injected by `build.js`. It is not defined when the sources run directly. */

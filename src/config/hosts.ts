@@ -37,7 +37,7 @@ export async function chooseHost(
   if (values.host !== undefined) {
     return resolve(optionLabel('host', origins), values.host, { ...request, findings });
   }
-  const configuredHosts = listenerNames.map((role) => values[role].host);
+  const configuredHosts = listenerNames.map((listener) => values[listener].host);
   if (
     values['required-cluster-size'] === 1 &&
     tls === null &&
@@ -104,16 +104,16 @@ export async function resolve(
 
 /**
  * Returns the first address that is neither internal nor link-local, IPv4 before IPv6, or
- * undefined. An address in `known` is preferred, because the first interface may be on a network in
+ * undefined. An address in `preferred` wins, because the first interface may be on a network in
  * which all machines have the same address.
  */
 export function firstReachableAddress(
   interfaces: ReturnType<HostEnvironment['networkInterfaces']>,
-  known: readonly string[] = [],
+  preferred: readonly string[] = [],
 ): string | undefined {
   const candidates = reachableAddresses(interfaces);
   const found =
-    candidates.find(({ address }) => known.includes(address)) ??
+    candidates.find(({ address }) => preferred.includes(address)) ??
     candidates.find(({ family }) => family === 'IPv4') ??
     candidates[0];
   return found?.address;

@@ -195,9 +195,9 @@ export const addresses: Kind<readonly Address[]> = {
   allowed: 'addresses separated by commas, such as 10.0.0.5,10.0.0.6:7980,[2001:db8::7]',
   placeholder: 'ADDR,...',
   parse: (given) => {
-    const found = commaSeparated(given.replace(/\s/g, ',')).map(parseAddress);
-    const known = found.filter((one) => one !== undefined && one.host !== null);
-    return known.length === found.length && found.length > 0 ? (known as Address[]) : undefined;
+    const parsed = commaSeparated(given.replace(/\s/g, ',')).map(parseAddress);
+    const withHost = parsed.filter((one) => one !== undefined && one.host !== null);
+    return withHost.length === parsed.length && parsed.length > 0 ? (withHost as Address[]) : undefined;
   },
   hint: (given) =>
     /=https?:/.test(given)
@@ -236,8 +236,8 @@ export function webAddress(...schemes: readonly string[]): Kind<string> {
     allowed: `a URL that begins with ${schemes.map((scheme) => `${scheme}://`).join(' or ')}`,
     placeholder: 'URL',
     parse: (given) => {
-      const known = schemes.some((scheme) => given.startsWith(`${scheme}://`));
-      return known && URL.canParse(given) ? given : undefined;
+      const hasScheme = schemes.some((scheme) => given.startsWith(`${scheme}://`));
+      return hasScheme && URL.canParse(given) ? given : undefined;
     },
   };
 }

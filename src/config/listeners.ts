@@ -36,10 +36,10 @@ export async function decideListeners(
   const peer = await decideListener('peer-addr', { host, request, findings });
   const gossip = await decideListener('gossip-addr', { host, request, findings });
   if (client === undefined || peer === undefined || gossip === undefined) return undefined;
-  const all = { 'client-addr': client, 'peer-addr': peer, 'gossip-addr': gossip };
-  reportSharedPorts(all, request.origins, findings);
-  warnIfExposed(all, request, findings);
-  reportLoopbackOnly(all, request, findings);
+  const listeners = { 'client-addr': client, 'peer-addr': peer, 'gossip-addr': gossip };
+  reportSharedPorts(listeners, request.origins, findings);
+  warnIfExposed(listeners, request, findings);
+  reportLoopbackOnly(listeners, request, findings);
   const schemes = schemesOf(request.tls);
   return {
     host: host.advertised,
@@ -79,18 +79,18 @@ interface ListenerContext {
 }
 
 async function decideListener(
-  role: ListenerName,
+  name: ListenerName,
   { host, request, findings }: ListenerContext,
 ): Promise<Listener | undefined> {
-  const address = request.values[role];
-  const port = address.port ?? defaultPorts[role];
+  const address = request.values[name];
+  const port = address.port ?? defaultPorts[name];
   if (address.host === null) return { port, bind: host.ip, advertise: host };
   if (isUnspecified(address.host)) return { port, bind: address.host, advertise: host };
-  const own = await resolve(optionLabel(role, request.origins), address.host, {
+  const configuredHost = await resolve(optionLabel(name, request.origins), address.host, {
     ...request,
     findings,
   });
-  return own && { port, bind: own.ip, advertise: own };
+  return configuredHost && { port, bind: configuredHost.ip, advertise: configuredHost };
 }
 
 /** etcd also listens on 127.0.0.1, so that local tools can always reach it. */
@@ -101,19 +101,19 @@ function withLoopback(ip: string): readonly string[] {
 type ListenersByName = Readonly<Record<ListenerName, Listener>>;
 
 function reportSharedPorts(
-  all: ListenersByName,
+  listeners: ListenersByName,
   origins: Origins,
   { problems }: MutableFindings,
 ): void {
-  for (const [index, role] of listenerNames.entries()) {
+  for (const [index, name] of listenerNames.entries()) {
     for (const other of listenerNames.slice(index + 1)) {
-      const [a, b] = [all[role], all[other]];
+      const [a, b] = [listeners[name], listeners[other]];
       const sameHost = a.bind === b.bind || isUnspecified(a.bind) || isUnspecified(b.bind);
-      const loopback = role === 'client-addr' && withLoopback(a.bind).includes(b.bind);
+      const loopback = name === 'client-addr' && withLoopback(a.bind).includes(b.bind);
       if (a.port !== b.port || !(sameHost || loopback)) continue;
       const sharedAddress = hostPort(isUnspecified(a.bind) ? b.bind : a.bind, a.port);
       problems.push(
-        `${optionLabel(role, origins)} and ${optionLabel(other, origins)} both use ${sharedAddress}. Give them ` +
+        `${optionLabel(name, origins)} and ${optionLabel(other, origins)} both use ${sharedAddress}. Give them ` +
           'different ports.',
       );
     }
@@ -121,12 +121,12 @@ function reportSharedPorts(
 }
 
 function warnIfExposed(
-  all: ListenersByName,
+  listeners: ListenersByName,
   { values, tls }: ListenerRequest,
   { warnings }: MutableFindings,
 ): void {
-  const exposed = listenerNames.filter((role) => !isLoopback(all[role].bind));
-  const etcdExposed = exposed.some((role) => role !== 'gossip-addr');
+  const exposed = listenerNames.filter((name) => !isLoopback(listeners[name].bind));
+  const etcdExposed = exposed.some((name) => name !== 'gossip-addr');
   if (etcdExposed && tls === null) {
     warnings.push(
       'etcd is reachable from other machines without TLS, so anyone who can connect can read ' +
@@ -147,17 +147,17 @@ function warnIfExposed(
  * of the cluster cannot reach them.
  */
 function reportLoopbackOnly(
-  all: ListenersByName,
+  listeners: ListenersByName,
   { values, origins }: ListenerRequest,
   { tolerated }: MutableFindings,
 ): void {
-  const loopbackOnly = listenerNames.filter((role) => isLoopback(all[role].advertise.ip));
+  const loopbackOnly = listenerNames.filter((name) => isLoopback(listeners[name].advertise.ip));
   if (loopbackOnly.length === listenerNames.length || values['required-cluster-size'] === 1) return;
-  for (const role of loopbackOnly) {
+  for (const name of loopbackOnly) {
     tolerated.push({
-      option: role,
+      option: name,
       problem:
-        `${optionLabel(role, origins)} uses the loopback address ${all[role].advertise.ip}, ` +
+        `${optionLabel(name, origins)} uses the loopback address ${listeners[name].advertise.ip}, ` +
         "which peers cannot reach. Use the same host as for this node's other addresses.",
       effect: 'Until then, only this machine can connect to it.',
     });

@@ -29,11 +29,12 @@ import { optionLabel } from './values.ts';
 
 /** The options from the command line, and the problems already found in it. */
 export interface CommandLine extends Findings {
+  /** The options as the user wrote them, not yet parsed. */
   readonly given: readonly RawOption[];
 }
 
 export interface LoadOptions extends TlsUse {
-  /** Whether to accept a `ToleratedProblem`. By default, a node that has data does. */
+  /** Whether a `ToleratedProblem` is only a warning. By default it is, if the node has data. */
   readonly tolerates?: (paths: Paths) => boolean | Promise<boolean>;
 }
 
@@ -45,15 +46,15 @@ export interface LoadOptions extends TlsUse {
 export async function loadConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  { tolerates = (paths) => hasNodeData(paths, environment), ...use }: LoadOptions = {},
+  { tolerates = (paths) => hasNodeData(paths, environment), ...tlsUse }: LoadOptions = {},
 ): Promise<NodeConfig> {
   const { config, values, findings, earlyWarnings } = await examineConfig(
     commandLine,
     environment,
-    use,
+    tlsUse,
   );
   const { tolerated, missing } = findings;
-  // While something is missing, the data may be too.
+  // While a file or address is missing, the data disk may be unmounted too.
   const isTolerated =
     tolerated.length === 0 ||
     missing.length > 0 ||
@@ -79,14 +80,14 @@ export interface ExaminedConfig extends LoadedOptions {
 export async function examineConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  use: TlsUse = {},
+  tlsUse: TlsUse = {},
 ): Promise<ExaminedConfig> {
   const findings = createFindings(commandLine);
   const options = await loadOptions(commandLine.given, environment, { findings, isOfNode: true });
   const earlyWarnings = [...findings.warnings];
   // Rules across options can be checked only once all options are known.
   const isComplete = findings.missing.length === 0;
-  const config = isComplete ? await decideConfig(options, { ...use, environment, findings }) : null;
+  const config = isComplete ? await decideConfig(options, { ...tlsUse, environment, findings }) : null;
   return { ...options, config, findings, earlyWarnings, isComplete };
 }
 
@@ -250,9 +251,9 @@ function etcdConfig(
  * An unspecified seed address means this machine, as in earlier versions. The default port is this
  * node's own, because all nodes of a cluster share one port and other clusters use other ports.
  */
-function toSeed({ host, port }: Address, own: Endpoint): Endpoint {
-  const known = host === null || isUnspecified(host) ? own.host : host;
-  return { host: known, port: port ?? own.port };
+function toSeed({ host, port }: Address, localGossip: Endpoint): Endpoint {
+  const seedHost = host === null || isUnspecified(host) ? localGossip.host : host;
+  return { host: seedHost, port: port ?? localGossip.port };
 }
 
 /** Anyone who can connect can read, so the default is loopback unless a host is given. */

@@ -30,13 +30,13 @@ export async function loadOptions(
 ): Promise<LoadedOptions> {
   const variables = fromVariables(environment.env, findings);
   const chosen = chooseConfigFile({ flags, variables }, findings);
-  const isRead = chosen !== null && (isOfNode || !chosen.isOwn);
-  const bytes = isRead ? readFile(chosen, environment, findings) : null;
+  const shouldRead = chosen !== null && (isOfNode || !chosen.isOwn);
+  const bytes = shouldRead ? readFile(chosen, environment, findings) : null;
   const overrides = [...flags, ...variables];
-  const read = (file: readonly RawOption[], own: MutableFindings): Reading => {
+  const read = (file: readonly RawOption[], fileFindings: MutableFindings): Reading => {
     const isInUse = ({ option }: { option: string }) =>
       overrides.every((one) => one.option !== option);
-    const result = { ...own, tolerated: own.tolerated.filter(isInUse) };
+    const result = { ...fileFindings, tolerated: fileFindings.tolerated.filter(isInUse) };
     const given = readValues([flags, variables, file], result);
     const values = withShadowDefaults(checkRetention(given, result), given.origins);
     const tolerated = result.tolerated.map((one) => withDataLocation(one, values, environment));
@@ -52,21 +52,21 @@ export async function loadOptions(
 
 /** An operator who only corrects the path would start the node without its data. */
 function withDataLocation(
-  found: ToleratedProblem,
+  tolerated: ToleratedProblem,
   values: OptionValues,
   environment: HostEnvironment,
 ): ToleratedProblem {
   const paths = resolvePaths(values, environment);
-  const used = { 'data-dir': paths.dataDir, 'state-dir': paths.stateDir }[found.option];
-  if (used === undefined || !hasNodeData(paths, environment)) return found;
+  const used = { 'data-dir': paths.dataDir, 'state-dir': paths.stateDir }[tolerated.option];
+  if (used === undefined || !hasNodeData(paths, environment)) return tolerated;
   const problem =
-    `${found.problem} This node's files are in ${used}. To keep them, set exactly that path, or ` +
+    `${tolerated.problem} This node's files are in ${used}. To keep them, set exactly that path, or ` +
     'stop e2d and etcd and move the directory first.';
-  return { ...found, problem };
+  return { ...tolerated, problem };
 }
 
 function readFile(
-  { path, origin, isOwn }: ChosenFile,
+  { path, origin, isOwn: isDefaultFile }: ChosenFile,
   environment: HostEnvironment,
   findings: MutableFindings,
 ): Buffer | null {
@@ -74,16 +74,16 @@ function readFile(
     return environment.readFile(resolve(environment.cwd, path));
   } catch (error) {
     const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    if (isOwn && isAbsent) return null;
-    const remedy = isOwn ? '. Run the command as root, or select a node with --data-dir' : '';
-    const list = isOwn ? findings.problems : findings.missing;
+    if (isDefaultFile && isAbsent) return null;
+    const remedy = isDefaultFile ? '. Run the command as root, or select a node with --data-dir' : '';
+    const list = isDefaultFile ? findings.problems : findings.missing;
     list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
     return null;
   }
 }
 
 async function readText(
-  { path, origin, isOwn, bytes }: ChosenFile & { readonly bytes: Buffer },
+  { path, origin, isOwn: isDefaultFile, bytes }: ChosenFile & { readonly bytes: Buffer },
   read: (file: readonly RawOption[], findings: MutableFindings) => Reading,
   environment: HostEnvironment,
 ): Promise<Reading> {
@@ -96,14 +96,14 @@ async function readText(
     } catch (error) {
       findings.problems.push(`${origin} cannot be read: ${textOf(error)}.`);
     }
-    if (!isOwn && given.length + findings.problems.length === 0) {
+    if (!isDefaultFile && given.length + findings.problems.length === 0) {
       findings.warnings.push(`No options are set in ${path}.`);
     }
     const isFileBroken = given.length === 0 && findings.problems.length > 0;
     return { ...read(given, findings), isFileBroken };
   };
   const current = readAs(decodeText);
-  // Released versions took neither a lone CR for a line ending, nor NUL for a sign of binary data.
+  // Released versions did not treat a lone CR as a line ending, or NUL as a sign of binary data.
   if (!/\r(?!\n)|\0/.test(bytes.toString())) return current;
   const { chooseReading } = await import('./misread-file.ts');
   return chooseReading({ path, current, former: readAs(String) }, environment);

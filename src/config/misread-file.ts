@@ -12,6 +12,7 @@ import { decideSnapshots } from './snapshot-config.ts';
 import { decideTls, reportUnreadableKeys } from './tls-files.ts';
 import type { Reading } from './values.ts';
 
+/** Two interpretations of the same config file. */
 export interface Readings {
   readonly path: string;
   readonly current: Reading;
@@ -43,16 +44,16 @@ export async function chooseReading(
   return { ...former, findings: { ...former.findings, warnings: [], tolerated } };
 }
 
-/** Returns why the node that has its data in `used` cannot run with this reading, or null. */
-async function conflictOf(reading: Reading, used: Paths, environment: HostEnvironment) {
+/** Returns why the node that has its data in `pathsInUse` cannot use this reading, or null. */
+async function conflictOf(reading: Reading, pathsInUse: Paths, environment: HostEnvironment) {
   const paths = resolvePaths(reading.values, environment);
-  if (paths.dataDir !== used.dataDir) {
+  if (paths.dataDir !== pathsInUse.dataDir) {
     return hasNodeData(paths, environment) ? null : `names ${paths.dataDir}, which has no data`;
   }
   const problem = await problemOf(reading, environment);
   if (problem !== undefined) return `is invalid (${problem.replace(/\.$/, '')})`;
   const { name, peerUrl } = identityOf(reading, environment) ?? {};
-  if (name === undefined && paths.stateDir !== used.stateDir) {
+  if (name === undefined && paths.stateDir !== pathsInUse.stateDir) {
     return `names ${paths.stateDir}, which lacks this member's identity`;
   }
   if (name !== undefined && name !== (reading.values.name ?? name)) {
@@ -77,10 +78,10 @@ function missingFileOf({ current, former }: Omit<Readings, 'path'>, environment:
 }
 
 async function problemOf(
-  { values, origins, findings: own }: Reading,
+  { values, origins, findings: readingFindings }: Reading,
   environment: HostEnvironment,
 ) {
-  const findings = createFindings(own);
+  const findings = createFindings(readingFindings);
   checkRules(values, origins, findings);
   const { tls } = decideTls(values, origins, { environment, findings });
   await withScheduleInterval(decideSnapshots(values, environment), origins, findings);
@@ -88,7 +89,7 @@ async function problemOf(
   return findings.problems[0];
 }
 
-/** Such an identity shows that the node has been running with the whole file. */
+/** An identity that contradicts the misreading shows that the node has run with the whole file. */
 function contradictsIdentity(reading: Reading, environment: HostEnvironment): boolean {
   const identity = identityOf(reading, environment);
   if (identity === null) return false;

@@ -65,7 +65,7 @@ export interface NodeConfig {
    * cluster and then stops.
    */
   readonly onExit: 'stop-etcd' | 'keep-etcd' | 'leave';
-  /** True for a shadow: it changes nothing, and records what e2d would do. */
+  /** True in observe mode (`--observe`): the node changes nothing, and records what it would do. */
   readonly observes: boolean;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;

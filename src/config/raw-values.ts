@@ -21,6 +21,7 @@ export interface MutableFindings {
    * come up late at boot.
    */
   readonly missing: string[];
+  /** Mistakes that are only warnings on a node that has data. */
   readonly tolerated: ToleratedProblem[];
 }
 

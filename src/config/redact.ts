@@ -57,7 +57,7 @@ export function flagValueRedactor(extraArgs: readonly string[]): (text: string) 
     .flatMap((value) => [value, JSON.stringify(value).slice(1, -1)])
     .filter((value) => value.length >= 6 && !/^[\d.]+[a-z]*$/.test(value))
     .sort((a, b) => b.length - a.length);
-  return (text) => values.reduce((left, value) => left.replaceAll(value, '***'), text);
+  return (text) => values.reduce((redacted, value) => redacted.replaceAll(value, '***'), text);
 }
 
 export function withoutValue(argument: string): string {

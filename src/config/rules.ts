@@ -24,7 +24,7 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
   const size = values['required-cluster-size'];
   const seeds = values['bootstrap-addrs'];
   const discovery = values['peer-discovery'];
-  // A shadow finds the other nodes through etcd's member list.
+  // A node in observe mode finds the other nodes through etcd's member list.
   const hasNoPeerSource = seeds === undefined && discovery === undefined && !values.observe;
   if (size > 1 && hasNoPeerSource) {
     if (origins.has('bootstrap-addrs')) return;
@@ -46,12 +46,12 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
         `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size ` +
         'is 1. Set -n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node ' +
         'cluster.',
-      effect: keepsSize,
+      effect: keepsSizeMessage,
     });
   }
 }
 
-const keepsSize = 'Until then, the cluster keeps its size.';
+const keepsSizeMessage = 'Until then, the cluster keeps its size.';
 
 /** Seeds are gossip addresses, but operators who know etcd expect to list its URLs. */
 function checkSeedPorts(values: OptionValues, origins: Origins, findings: MutableFindings): void {
@@ -81,14 +81,14 @@ function checkSeedPorts(values: OptionValues, origins: Origins, findings: Mutabl
 export function checkDiscoveryHasSize(
   values: OptionValues,
   origins: Origins,
-  { findings, isKnown }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
+  { findings, isKnown: hasData }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
   const problem =
     `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
     'or 7 on every node, or use -n 1 for a single-node cluster.';
   // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
-  if (isKnown()) findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSize });
+  if (hasData()) findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSizeMessage });
   else findings.missing.push(problem);
 }
 

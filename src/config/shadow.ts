@@ -8,13 +8,13 @@ import type { Origins } from './values.ts';
 /** A regular e2d on the same machine uses the default gossip port. */
 const gossipPort = 7983;
 
-/** Gives a shadow (`--observe`) its own gossip port, unless an operator has set one. */
+/** Gives a shadow (a node in observe mode, `--observe`) its own gossip port, unless one is set. */
 export function withShadowDefaults(values: OptionValues, origins: Origins): OptionValues {
   if (!values.observe || origins.has('gossip-addr')) return values;
   return { ...values, 'gossip-addr': { host: null, port: gossipPort } };
 }
 
-/** Reports a shadow that would write into the data dir of another manager's etcd. */
+/** Reports an observing node that would write into the data dir of another manager's etcd. */
 export function checkShadow(
   { observe }: OptionValues,
   { dataDir, stateDir }: Paths,
@@ -28,7 +28,7 @@ export function checkShadow(
 }
 
 /**
- * Returns the configuration of a shadow, without anything that would make other nodes rely on it.
+ * Returns the configuration for observe mode, without anything that other nodes could rely on.
  * Its gossip label is one that an operator cannot give to a regular node.
  */
 export function asShadow(config: NodeConfig): NodeConfig {

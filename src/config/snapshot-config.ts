@@ -105,12 +105,12 @@ function decideKeys(
     configured === undefined ? null : { kind, path: resolve(cwd, configured) };
   const keyFile = keyFileOf('key-file', values['snapshot-encryption-key-file']);
   const caKey = keyFileOf('ca-key', values['ca-key']);
-  const others = (values['snapshot-decryption-key-file'] ?? []).map((path) =>
+  const decryptionKeys = (values['snapshot-decryption-key-file'] ?? []).map((path) =>
     keyFileOf('either', path),
   );
   return {
     encryptionKeyFile: keyFile ?? (values['snapshot-encryption'] ? caKey : null),
-    readKeyFiles: [keyFile, caKey, ...others].filter((key) => key !== null),
+    readKeyFiles: [keyFile, caKey, ...decryptionKeys].filter((key) => key !== null),
   };
 }
 
@@ -119,9 +119,9 @@ function decideS3(values: SnapshotValues, { cwd }: WorkingDirectory): S3Settings
   return {
     endpoint: values['s3-endpoint'] ?? null,
     region: values['s3-region'] ?? null,
-    accessKey: pair(values['aws-access-key'], values['aws-secret-key']),
+    accessKey: accessKeyOf(values['aws-access-key'], values['aws-secret-key']),
     roleSessionName: values['aws-role-session-name'] ?? null,
-    spacesKey: pair(values['do-spaces-key'], values['do-spaces-secret']),
+    spacesKey: accessKeyOf(values['do-spaces-key'], values['do-spaces-secret']),
     ...(kmsKeyId === undefined ? {} : { kmsKeyId }),
     ...(caCert === undefined ? {} : { caCertFile: resolve(cwd, caCert) }),
     ...(proxy === undefined ? {} : { proxy }),
@@ -129,6 +129,6 @@ function decideS3(values: SnapshotValues, { cwd }: WorkingDirectory): S3Settings
   };
 }
 
-function pair(id: string | undefined, secret: string | undefined): AccessKey | null {
+function accessKeyOf(id: string | undefined, secret: string | undefined): AccessKey | null {
   return id === undefined || secret === undefined ? null : { id, secret };
 }

@@ -56,15 +56,15 @@ export function storeReportOf(
   const isLocal = caller === 'local';
   const sdkEndpoint = config.url.startsWith('s3:') ? sdkEndpointOf(env) : undefined;
   const endpoint = s3.endpoint ?? sdkEndpoint;
-  const shared = {
+  const reported = {
     endpoint: unlessSecret(endpoint),
     proxy: isLocal ? unlessSecret(s3.proxy) : null,
     caCertFile: isLocal ? (s3.caCertFile ?? null) : null,
   };
-  const flags = Object.entries({
-    '--s3-endpoint': endpoint && !shared.endpoint,
-    '--s3-proxy': s3.proxy && !shared.proxy,
-    '--s3-ca-cert': s3.caCertFile && !shared.caCertFile,
+  const withheldFlags = Object.entries({
+    '--s3-endpoint': endpoint && !reported.endpoint,
+    '--s3-proxy': s3.proxy && !reported.proxy,
+    '--s3-ca-cert': s3.caCertFile && !reported.caCertFile,
     '--aws-access-key': s3.accessKey,
     '--aws-secret-key': s3.accessKey,
     '--aws-role-session-name': s3.roleSessionName,
@@ -74,7 +74,7 @@ export function storeReportOf(
   const sdkAccount = env['AZURE_STORAGE_CONNECTION_STRING'] ? null : env['AZURE_STORAGE_ACCOUNT'];
   const isRelative = location.kind === 'file' && !location.path.startsWith('/');
   return {
-    ...shared,
+    ...reported,
     url: isRelative ? pathToFileURL(location.path).href : config.url,
     region: s3.region ?? (env['AWS_REGION'] || null),
     // The SDK puts the bucket in the host name of an endpoint that it finds in its own variables.
@@ -84,7 +84,7 @@ export function storeReportOf(
     compression: config.compression,
     encryptionKeyFile: isLocal ? config.encryptionKeyFile : null,
     readKeyFiles: isLocal ? config.readKeyFiles : [],
-    withheld: [...flags, ...credentialVariables[location.kind].filter((name) => env[name])],
+    withheld: [...withheldFlags, ...credentialVariables[location.kind].filter((name) => env[name])],
   };
 }
 

@@ -50,13 +50,13 @@ export function decideTls(
     paths.set(option, path);
     reportUnreadable(optionLabel(option, origins), path, options);
   }
-  const fallbackPair = options.isClientOnly ? pair(paths, 'client') : undefined;
+  const fallbackPair = options.isClientOnly ? keyPairOf(paths, 'client') : undefined;
   reportMissing({ paths, origins, findings }, fallbackPair === undefined);
   reportMigration(values, { paths, origins, findings });
   reportClientAuth(values, { paths, origins, findings });
   const caCertFile = paths.get('ca-cert');
-  const server = pair(paths, 'server') ?? fallbackPair;
-  const peer = pair(paths, 'peer') ?? fallbackPair;
+  const server = keyPairOf(paths, 'server') ?? fallbackPair;
+  const peer = keyPairOf(paths, 'peer') ?? fallbackPair;
   const complete = caCertFile !== undefined && server !== undefined && peer !== undefined;
   return {
     tls: complete
@@ -66,7 +66,7 @@ export function decideTls(
           clientCertAuth: values['client-cert-auth'],
           server,
           peer,
-          client: pair(paths, 'client') ?? peer,
+          client: keyPairOf(paths, 'client') ?? peer,
           migration: values['tls-migration'] ?? null,
         }
       : null,
@@ -151,7 +151,7 @@ function reportMigration(
   );
 }
 
-function pair(paths: Paths, role: 'server' | 'peer' | 'client'): KeyPairFiles | undefined {
+function keyPairOf(paths: Paths, role: 'server' | 'peer' | 'client'): KeyPairFiles | undefined {
   const certFile = paths.get(`${role}-cert`);
   const keyFile = paths.get(`${role}-key`);
   return certFile !== undefined && keyFile !== undefined ? { certFile, keyFile } : undefined;

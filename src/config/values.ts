@@ -39,9 +39,9 @@ export function readValues(
     if (origin === undefined || text === undefined) continue;
     origins.set(name, origin);
     texts.set(name, text.trim());
-    const read = kind.parse(text) ?? kind.parse(text.trim());
-    values[name] = read ?? values[name];
-    if (read !== undefined) continue;
+    const parsed = kind.parse(text) ?? kind.parse(text.trim());
+    values[name] = parsed ?? values[name];
+    if (parsed !== undefined) continue;
     const shown = secret ? '(value hidden)' : quoteRejected(text);
     findings.problems.push(`${origin} ${shown} ${mustBe(kind, text)}`);
   }
@@ -57,13 +57,13 @@ function firstGiven(
   sources: readonly (readonly RawOption[])[],
 ): RawOption | undefined {
   for (const source of sources) {
-    const all = source.filter(({ option }) => option === name);
-    const last = all.at(-1);
+    const occurrences = source.filter(({ option }) => option === name);
+    const last = occurrences.at(-1);
     if (last === undefined) continue;
     const { joinedBy } = optionOf(name).kind;
     return joinedBy === undefined
       ? last
-      : { ...last, text: all.map((one) => one.text).join(joinedBy) };
+      : { ...last, text: occurrences.map((one) => one.text).join(joinedBy) };
   }
   return undefined;
 }

@@ -4,6 +4,7 @@ const quoteValue = 'Put the value in quotes';
 const badIndentation = 'the indentation is wrong. Start keys of the same level in the same column';
 const notKeyValue = 'expected "key: value", with a space after the colon';
 
+/** Matches a line whose quoted value is not closed. */
 export const openQuote = /^ *[\w-]+: +(?:"[^"]*|'[^']*)$/;
 export const tooDeep = 'the values are nested too deeply';
 export const unknownAlias = `"*" starts an alias, but no earlier anchor matches. ${quoteValue}`;
@@ -32,6 +33,6 @@ const patterns: readonly (readonly [RegExp, string])[] = [
 
 /** Explains a syntax error. It never quotes the line, because that may contain a secret. */
 export function syntaxCause(code: ErrorCode, line: string): string {
-  const [, shown] = patterns.find(([pattern]) => pattern.test(line)) ?? [];
-  return shown ?? causes[code] ?? `${notKeyValue}. ${quoteValue} if it has special characters`;
+  const [, lineCause] = patterns.find(([pattern]) => pattern.test(line)) ?? [];
+  return lineCause ?? causes[code] ?? `${notKeyValue}. ${quoteValue} if it has special characters`;
 }

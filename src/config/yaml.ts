@@ -105,18 +105,18 @@ class Expansion {
   }
 
   mapping({ items }: YAMLMap, depth: number): YamlMapping {
-    const own = new Map<string, YamlEntry>();
+    const entries = new Map<string, YamlEntry>();
     const merged: YamlEntry[] = [];
     for (const item of items) {
       const key = this.#value(item.key, depth + 1);
       const value = this.#value(item.value, depth + 1);
       if (typeof key !== 'string') throw this.#refusal(item.key, 'has a key that is not a name');
       if (key === '<<') merged.push(...this.#merge(item.key, value));
-      else if (own.has(key)) throw this.#refusal(item.key, `sets ${shownKey(key)} a second time`);
-      else own.set(key, { key, line: this.#lineOf(item.key), value });
+      else if (entries.has(key)) throw this.#refusal(item.key, `sets ${shownKey(key)} a second time`);
+      else entries.set(key, { key, line: this.#lineOf(item.key), value });
     }
-    for (const entry of merged) if (!own.has(entry.key)) own.set(entry.key, entry);
-    return { entries: [...own.values()] };
+    for (const entry of merged) if (!entries.has(entry.key)) entries.set(entry.key, entry);
+    return { entries: [...entries.values()] };
   }
 
   #merge(key: unknown, value: YamlValue): readonly YamlEntry[] {

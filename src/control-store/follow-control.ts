@@ -35,11 +35,11 @@ export async function followControl(
   { step, lineage }: Request,
   signal: AbortSignal,
 ): Promise<null> {
-  const { own, clock, host } = resources;
+  const { own: localEtcd, clock, host } = resources;
   const objects = await requireBackupStore(host).openControl(signal);
   const bounds = { signal, timeoutMs };
   const recordAgreed = (spec: ClusterSpec | null) =>
-    writeAgreedSpec(own, { lineage, spec }, bounds);
+    writeAgreedSpec(localEtcd, { lineage, spec }, bounds);
   /** Write the response first, so that it exists by the time the command disappears. */
   const respond = async (command: ControlCommand, message: string) => {
     const answeredAt = clock.wallTime().toISOString();
@@ -92,29 +92,30 @@ export async function followControl(
   return null;
 }
 
+/** The requester's name in the cluster's request history. */
 const by = 'the control store';
 
 /** Sets the desired state, as "e2d cluster set" would. */
 async function setDesiredState(
-  { own, endpoints, clock, config, host }: NodeResources,
+  { own: localEtcd, endpoints, clock, config, host }: NodeResources,
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
   signal: AbortSignal,
 ): Promise<void> {
   const bounds = { signal, timeoutMs };
   const at = clock.wallTime();
-  const parts = { own, endpoints, signal };
-  const { record } = await readClusterRequests(own, bounds);
-  if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, parts));
+  const preflightDeps = { own: localEtcd, endpoints, signal };
+  const { record } = await readClusterRequests(localEtcd, bounds);
+  if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, preflightDeps));
   if (etcdVersion !== undefined) {
     const { cacheDir } = config.etcd;
-    const plan = await planVersion(etcdVersion, { etcd: own, endpoints, cacheDir, bounds });
+    const plan = await planVersion(etcdVersion, { etcd: localEtcd, endpoints, cacheDir, bounds });
     // The author of the control file has not seen or confirmed what would be lost.
     if ('why' in plan) throw versionRefused(plan.why);
     const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
-    const after = { ...record, wantedSettings: change.changed(lastRequestedSettings(record)) };
+    const desiredRecord = { ...record, wantedSettings: change.changed(lastRequestedSettings(record)) };
     const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
-    enforcePreflight(await checkRestarts({ before: record, after }, parts, checkNode));
-    await requestSettings(own, { by, at, ...change }, bounds);
+    enforcePreflight(await checkRestarts({ before: record, after: desiredRecord }, preflightDeps, checkNode));
+    await requestSettings(localEtcd, { by, at, ...change }, bounds);
   }
-  if (memberCount !== undefined) await requestResize(own, { by, at, size: memberCount }, bounds);
+  if (memberCount !== undefined) await requestResize(localEtcd, { by, at, size: memberCount }, bounds);
 }

@@ -38,14 +38,14 @@ export function observeControl(
 }
 
 async function readControlAndCluster(
-  { own, host }: ReadOnlyNodeResources,
+  { own: localEtcd, host }: ReadOnlyNodeResources,
   lineage: string,
   signal: AbortSignal,
 ): Promise<ControlReading> {
   const bounds = { signal, timeoutMs };
-  const agreed = await readAgreedSpec(own, lineage, bounds);
-  const { record } = await readClusterRequests(own, bounds);
-  const ordered = {
+  const agreed = await readAgreedSpec(localEtcd, lineage, bounds);
+  const { record } = await readClusterRequests(localEtcd, bounds);
+  const desired = {
     memberCount: desiredSizeOf(record),
     etcdVersion: lastRequestedSettings(record).version ?? '',
   };
@@ -54,7 +54,7 @@ async function readControlAndCluster(
   return {
     files: await readControl(objects, { signal }),
     agreed,
-    ordered,
+    ordered: desired,
     ...(restoredFrom === undefined ? {} : { restoredFrom }),
   };
 }

@@ -20,6 +20,7 @@ export class ConnectionLimiter {
     this.#limits = limits;
   }
 
+  /** Registers a connection, and closes an old one if a limit is now exceeded. */
   take(socket: Socket, client: string): void {
     this.#open.set(socket, client);
     socket.once('close', () => this.leave(socket));
@@ -35,10 +36,12 @@ export class ConnectionLimiter {
     evicted.destroy();
   }
 
+  /** Stops counting a connection, without closing it. */
   leave(socket: Socket): void {
     this.#open.delete(socket);
   }
 
+  /** Closes all connections. */
   end(): void {
     for (const socket of this.#open.keys()) socket.destroy();
   }

@@ -36,16 +36,16 @@ export async function serveControl(
   const service: Service = onAsked === undefined ? { methods } : { methods, onAsked };
   const connections = new Set<Socket>();
   const tokenPath = tokenPathOf(socketPath);
-  let gate: Gate = () => refusal('it is not ready yet');
+  let checkAccess: Gate = () => refusal('it is not ready yet');
   const server = createServer((socket) => {
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
-    serveJsonRequest(socket, (line) => serveLine(line, { kind: 'local' }, { service, gate }));
+    serveJsonRequest(socket, (line) => serveLine(line, { kind: 'local' }, { service, gate: checkAccess }));
   });
   server.maxConnections = maxConnections;
   try {
     const token = await writeToken(tokenPath);
-    gate = (request) =>
+    checkAccess = (request) =>
       isToken(request.token, token) ? refusalOf(notReadyError()) : missingTokenError(tokenPath);
     await rm(socketPath, { force: true });
     await listenPrivately(server, socketPath);

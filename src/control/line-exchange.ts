@@ -27,35 +27,35 @@ export interface StreamedResponse {
 /** Reads one line, writes one line of JSON, and closes. Also closes when a limit is exceeded. */
 export function serveJsonRequest(
   socket: Socket,
-  answer: (line: string) => Promise<object>,
+  handleRequest: (line: string) => Promise<object>,
   limits: ExchangeLimits = exchangeLimits,
 ): void {
-  serveRequest(socket, async (line) => `${JSON.stringify(await answer(line))}\n`, limits);
+  serveRequest(socket, async (line) => `${JSON.stringify(await handleRequest(line))}\n`, limits);
 }
 
 /** Like `serveJsonRequest`, with any kind of response. Input after the first line is discarded. */
 export function serveRequest(
   socket: Socket,
-  answer: (line: string) => Promise<string | StreamedResponse>,
+  handleRequest: (line: string) => Promise<string | StreamedResponse>,
   { requestBytes, idleMs, wholeMs }: ExchangeLimits,
 ): void {
   const chunks: Buffer[] = [];
   let size = 0;
-  const end = setTimeout(() => socket.destroy(), wholeMs);
+  const totalTimer = setTimeout(() => socket.destroy(), wholeMs);
   socket.setTimeout(idleMs, () => socket.destroy());
-  socket.on('close', () => clearTimeout(end));
+  socket.on('close', () => clearTimeout(totalTimer));
   // A client that disconnects early affects only its own connection.
   socket.on('error', () => socket.destroy());
-  socket.on('data', take);
+  socket.on('data', onData);
 
-  function take(chunk: Buffer): void {
+  function onData(chunk: Buffer): void {
     const newline = chunk.indexOf(0x0a);
     chunks.push(newline < 0 ? chunk : chunk.subarray(0, newline));
     size += newline < 0 ? chunk.length : newline;
     if (size > requestBytes) {
       socket.destroy();
     } else if (newline >= 0) {
-      socket.off('data', take);
+      socket.off('data', onData);
       // Discard further input, because unread bytes would cause the response to be truncated.
       socket.resume();
       // A request that fails closes its connection, and must not crash e2d.
@@ -64,13 +64,13 @@ export function serveRequest(
   }
 
   async function reply(line: string): Promise<void> {
-    const response = await answer(line);
+    const response = await handleRequest(line);
     if (socket.destroyed) return;
     if (typeof response === 'string') {
       socket.end(response);
       return;
     }
-    clearTimeout(end);
+    clearTimeout(totalTimer);
     socket.setTimeout(response.idleMs);
     await pipeline(Readable.from(response.chunks), socket);
     // The client has its response, so it should disconnect soon.

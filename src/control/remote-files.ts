@@ -34,11 +34,11 @@ export async function readRemoteFiles(files: RemoteControlFiles): Promise<Secure
 /** Returns a text that changes whenever one of the files is replaced or changed. */
 export async function fingerprintOf(files: RemoteControlFiles): Promise<string> {
   const paths = [files.caCertFile, files.certFile, files.keyFile];
-  const stamps = paths.map(async (path) => {
-    const found = await stat(path, { bigint: true }).catch(() => null);
-    return found === null ? 'missing' : `${found.ino} ${found.size} ${found.mtimeNs}`;
+  const fingerprints = paths.map(async (path) => {
+    const stats = await stat(path, { bigint: true }).catch(() => null);
+    return stats === null ? 'missing' : `${stats.ino} ${stats.size} ${stats.mtimeNs}`;
   });
-  return (await Promise.all(stamps)).join('\n');
+  return (await Promise.all(fingerprints)).join('\n');
 }
 
 export interface RenewalOptions {
@@ -63,10 +63,10 @@ export async function reloadRenewedCertificates(
 ): Promise<() => void> {
   let loaded = await fingerprintOf(files);
   const poll = async () => {
-    const now = await fingerprintOf(files);
-    if (now === loaded) return;
+    const current = await fingerprintOf(files);
+    if (current === loaded) return;
     // Partly replaced files are retried when they change again.
-    loaded = now;
+    loaded = current;
     try {
       server.setSecureContext({ ...(await readRemoteFiles(files)), ...context });
     } catch (problem) {

@@ -75,8 +75,8 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     ...(await readRemoteFiles(files)),
     ...commonTlsOptions,
     requestCert: true,
-    // `admit` does this check instead, before serving anything, so that the client is told the
-    // reason.
+    // `authenticate` does this check instead, before serving anything, so that the client learns
+    // the reason.
     rejectUnauthorized: false,
     handshakeTimeout: limits.unauthenticatedMs,
   });
@@ -94,11 +94,11 @@ export async function serveRemoteControl(options: RemoteControlOptions): Promise
     const isAuthenticated = !('error' in caller);
     if (isAuthenticated) tracker.markAuthenticated(socket, caller.serialNumber);
     else onRejected(`${socket.remoteAddress ?? 'A client'}: ${caller.error.message}.`);
-    const answer = async (line: string) =>
+    const handleRequest = async (line: string) =>
       'error' in caller ? caller : serveLine(line, caller, { service, gate: () => null });
     serveJsonRequest(
       socket,
-      answer,
+      handleRequest,
       isAuthenticated ? limits : { ...limits, wholeMs: limits.unauthenticatedMs },
     );
   });
@@ -152,9 +152,9 @@ class ConnectionTracker {
   /** The underlying TCP sockets, by remote address and port. */
   readonly #tcpSockets = new Map<string, Socket>();
 
-  constructor({ unauthenticated, known }: RemoteLimits) {
+  constructor({ unauthenticated, known: authenticated }: RemoteLimits) {
     this.#unauthenticated = new ConnectionLimiter(unauthenticated);
-    this.#authenticated = new ConnectionLimiter(known);
+    this.#authenticated = new ConnectionLimiter(authenticated);
   }
 
   enter(socket: Socket): void {
@@ -164,11 +164,11 @@ class ConnectionTracker {
     this.#unauthenticated.take(socket, socket.remoteAddress ?? '');
   }
 
-  markAuthenticated(secured: TLSSocket, certificate: string): void {
-    const socket = this.#tcpSockets.get(peerAddressOf(secured));
+  markAuthenticated(tlsSocket: TLSSocket, serialNumber: string): void {
+    const socket = this.#tcpSockets.get(peerAddressOf(tlsSocket));
     if (socket === undefined) return;
     this.#unauthenticated.leave(socket);
-    this.#authenticated.take(socket, certificate);
+    this.#authenticated.take(socket, serialNumber);
   }
 
   end(): void {

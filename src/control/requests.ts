@@ -6,15 +6,15 @@ import { authorize, type Caller, needsOperator } from './roles.ts';
 import { copyKeysKind } from './wire-request.ts';
 
 /** Names in a request are restricted, because they are written to the log and the response. */
-const name = z.string().regex(namePattern);
+const nameSchema = z.string().regex(namePattern);
 
 /** An operator's restore request, as produced by `toWireRequest`. */
 const restoreRequestSchema = z
   .object({
     kind: z.enum(['approve', 'goBack', 'rebuild', 'callOff', copyKeysKind]),
-    snapshotId: name.min(1).nullable(),
-    lineage: name.min(1).nullable(),
-    successor: name.min(1).exactOptional(),
+    snapshotId: nameSchema.min(1).nullable(),
+    lineage: nameSchema.min(1).nullable(),
+    successor: nameSchema.min(1).exactOptional(),
     ownRevision: z.int().nonnegative().exactOptional(),
     etcdVersion: z
       .string()
@@ -22,7 +22,7 @@ const restoreRequestSchema = z
       .exactOptional(),
   })
   .refine(({ kind, etcdVersion }) => (kind === copyKeysKind) === (etcdVersion !== undefined))
-  .transform(({ kind, ...order }) => ({ ...order, kind: kind === copyKeysKind ? 'goBack' : kind }));
+  .transform(({ kind, ...request }) => ({ ...request, kind: kind === copyKeysKind ? 'goBack' : kind }));
 
 const launchStepSchema = z.object({
   flags: z.record(z.string().regex(/^[a-z][a-z0-9-]*$/), z.string()),
@@ -45,7 +45,7 @@ const requestSchema = z.object({
   waitMs: z.int().nonnegative().max(5_000).optional(),
   /** For `bundle`: how far back to collect, or else the event log segment to send. */
   sinceMs: z.int().nonnegative().optional(),
-  segment: name.optional(),
+  segment: nameSchema.optional(),
   /** For `members`: return only what is needed to detect a split brain. */
   isBrief: z.boolean().optional(),
   /** For `restore` and `obstacle`: the operator's restore request. */
@@ -57,7 +57,7 @@ const requestSchema = z.object({
       isCopy: z.boolean().exactOptional(),
     })
     .optional(),
-  /** For `restore`: the revisions that it is known to discard, for the receipt. */
+  /** For `restore`: the revisions that it is known to discard, for the restore's receipt. */
   leftBehind: z
     .object({ from: z.int().nonnegative(), to: z.int().nonnegative() })
     .nullable()
@@ -85,6 +85,7 @@ export interface RequestRecord {
   readonly refusal: string | null;
 }
 
+/** The methods of the admin API, and a hook for the audit log. */
 export interface Service {
   readonly methods: ControlMethods;
   /** Called after each request. */
@@ -101,22 +102,22 @@ export async function serveLine(
   { service, gate }: { readonly service: Service; readonly gate: Gate },
 ): Promise<object> {
   let request: Request | null = null;
-  let answer: { readonly result: unknown } | ErrorResponse;
+  let response: { readonly result: unknown } | ErrorResponse;
   try {
     request = parseRequest(line);
-    answer = gate(request) ?? authorize(caller, request.method) ?? (await call(request));
+    response = gate(request) ?? authorize(caller, request.method) ?? (await call(request));
   } catch (problem) {
     const why = sanitize(truncateText(textOf(problem), 500));
     const isExpected = problem instanceof E2dError;
-    answer = isExpected
+    response = isExpected
       ? refusal(why, problem.remedy === undefined ? {} : { remedy: problem.remedy })
       : refusal(`the request could not be processed (${why})`);
   }
   const { method = null, token: _, ...parameters } = request ?? {};
   const isMutation = method !== null && needsOperator(method);
-  const why = 'error' in answer ? answer.error.message : null;
+  const why = 'error' in response ? response.error.message : null;
   service.onAsked?.({ caller, method, parameters, isMutation, refusal: why });
-  return answer;
+  return response;
 
   async function call({ method, token: _, ...parameters }: Request) {
     const { methods } = service;
@@ -128,13 +129,13 @@ export async function serveLine(
 
 /** Parses a request. Its errors do not quote the request itself, which may hold a token. */
 function parseRequest(line: string): Request {
-  const request = requestSchema.safeParse(parsed(line));
+  const request = requestSchema.safeParse(parseJson(line));
   if (request.success) return request.data;
   const [issue] = request.error.issues;
   throw new Error(`${issue?.path.join('.') || 'request'}: ${issue?.message}`);
 }
 
-function parsed(line: string): unknown {
+function parseJson(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {

@@ -123,11 +123,11 @@ export function liveDataFullReport({
  * incomplete.
  */
 export function describeLargestPrefixes(prefixes: readonly PrefixUse[]): string {
-  const each = prefixes.map(
+  const descriptions = prefixes.map(
     ({ prefix, bytes, keys }) =>
       `${mebibytes(bytes)} in ${truncateText(prefix, maxPrefixLength)} (${keys === 1 ? '1 key' : `${keys} keys`})`,
   );
-  return each.length === 0 ? '' : `, including about ${joinWithAnd(each)}`;
+  return descriptions.length === 0 ? '' : `, including about ${joinWithAnd(descriptions)}`;
 }
 
 /** Returns the problem and its remedy when live data leaves little free space. */
@@ -153,9 +153,9 @@ export function almostFullWarning(
   const { quotaBytes } = usage;
   const isAlmostFull = (sizeBytes: number) =>
     sizeBytes >= almostFullShare * quotaBytes && sizeBytes < quotaBytes;
-  const warn = (database: string, use: Omit<QuotaUsageReport, 'quotaBytes'>) =>
-    `${database} uses ${mebibytes(use.sizeBytes)} of its ${mebibytes(quotaBytes)} quota. etcd ` +
-    `rejects all writes when it is full. ${remedy({ ...use, quotaBytes })}`;
+  const warn = (database: string, sizes: Omit<QuotaUsageReport, 'quotaBytes'>) =>
+    `${database} uses ${mebibytes(sizes.sizeBytes)} of its ${mebibytes(quotaBytes)} quota. etcd ` +
+    `rejects all writes when it is full. ${remedy({ ...sizes, quotaBytes })}`;
   if (isAlmostFull(usage.sizeBytes)) return warn('the database', usage);
   const [fullest] = memberReports(context, 0)
     .filter(

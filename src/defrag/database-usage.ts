@@ -19,7 +19,7 @@ export interface DatabaseUsageWatch {
 
 /** Checks periodically how full the databases are, and warns once when one is almost full. */
 export function watchDatabaseUsage(
-  own: Pick<EtcdEndpoint, 'quotaUsage'>,
+  localEtcd: Pick<EtcdEndpoint, 'quotaUsage'>,
   {
     clock,
     log,
@@ -34,7 +34,7 @@ export function watchDatabaseUsage(
   let quotaUsage: QuotaUsageReport | null = null;
   let wasAlmostFull = false;
   const poll = async (signal: AbortSignal) => {
-    const usage = await own.quotaUsage({ signal }).catch(() => null);
+    const usage = await localEtcd.quotaUsage({ signal }).catch(() => null);
     signal.throwIfAborted();
     quotaUsage = usage;
     const warning = almostFullWarning(quotaUsage, driver.snapshot.context);

@@ -28,7 +28,7 @@ export interface MaintenanceView extends Pick<MembersObservation, 'members' | 's
   /** The voter that would become the next leader, if any. */
   readonly heir: Voter | undefined;
   readonly revision: number;
-  /** False while the database is full. */
+  /** True if the membership lock is held. False while the database is full and rejects it. */
   readonly isLocked: boolean;
 }
 
@@ -37,20 +37,20 @@ export async function observeVoters(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   refuse: (evidence: ClusterEvidence) => Refusal | null,
 ): Promise<MaintenanceView | Extract<DefragBlocker, { readonly kind: 'refused' }>> {
-  const { evidence, found, leader } = await observe({ deps, lock, bounds }, { asksRaft: false });
+  const { evidence, found: endpointsById, leader } = await observe({ deps, lock, bounds }, { asksRaft: false });
   const refusal = refuse(evidence);
   if (refusal !== null) return { kind: 'refused', refusal };
   const { members, statuses } = evidence;
   const leaderId = leaderStatus(statuses)?.memberId ?? '';
   const voters = votersOf(members)
     .flatMap(({ id }) => {
-      const endpoint = found.get(id);
+      const endpoint = endpointsById.get(id);
       return endpoint === undefined ? [] : [{ id, endpoint }];
     })
     .sort((a, b) => Number(a.id === leaderId) - Number(b.id === leaderId));
   // A member that is being defragmented reports its status, but serves no reads.
   await Promise.all(voters.map(({ endpoint }) => endpoint.serializableRead(bounds)));
-  const next = chooseNextLeader({ members, statuses }, leaderId);
+  const nextLeader = chooseNextLeader({ members, statuses }, leaderId);
   const revisions = Object.values(statuses).map(({ revision }) => revision);
   return {
     kind: 'clear',
@@ -59,7 +59,7 @@ export async function observeVoters(
     voters,
     leader,
     isLocked: evidence.isLocked,
-    heir: voters.find(({ id }) => id === next?.id),
+    heir: voters.find(({ id }) => id === nextLeader?.id),
     revision: Math.max(...revisions),
   };
 }
@@ -83,11 +83,11 @@ export async function refuseOnLowDisk(
  */
 export async function defragmentMember(
   { endpoint }: Voter,
-  { leader, heir, isLocked }: Pick<MaintenanceView, 'leader' | 'heir' | 'isLocked'>,
+  { leader, heir: nextLeader, isLocked }: Pick<MaintenanceView, 'leader' | 'heir' | 'isLocked'>,
   { onBegin = () => undefined, ...deps }: ClusterDeps & { readonly onBegin?: () => void },
 ): Promise<number> {
-  if (endpoint === leader && heir !== undefined) {
-    await leader.moveLeader(heir.id, stepOptionsOf(deps)).catch((problem) => {
+  if (endpoint === leader && nextLeader !== undefined) {
+    await leader.moveLeader(nextLeader.id, stepOptionsOf(deps)).catch((problem) => {
       // While the database is full there are no writes to block.
       if (isLocked) throw problem;
     });

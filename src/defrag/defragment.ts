@@ -76,10 +76,10 @@ export async function preflightDefragmentation(
   deps: ClusterDeps,
 ): Promise<readonly Finding[]> {
   const bounds = stepOptionsOf(deps);
-  const { endpoint: own, endpoints, requiredSize } = deps;
-  const { clusterId, members, statuses } = await probeCluster({ own, endpoints }, bounds.signal);
-  const paused = await desiredStateReader(own, () => deps.clock.nowMs())(bounds);
-  const { alarms } = await own.status(bounds);
+  const { endpoint: localEtcd, endpoints, requiredSize } = deps;
+  const { clusterId, members, statuses } = await probeCluster({ own: localEtcd, endpoints }, bounds.signal);
+  const desiredState = await desiredStateReader(localEtcd, () => deps.clock.nowMs())(bounds);
+  const { alarms } = await localEtcd.status(bounds);
   const evidence = {
     clusterId,
     members,
@@ -90,7 +90,7 @@ export async function preflightDefragmentation(
     isLocked: !alarms.some(({ kind }) => kind === 'nospace'),
     removedLastHour: [],
     unfinishedAdditions: [],
-    ...(paused.pause && { pause: paused.pause }),
+    ...(desiredState.pause && { pause: desiredState.pause }),
   };
   return checkDefragmentation(databases, evidence, (await deps.disks?.()) ?? []);
 }
@@ -102,18 +102,18 @@ export async function preflightDefragmentation(
  */
 export async function defragment(
   deps: ClusterDeps,
-  order: DefragmentationRequest,
+  request: DefragmentationRequest,
 ): Promise<DefragmentationOutcome> {
   const members: Defragmented[] = [];
-  let remaining = order.memberIds;
+  let remaining = request.memberIds;
   while (remaining.length > 0) {
-    const step = await defragmentNext(remaining, order, deps).catch(
+    const step = await defragmentNext(remaining, request, deps).catch(
       (problem): DefragBlocker => ({ kind: 'failed', fault: plainErrorOf(problem) }),
     );
     if (step === null) break;
     if ('kind' in step) return { members, obstacle: step };
     members.push(step);
-    order.onDone?.(step);
+    request.onDone?.(step);
     remaining = remaining.filter((id) => id !== step.memberId);
   }
   return { members };
@@ -124,15 +124,15 @@ type Step = Defragmented | NonNullable<DefragmentationOutcome['obstacle']>;
 /** Resolves to null if none of the remaining IDs is still a member. */
 async function defragmentNext(
   remaining: readonly MemberId[],
-  order: DefragmentationRequest,
+  request: DefragmentationRequest,
   deps: ClusterDeps,
 ): Promise<Step | null> {
   const bounds = stepOptionsOf(deps);
-  const ttlSeconds = Math.ceil(order.maxStallMs / 1_000) + lockMarginSeconds;
+  const ttlSeconds = Math.ceil(request.maxStallMs / 1_000) + lockMarginSeconds;
   const attempt = await attemptLock('defragment', deps, { ...bounds, ttlSeconds });
   if (attempt.kind === 'busy') return { kind: 'busy', holder: attempt.holder.node };
   const { lock } = attempt;
-  const work: Work = { order, deps, lock, isUnderWay: false };
+  const work: Work = { order: request, deps, lock, isUnderWay: false };
   try {
     const observed = await observeVoters({ deps, lock, bounds }, refuseDefragmentationNow);
     if (observed.kind === 'refused') return observed;
@@ -152,6 +152,7 @@ interface Work {
   readonly order: DefragmentationRequest;
   readonly deps: ClusterDeps;
   readonly lock: MembershipLock;
+  /** True from the start of a member's defragmentation until it is known to have finished. */
   isUnderWay: boolean;
 }
 

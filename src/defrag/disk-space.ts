@@ -18,14 +18,14 @@ export function diskSpaceReport(
 /** Warns about this node's disk, and about those that other members report through gossip. */
 export function lowDiskWarnings(context: NodeContext, freeBytes: number | null): readonly string[] {
   const { identity, observation, peers } = context;
-  const others = (observation?.members ?? [])
+  const peerWarnings = (observation?.members ?? [])
     .filter(({ id }) => id !== identity.memberId)
     .map((member) => {
       const free = freeBytesOf(member, peers);
       const neededBytes = neededFreeBytes(observation?.statuses[member.id]?.dbSizeInUseBytes ?? 0);
       return lowDisk(memberName(member), free === null ? null : { freeBytes: free, neededBytes });
     });
-  return [lowDisk('this node', diskSpaceReport(context, freeBytes)), ...others].flat();
+  return [lowDisk('this node', diskSpaceReport(context, freeBytes)), ...peerWarnings].flat();
 }
 
 function lowDisk(nodeName: string, disk: DiskSpaceReport | null): readonly string[] {
@@ -41,8 +41,8 @@ export function skippedDefragmentations(context: NodeContext): readonly string[]
   const { defragmentation, observation } = context;
   if (defragmentation?.skipped === undefined || !isResponsibleNode(context)) return [];
   return defragmentation.skipped.flatMap(({ memberId, name, blocker }) => {
-    const use = databaseUse(observation?.statuses[memberId]);
-    if (use === null || !isFragmented(use)) return [];
+    const usage = databaseUse(observation?.statuses[memberId]);
+    if (usage === null || !isFragmented(usage)) return [];
     return [`automatic defragmentation of ${name} is postponed. ${blocker}`.replace(/\.$/, '')];
   });
 }

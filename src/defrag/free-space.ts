@@ -54,31 +54,31 @@ export async function freeSpace(
 }
 
 async function attempt(deps: ClusterDeps, absentIds: readonly MemberId[]): Promise<SpaceOutcome> {
-  const first = await observeForFreeSpace(deps, absentIds);
-  if (first.kind !== 'clear') return first;
-  const kept = await compactUntilSpaceIsFree(deps, first);
-  if (kept === 'too-much-alive') return fullOutcome(first.voters, deps);
+  const initialView = await observeForFreeSpace(deps, absentIds);
+  if (initialView.kind !== 'clear') return initialView;
+  const kept = await compactUntilSpaceIsFree(deps, initialView);
+  if (kept === 'too-much-alive') return fullOutcome(initialView.voters, deps);
   let lowDisk: Refusal | null = null;
-  for (const { id } of first.voters) {
-    const now = await observeForFreeSpace(deps, absentIds);
-    if (now.kind !== 'clear') return now;
-    const voter = now.voters.find((one) => one.id === id);
+  for (const { id } of initialView.voters) {
+    const view = await observeForFreeSpace(deps, absentIds);
+    if (view.kind !== 'clear') return view;
+    const voter = view.voters.find((one) => one.id === id);
     if (
       voter === undefined ||
       hasQuotaHeadroom(await voter.endpoint.quotaUsage(stepOptionsOf(deps)))
     )
       continue;
-    const refusal = await refuseOnLowDisk(voter, now, deps);
-    if (refusal === null) await defragmentMember(voter, now, deps);
+    const refusal = await refuseOnLowDisk(voter, view, deps);
+    if (refusal === null) await defragmentMember(voter, view, deps);
     lowDisk ??= refusal;
   }
   if (lowDisk !== null) return { kind: 'refused', refusal: lowDisk };
   // Otherwise the first write would raise the alarm again.
-  const usages = await readUsages(first.voters, deps);
-  if (!usages.every(hasQuotaHeadroom)) return fullOutcome(first.voters, deps);
+  const usages = await readUsages(initialView.voters, deps);
+  if (!usages.every(hasQuotaHeadroom)) return fullOutcome(initialView.voters, deps);
   for (const alarm of await noSpaceAlarms(deps.endpoint))
     await deps.endpoint.disarm(alarm, stepOptionsOf(deps));
-  return { kind: 'made', keptRevisions: kept, room: await highestUsage(first.voters, deps) };
+  return { kind: 'made', keptRevisions: kept, room: await highestUsage(initialView.voters, deps) };
 }
 
 /**

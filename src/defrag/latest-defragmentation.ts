@@ -34,11 +34,11 @@ export async function readDefragStats(
  */
 export async function writeDefragStats(
   etcd: EtcdEndpoint,
-  done: Defragmented,
+  result: Defragmented,
   bounds: CallOptions,
 ): Promise<void> {
-  const speed = measuredDefragSpeed(done);
-  const { memberId, sizeBytes } = done;
+  const speed = measuredDefragSpeed(result);
+  const { memberId, sizeBytes } = result;
   try {
     const leaseId = await etcd.grantLease(ttlSeconds, bounds);
     const size = { key: sizeKeyOf(memberId), value: String(sizeBytes), leaseId };

@@ -33,10 +33,10 @@ export function defragmentationLogEvents(): (step: Step) => readonly LogEvent[] 
 }
 
 function startMessage({ databases }: DefragmentationFacts): string {
-  const longest = Math.max(...databases.map(({ expectedMs }) => expectedMs));
+  const longestStallMs = Math.max(...databases.map(({ expectedMs }) => expectedMs));
   return (
     `${describeUnusedSpace({ databases })}. Defragmenting one member at a time. Each is expected to be ` +
-    `unavailable for up to ${formatDuration(longest)}`
+    `unavailable for up to ${formatDuration(longestStallMs)}`
   );
 }
 
@@ -50,11 +50,11 @@ function describeUnusedSpace({ databases }: Pick<DefragmentationFacts, 'database
 }
 
 function finishedEvent({ members, obstacle }: DefragmentationOutcome): LogEvent {
-  const each = members.map(
+  const descriptions = members.map(
     ({ name, sizeBytes, laterBytes, stallMs, expectedMs }) =>
       `${name} from ${mebibytes(sizeBytes)} to ${mebibytes(laterBytes)} in ${formatDuration(stallMs)} (expected: ${formatDuration(expectedMs)})`,
   );
-  const done = each.length === 0 ? [] : [`defragmented ${joinWithAnd(each)}`];
+  const done = descriptions.length === 0 ? [] : [`defragmented ${joinWithAnd(descriptions)}`];
   const postponed =
     obstacle === undefined
       ? []
@@ -93,14 +93,14 @@ export function fragmentedWarning({
 }: NodeContext): string | null {
   if (defragmentation === undefined || defragmentation.outcome !== undefined) return null;
   const databases = defragmentation.databases.filter(({ memberId }) => {
-    const use = databaseUse(observation?.statuses[memberId]);
-    return use !== null && isFragmented(use);
+    const usage = databaseUse(observation?.statuses[memberId]);
+    return usage !== null && isFragmented(usage);
   });
-  const longest = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
-  if (longest <= defragMaxStallMs) return null;
+  const longestStallMs = Math.max(0, ...databases.map(({ expectedMs }) => expectedMs));
+  if (longestStallMs <= defragMaxStallMs) return null;
   return (
     `${describeUnusedSpace({ databases })}. Automatic defragmentation is skipped, because a member would be ` +
-    `unavailable for about ${formatDuration(longest)}, longer than --defrag-max-stall. Run ` +
+    `unavailable for about ${formatDuration(longestStallMs)}, longer than --defrag-max-stall. Run ` +
     '"e2d defrag" at a convenient time'
   );
 }

@@ -61,8 +61,8 @@ export function byAutoScalingGroup(): FindPeers {
     const options = await awsClientOptions();
     const [groups, ec2] = [new AutoScalingClient(options), new EC2Client(options)];
     return withAwsClients([groups, ec2], signal, async (timeoutSignal) => {
-      const own = await fromMetadata('instance-id');
-      return addressesOf(ec2, [await groupFilter(own, groups, timeoutSignal)], timeoutSignal);
+      const instanceId = await fromMetadata('instance-id');
+      return addressesOf(ec2, [await groupFilter(instanceId, groups, timeoutSignal)], timeoutSignal);
     });
   };
 }
@@ -78,9 +78,9 @@ async function groupFilter(
   client: AutoScalingClient,
   abortSignal: AbortSignal,
 ): Promise<Filter> {
-  const ask = new DescribeAutoScalingInstancesCommand({ InstanceIds: [instanceId] });
-  const { AutoScalingInstances: own = [] } = await client.send(ask, { abortSignal });
-  const group = own[0]?.AutoScalingGroupName;
+  const command = new DescribeAutoScalingInstancesCommand({ InstanceIds: [instanceId] });
+  const { AutoScalingInstances: ownInstances = [] } = await client.send(command, { abortSignal });
+  const group = ownInstances[0]?.AutoScalingGroupName;
   if (group === undefined) {
     throw new E2dError(`Instance ${instanceId} is not in an Auto Scaling group.`, {
       code: 'E2D_DISCOVERY',
@@ -97,10 +97,10 @@ async function groupFilter(
       hasWarmPool ||= WarmPoolConfiguration !== undefined;
     }
   }
-  const warm = hasWarmPool ? await warmPoolOf(group, client, abortSignal) : [];
+  const warmPoolIds = hasWarmPool ? await warmPoolOf(group, client, abortSignal) : [];
   // Roles set up for earlier versions lack that permission. The group tags its instances too.
-  if (warm === null) return { Name: 'tag:aws:autoscaling:groupName', Values: [group] };
-  return instanceIdFilter([...new Set([instanceId, ...ids, ...warm])]);
+  if (warmPoolIds === null) return { Name: 'tag:aws:autoscaling:groupName', Values: [group] };
+  return instanceIdFilter([...new Set([instanceId, ...ids, ...warmPoolIds])]);
 }
 
 /** A group does not list the instances in its warm pool. Null if AWS denies the request. */
@@ -166,22 +166,22 @@ async function awsClientOptions(): Promise<typeof clientOptions & { readonly reg
  * Sends one request to the instance metadata service. The AWS SDK would retry for ten seconds if
  * nothing answers, and does not limit the response size.
  */
-async function fromMetadata(what: string): Promise<string> {
+async function fromMetadata(path: string): Promise<string> {
   const isIpv6 = process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE'] === 'IPv6';
   const defaultEndpoint = isIpv6 ? 'http://[fd00:ec2::254]' : 'http://169.254.169.254';
   const endpoint = (process.env['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? defaultEndpoint).replace(
     /\/$/,
     '',
   );
-  const ask = (path: string, asked: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
-    send(`${endpoint}/latest/${path}`, { ...asked, signal: deadline(metadataTimeoutMs) });
+  const requestMetadata = (path: string, request: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
+    send(`${endpoint}/latest/${path}`, { ...request, signal: deadline(metadataTimeoutMs) });
   // If no token arrives, for example because of the hop limit, IMDSv1 may still work.
-  const token = await ask('api/token', {
+  const token = await requestMetadata('api/token', {
     headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' },
     sent: { method: 'PUT' },
   }).catch(() => null);
   const headers = token?.status === 200 ? { 'x-aws-ec2-metadata-token': token.text } : {};
-  const { status, text } = await ask(`meta-data/${what}`, { headers }).catch(
+  const { status, text } = await requestMetadata(`meta-data/${path}`, { headers }).catch(
     (problem: unknown) => ({
       status: 0,
       // For an aborted request, only the cause says that it timed out.
@@ -195,7 +195,7 @@ async function fromMetadata(what: string): Promise<string> {
   }
   const trimmed = text.trim();
   if (/^[\w-]{1,64}$/.test(trimmed)) return trimmed;
-  throw new Error(`the instance metadata service returned an invalid ${what}`);
+  throw new Error(`the instance metadata service returned an invalid ${path}`);
 }
 
 /** Remedies, by the name that AWS or its SDK gives the error. */
@@ -212,7 +212,7 @@ function toDiscoveryError(problem: unknown): E2dError {
   if (problem instanceof E2dError) return problem;
   const reason = reasonOf(problem);
   const [, remedy = 'e2d retries automatically.'] =
-    remedies.find(([what]) => what.test(reason)) ?? [];
+    remedies.find(([pattern]) => pattern.test(reason)) ?? [];
   return new E2dError(`The AWS request failed (${reason}).`, { code: 'E2D_DISCOVERY', remedy });
 }
 

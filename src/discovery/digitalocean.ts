@@ -37,14 +37,14 @@ export function byDropletTags(
   { metadata, api }: DigitalOceanUrls,
 ): FindPeers {
   return async (signal) => {
-    const [first = '', ...others] =
+    const [firstTag = '', ...otherTags] =
       argument === '' ? await ownTags(metadata, signal) : argument.split(',');
     const found: string[] = [];
-    const query = `/v2/droplets?per_page=200&tag_name=${encodeURIComponent(first)}`;
+    const query = `/v2/droplets?per_page=200&tag_name=${encodeURIComponent(firstTag)}`;
     for (let url: string | undefined = `${api}${query}`; url !== undefined; ) {
       const page = await fetchPage(url, token, signal);
       const matching = page.droplets.filter(({ tags }) =>
-        others.every((tag) => tags.includes(tag)),
+        otherTags.every((tag) => tags.includes(tag)),
       );
       found.push(
         ...matching
@@ -66,9 +66,9 @@ async function ownTags(metadata: string, signal: AbortSignal): Promise<readonly 
     whenDenied: 'Specify a tag with --peer-discovery do-tags:TAG.',
     signal,
   });
-  const own = tags.filter((tag) => tag.startsWith(defaultTagPrefix));
+  const e2dTags = tags.filter((tag) => tag.startsWith(defaultTagPrefix));
   // Without a tag the API would list all droplets of the account.
-  if (own.length > 0) return own;
+  if (e2dTags.length > 0) return e2dTags;
   throw new E2dError(`This droplet has no tag that starts with ${defaultTagPrefix}.`, {
     code: 'E2D_DISCOVERY',
     remedy: 'Add such a tag to every droplet in the cluster, or use --peer-discovery do-tags:TAG.',

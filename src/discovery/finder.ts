@@ -13,7 +13,7 @@ export interface DiscoveryAccess {
 /** Returns the finder for a method, and loads only that method's client library. */
 export async function finderOf(
   { name, argument }: DiscoveryMethod,
-  { doToken, own, env }: DiscoveryAccess,
+  { doToken, own: ownAddress, env }: DiscoveryAccess,
 ): Promise<FindPeers> {
   switch (name) {
     case 'static':
@@ -25,7 +25,7 @@ export async function finderOf(
     case 'exec':
       return (await import('./command.ts')).byCommand(argument);
     case 'file':
-      return (await import('./shared-directory.ts')).bySharedDirectory(argument, own);
+      return (await import('./shared-directory.ts')).bySharedDirectory(argument, ownAddress);
     case 'ec2-tags':
       return (await import('./aws.ts')).byTags(argument);
     case 'aws-autoscaling-group':

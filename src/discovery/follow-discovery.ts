@@ -9,6 +9,7 @@ import { type DiscoveryAccess, finderOf } from './finder.ts';
 
 const pollDelays = { whileMissingMs: 5_000, afterFailureMs: 60_000, otherwiseMs: 60_000 };
 
+/** The inputs and dependencies of `followDiscovery`. */
 export interface DiscoveryParts {
   readonly methods: readonly DiscoveryMethod[];
   readonly access: DiscoveryAccess;
@@ -35,16 +36,16 @@ export interface DiscoveryWatch {
  * Polls each source for peers: often while some are missing, and less often afterwards, to find
  * replaced machines. A source that fails keeps its last addresses (S1).
  */
-export function followDiscovery(parts: DiscoveryParts): DiscoveryWatch {
-  const sources = parts.methods.map((method) => new Source(method, parts));
+export function followDiscovery(deps: DiscoveryParts): DiscoveryWatch {
+  const sources = deps.methods.map((method) => new Source(method, deps));
   const watches = sources.map((source) =>
     startPolling(
       async (signal) => {
         const delayMs = await source.poll(signal);
-        parts.onFound([...new Set(sources.flatMap(({ found }) => found))]);
+        deps.onFound([...new Set(sources.flatMap(({ found }) => found))]);
         return delayMs;
       },
-      { clock: parts.clock, firstAfterMs: 0 },
+      { clock: deps.clock, firstAfterMs: 0 },
     ),
   );
   return {
@@ -70,17 +71,17 @@ class Source {
   #failures = 0;
   #find: FindPeers | null = null;
   readonly #method: DiscoveryMethod;
-  readonly #parts: DiscoveryParts;
+  readonly #deps: DiscoveryParts;
 
-  constructor(method: DiscoveryMethod, parts: DiscoveryParts) {
+  constructor(method: DiscoveryMethod, deps: DiscoveryParts) {
     this.#method = method;
     this.pending = `--peer-discovery ${method.name} has not returned a result yet`;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Polls once, and returns the delay before the next poll. */
   async poll(signal: AbortSignal): Promise<number> {
-    const { access, isComplete, log } = this.#parts;
+    const { access, isComplete, log } = this.#deps;
     const { name } = this.#method;
     try {
       this.#find ??= await finderOf(this.#method, access);
@@ -112,16 +113,16 @@ class Source {
 
   /** Warns if the source lists this machine under an address other than its gossip address. */
   #checkOwnAddress(found: readonly string[]): void {
-    const { access, ownAddresses, log } = this.#parts;
+    const { access, ownAddresses, log } = this.#deps;
     const hosts = found.map((one) => parseAddress(one)?.host);
     const advertisedHost = parseAddress(access.own)?.host;
-    const other = hosts.includes(advertisedHost)
+    const listedAddress = hosts.includes(advertisedHost)
       ? undefined
       : ownAddresses().find((one) => hosts.includes(one));
     const addressWarning =
-      other === undefined
+      listedAddress === undefined
         ? null
-        : `${this.#method.name} lists this machine as ${other}, but the node advertises ` +
+        : `${this.#method.name} lists this machine as ${listedAddress}, but the node advertises ` +
           `${advertisedHost}: set the correct address with --host`;
     if (addressWarning !== null && addressWarning !== this.addressWarning)
       log.warn(`${addressWarning}.`);
@@ -132,6 +133,6 @@ class Source {
   #withPort(address: string, index: number): string {
     const { host, port } = parseAddress(address) ?? {};
     if (!host) throw new Error(`result ${index + 1} is not a valid address`);
-    return hostPort(host, port ?? this.#parts.port);
+    return hostPort(host, port ?? this.#deps.port);
   }
 }

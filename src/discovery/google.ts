@@ -49,8 +49,8 @@ export function byInstanceLabels(
     .map(({ key, value }) => `labels.${key}${value === undefined ? ':*' : `="${value}"`}`)
     .join(' AND ');
   return async (signal) => {
-    const getMetadata = <T>(what: string, schema: z.ZodType<T>, deniedStatus?: number) =>
-      requestJson(`${metadata}/computeMetadata/v1/${what}`, {
+    const getMetadata = <T>(path: string, schema: z.ZodType<T>, deniedStatus?: number) =>
+      requestJson(`${metadata}/computeMetadata/v1/${path}`, {
         service: 'The Google Cloud metadata server',
         schema,
         headers: { 'metadata-flavor': 'Google' },

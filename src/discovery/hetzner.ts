@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { FindPeers } from './find-peers.ts';
 import { requestJson } from './request-json.ts';
 
-const service = 'https://api.hetzner.cloud';
+const defaultBaseUrl = 'https://api.hetzner.cloud';
 
 /**
  * A project may send 3,600 requests an hour, including those of other tools. At this interval, five
@@ -27,7 +27,7 @@ const pageSchema = z.object({
 export function byServerLabels(
   selector: string,
   token: string | undefined,
-  baseUrl: string = service,
+  baseUrl: string = defaultBaseUrl,
 ): FindPeers {
   return async (signal) => {
     const found: string[] = [];

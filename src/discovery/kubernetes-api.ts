@@ -11,7 +11,7 @@ export interface KubernetesEnvironment {
   readonly accountDir?: string;
 }
 
-type Sent = ServiceRequest<unknown>['sent'];
+type MethodAndBody = ServiceRequest<unknown>['sent'];
 
 /** A client for the Kubernetes API server. */
 export interface KubernetesApi {
@@ -20,7 +20,7 @@ export interface KubernetesApi {
   /** Gets the resource at this path. Rejects with `E2D_DISCOVERY`. */
   ask<T>(path: string, schema: z.ZodType<T>): Promise<T>;
   /** Like `ask`, but can also write. Resolves to null if the resource does not exist. */
-  find<T>(path: string, schema: z.ZodType<T>, sent?: Sent): Promise<T | null>;
+  find<T>(path: string, schema: z.ZodType<T>, methodAndBody?: MethodAndBody): Promise<T | null>;
 }
 
 /**
@@ -29,7 +29,7 @@ export interface KubernetesApi {
  */
 export async function kubernetesApi(
   environment: KubernetesEnvironment,
-  { may, signal }: { readonly may: string; readonly signal: AbortSignal },
+  { may: permission, signal }: { readonly may: string; readonly signal: AbortSignal },
 ): Promise<KubernetesApi> {
   const { url, namespace, token, ...tls } = await apiServer(environment);
   const access = {
@@ -37,22 +37,22 @@ export async function kubernetesApi(
     headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
     whenDenied:
       environment.env['KUBERNETES_SERVICE_HOST'] === undefined
-        ? `Use a kubeconfig whose user has a token or certificate and can ${may}. Credential ` +
+        ? `Use a kubeconfig whose user has a token or certificate and can ${permission}. Credential ` +
           'plugins are not supported.'
-        : `Give this pod's service account a role that can ${may}.`,
+        : `Give this pod's service account a role that can ${permission}.`,
     tls,
     signal,
   };
-  const requestOf = <T>(path: string, schema: z.ZodType<T>, sent?: Sent): ServiceRequest<T> => ({
+  const requestOf = <T>(path: string, schema: z.ZodType<T>, methodAndBody?: MethodAndBody): ServiceRequest<T> => ({
     ...access,
     schema,
-    ...(sent && { sent }),
-    describeFailure: (body) => describeFailure(path, sent, body),
+    ...(methodAndBody && { sent: methodAndBody }),
+    describeFailure: (body) => describeFailure(path, methodAndBody, body),
   });
   return {
     namespace,
     ask: (path, schema) => requestJson(`${url}${path}`, requestOf(path, schema)),
-    find: (path, schema, sent) => requestJsonOrNull(`${url}${path}`, requestOf(path, schema, sent)),
+    find: (path, schema, methodAndBody) => requestJsonOrNull(`${url}${path}`, requestOf(path, schema, methodAndBody)),
   };
 }
 
@@ -61,11 +61,11 @@ const namedSchema = z.object({ metadata: z.object({ name: z.string() }) });
 const maxMessageCharacters = 600;
 
 /** Names the request and its object, and quotes the message of the server's `Status` response. */
-function describeFailure(path: string, sent: Sent, response: unknown): string {
+function describeFailure(path: string, methodAndBody: MethodAndBody, response: unknown): string {
   // The path of a POST is that of the collection.
-  const created = sent?.method === 'POST' ? namedSchema.safeParse(sent.body).data : undefined;
+  const created = methodAndBody?.method === 'POST' ? namedSchema.safeParse(methodAndBody.body).data : undefined;
   const name = created === undefined ? '' : ` (${created.metadata.name})`;
-  const request = ` for ${sent?.method ?? 'GET'} ${path.replace(/\?.*/, '')}${name}`;
+  const request = ` for ${methodAndBody?.method ?? 'GET'} ${path.replace(/\?.*/, '')}${name}`;
   const message = statusSchema.safeParse(response).data?.message.replace(/\.$/, '');
   if (message === undefined) return request;
   return `${request}: ${sanitize(truncateText(message, maxMessageCharacters))}`;

@@ -24,6 +24,7 @@ export interface OwnAddressQuery {
   readonly own: readonly string[];
   readonly methods: readonly DiscoveryMethod[];
   readonly access: Omit<DiscoveryAccess, 'own'>;
+  /** Queries one source. By default, it asks the real service. */
   readonly ask?: QuerySource | undefined;
 }
 
@@ -33,19 +34,19 @@ export interface OwnAddressQuery {
  * @throws E2dError `E2D_NOT_READY` if none is listed and the first address is not a safe default
  */
 export async function findOwnAddress({
-  own,
+  own: localAddresses,
   methods,
   access,
-  ask = querySource,
+  ask: query = querySource,
 }: OwnAddressQuery): Promise<string | null> {
   const mustBeListed = methods.some(hasTwoNetworks);
   // In those clouds, even a single address is checked: the second network may come up late at boot.
-  if (own.length < 2 && !mustBeListed) return null;
+  if (localAddresses.length < 2 && !mustBeListed) return null;
   // A shared directory only lists the address that this node chose earlier.
   const sources = methods.filter(({ name }) => name !== 'file');
-  const results = await Promise.allSettled(sources.map((method) => ask(method, access)));
+  const results = await Promise.allSettled(sources.map((method) => query(method, access)));
   const found = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-  const address = own.find((one) => found.includes(one));
+  const address = localAddresses.find((one) => found.includes(one));
   if (address !== undefined) return address;
   if (!mustBeListed) return null;
   const reasons = results.flatMap((one, index) => {
@@ -53,7 +54,7 @@ export async function findOwnAddress({
     const isRelevant = one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
     return isRelevant ? textWithRemedy(one.reason) : [];
   });
-  throw ownAddressUnknownError(reasons[0] ?? `Discovery lists none of ${own.join(', ')}.`);
+  throw ownAddressUnknownError(reasons[0] ?? `Discovery lists none of ${localAddresses.join(', ')}.`);
 }
 
 function hasTwoNetworks({ name }: DiscoveryMethod): boolean {

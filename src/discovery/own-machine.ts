@@ -9,7 +9,7 @@ import type { Log } from '../log/create-log.ts';
 const attemptsAtStartup = 3;
 const retryDelays = { firstMs: 1_000, longestMs: 60_000 };
 
-interface Parts {
+interface OwnMachineDeps {
   readonly clock: Pick<Clock, 'setTimeout' | 'clearTimeout'>;
   readonly log: Pick<Log, 'info' | 'warn'>;
 }
@@ -30,12 +30,12 @@ type QueryCloud = () => Promise<MachinePlacement>;
  */
 export async function findOwnMachine(
   methods: readonly DiscoveryMethod[],
-  { isAwaited, signal, ...parts }: Parts & WaitOptions,
+  { isAwaited, signal, ...deps }: OwnMachineDeps & WaitOptions,
   query: QueryCloud = queryAws,
 ): Promise<OwnMachine | null> {
   const isAws = methods.some(({ name }) => name === 'ec2-tags' || name === 'aws-autoscaling-group');
   if (!isAws) return null;
-  const machine = new OwnMachine(query, parts);
+  const machine = new OwnMachine(query, deps);
   if (isAwaited && !signal.aborted) {
     await new Promise<void>((done) => {
       machine.onSettled = done;
@@ -52,6 +52,7 @@ async function queryAws(): Promise<MachinePlacement> {
 
 /** This machine's identity in the cloud. The cloud is polled until it answers. */
 export class OwnMachine {
+  /** The machine's instance ID and zone, or `machineIsUnknown` until the cloud has answered. */
   place: MachinePlacement = { machineIsUnknown: true };
   /** Called when the cloud has answered, or after a few failed attempts. */
   onSettled: () => void = () => undefined;
@@ -59,9 +60,9 @@ export class OwnMachine {
   #lastError: string | null = null;
   #attempts = 0;
   readonly #query: QueryCloud;
-  readonly #log: Parts['log'];
+  readonly #log: OwnMachineDeps['log'];
 
-  constructor(query: QueryCloud, { clock, log }: Parts) {
+  constructor(query: QueryCloud, { clock, log }: OwnMachineDeps) {
     this.#query = query;
     this.#log = log;
     this.stop = startPolling(() => this.#poll(), { clock, firstAfterMs: 0 }).stop;
@@ -70,11 +71,11 @@ export class OwnMachine {
   /** Polls once, and returns the delay before the next poll. */
   async #poll(): Promise<number> {
     try {
-      const place = await this.#query();
-      if (place.machine === undefined) throw new Error('the response has no instance ID');
-      this.place = place;
+      const placement = await this.#query();
+      if (placement.machine === undefined) throw new Error('the response has no instance ID');
+      this.place = placement;
       if (this.#lastError !== null)
-        this.#log.info(`The cloud provider identifies this machine as ${place.machine}.`);
+        this.#log.info(`The cloud provider identifies this machine as ${placement.machine}.`);
       this.#lastError = null;
       this.stop();
     } catch (error) {

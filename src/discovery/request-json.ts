@@ -132,7 +132,7 @@ export function send(
   const request = url.startsWith('https:') ? requestSecure : requestPlain;
   return new Promise((resolve, reject) => {
     const abortSignal = deadline(timeoutMs, signal);
-    const sent = request(
+    const outgoing = request(
       url,
       { method, headers, ...tls, signal: abortSignal, agent: false },
       (response) => {
@@ -151,8 +151,8 @@ export function send(
         });
       },
     );
-    sent.on('error', reject);
-    sent.end(json ?? undefined);
+    outgoing.on('error', reject);
+    outgoing.end(json ?? undefined);
   });
 }
 

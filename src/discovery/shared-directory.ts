@@ -13,10 +13,11 @@ const expireAfterMs = 7 * 24 * 60 * 60_000;
 const nodeFilePattern = /^((?:[\w.-]|%5B|%5D|%3A)+)\.node$/;
 
 /**
- * Finds the nodes that have registered in a shared directory, and registers `own` (`host:port`)
- * there too. A node that has not registered for a week counts as gone, and its file is removed.
+ * Finds the nodes that have registered in a shared directory, and registers `ownAddress`
+ * (`host:port`) there too. A node that has not registered for a week counts as gone, and its file
+ * is removed.
  */
-export function bySharedDirectory(directory: string, own: string): FindPeers {
+export function bySharedDirectory(directory: string, ownAddress: string): FindPeers {
   return async () => {
     // An unmounted share or a typo must not create a directory that only this machine sees.
     const exists = await stat(directory).then(
@@ -25,8 +26,8 @@ export function bySharedDirectory(directory: string, own: string): FindPeers {
     );
     if (!exists)
       throw new Error(`the directory ${directory} does not exist: create it, or mount the share`);
-    const ownFile = join(directory, `${encodeURIComponent(own)}.node`);
-    await writeFileAtomically(ownFile, `${own}\n`);
+    const ownFile = join(directory, `${encodeURIComponent(ownAddress)}.node`);
+    await writeFileAtomically(ownFile, `${ownAddress}\n`);
     // The share's clock sets all file times, so the machines' clocks do not matter (S21).
     const { mtimeMs: nowMs } = await stat(ownFile);
     const files = (await readdir(directory)).filter((name) => nodeFilePattern.test(name));

@@ -32,12 +32,13 @@ import {
 } from './machine-marker.ts';
 import { findMissingDisk } from './missing-disk.ts';
 
-/** What was read from the data files. `stamp` identifies their state at that time. */
+/** What was read from the data files. `stamp` is their fingerprint at that time. */
 interface DataContent {
   readonly stamp: string | null;
   readonly logEnd: LogEnd | null;
   /** The furthest raft log position of this member in any of this machine's markers. */
   readonly reach: LogHighWaterMark | null;
+  /** The members in the database, and the peer URL that it lists for this member. */
   readonly listed: Pick<ReadableData, 'members' | 'listedAt'>;
   readonly removed: readonly MemberId[];
   /** The damage that makes the WAL look shorter than it was; null if there is none. */
@@ -60,34 +61,34 @@ export function diskInspector(
    * data dir, adds the member that has lost its data (S12).
    */
   async function compareWithMarker(hostCheck: HostCheck): Promise<HostCheck> {
-    const { data, stamp } = hostCheck;
+    const { data, stamp: fingerprint } = hostCheck;
     if (data.kind === 'none') {
-      const { reach = null, store = null } = (await readMachineMarker(location)) ?? {};
+      const { reach: highWaterMark = null, store = null } = (await readMachineMarker(location)) ?? {};
       const rememberedIn = (await markerPathOf(location)) ?? '';
       const backup = store?.newest && { storeUrl: store.url, rememberedIn };
-      const known = { ...data, ...(backup ? { backup } : {}) };
-      if (reach === null)
-        return checkPreviousDataDir({ ...hostCheck, data: known }, location, urls);
-      const { without: _, lineage: __, ...member } = reach;
-      return { ...hostCheck, data: { ...known, lost: { ...member, rememberedIn } } };
+      const annotated = { ...data, ...(backup ? { backup } : {}) };
+      if (highWaterMark === null)
+        return checkPreviousDataDir({ ...hostCheck, data: annotated }, location, urls);
+      const { without: _, lineage: __, ...member } = highWaterMark;
+      return { ...hostCheck, data: { ...annotated, lost: { ...member, rememberedIn } } };
     }
     if (data.kind === 'unreadable') return { ...hostCheck, data: { ...data, check: 'pending' } };
     if (data.kind !== 'readable') return hostCheck;
-    if (cached?.stamp !== stamp) {
-      cached = { stamp, ...(await readContent(dataDir, data.member, location)) };
+    if (cached?.stamp !== fingerprint) {
+      cached = { stamp: fingerprint, ...(await readContent(dataDir, data.member, location)) };
     }
-    const { logEnd, reach, listed, removed, walDamage } = cached;
+    const { logEnd, reach: highWaterMark, listed, removed, walDamage } = cached;
     if (walDamage !== null) {
       return { ...hostCheck, data: { kind: 'unreadable', problem: walDamage, check: 'pending' } };
     }
     const recorded = (await readMachineMarker(location))?.reach ?? null;
-    const seen = withAbsentVoters({ ...data, ...listed }, recorded);
-    const known = logEnd === null ? seen : withHighWaterMark({ ...seen, logEnd }, reach);
-    const withOtherMember = withLastMember(known, recorded && ownerOf(recorded));
-    if (recorded === null || withOtherMember === known) return { ...hostCheck, data: known };
-    const isOlder =
+    const withVoters = withAbsentVoters({ ...data, ...listed }, recorded);
+    const annotated = logEnd === null ? withVoters : withHighWaterMark({ ...withVoters, logEnd }, highWaterMark);
+    const withOtherMember = withLastMember(annotated, recorded && ownerOf(recorded));
+    if (recorded === null || withOtherMember === annotated) return { ...hostCheck, data: annotated };
+    const isMarkerOlder =
       removed.includes(recorded.memberId) || (await isMarkerOutdated(recorded, stateDir));
-    return { ...hostCheck, data: isOlder ? known : withOtherMember };
+    return { ...hostCheck, data: isMarkerOlder ? annotated : withOtherMember };
   }
 
   return async () => {
@@ -145,7 +146,7 @@ async function isMarkerOutdated({ lineage }: LogHighWaterMark, stateDir: string)
 
 async function readContent(
   dataDir: string,
-  own: DataOwner | null,
+  owner: DataOwner | null,
   location: MarkerLocation,
 ): Promise<Omit<DataContent, 'stamp'>> {
   const applied = await readDatabaseEnd(databaseIn(dataDir)).catch(() => null);
@@ -154,18 +155,18 @@ async function readContent(
     if (error instanceof Error && 'code' in error) throw error;
     return null;
   });
-  const reach = own && (await furthestLogPosition(location, own));
+  const highWaterMark = owner && (await furthestLogPosition(location, owner));
   const removed = await readRemovedMembers(databaseIn(dataDir)).catch(() => []);
-  const isOlder = (logEnd?.index ?? 0) < (reach?.index ?? 0);
-  const logged = isOlder
+  const isOlderCopy = (logEnd?.index ?? 0) < (highWaterMark?.index ?? 0);
+  const loggedAddresses = isOlderCopy
     ? noAddresses
     : await readLoggedAddresses(walIn(dataDir)).catch(() => noAddresses);
-  const listed = await readListedMembers(dataDir, own, { reach, logged });
-  const hole = await findHoleIndex(walIn(dataDir)).catch(() => null);
-  const usableIndex = hole === null ? (logEnd?.index ?? 0) : hole - 1;
-  const isShort = usableIndex < Math.max(reach?.index ?? 0, applied?.index ?? 0);
+  const listed = await readListedMembers(dataDir, owner, { reach: highWaterMark, logged: loggedAddresses });
+  const holeIndex = await findHoleIndex(walIn(dataDir)).catch(() => null);
+  const usableIndex = holeIndex === null ? (logEnd?.index ?? 0) : holeIndex - 1;
+  const isShort = usableIndex < Math.max(highWaterMark?.index ?? 0, applied?.index ?? 0);
   const walDamage = isShort ? await findWalDamage(dataDir) : null;
-  return { logEnd, reach, listed, removed, walDamage };
+  return { logEnd, reach: highWaterMark, listed, removed, walDamage };
 }
 
 /**
@@ -196,16 +197,16 @@ interface NewerAddresses {
  */
 async function readListedMembers(
   dataDir: string,
-  own: DataOwner | null,
-  { reach, logged }: NewerAddresses,
+  owner: DataOwner | null,
+  { reach: highWaterMark, logged: loggedAddresses }: NewerAddresses,
 ): Promise<DataContent['listed']> {
   const found = await readDatabaseMembers(databaseIn(dataDir)).catch(() => []);
   if (found.length === 0) return {};
   const members = found.map(({ id, name, peerUrls }) => {
-    const known = reach?.voters?.find((voter) => voter.id === id) ?? { id, name, peerUrls };
-    return { ...known, peerUrls: logged.get(id) ?? known.peerUrls };
+    const member = highWaterMark?.voters?.find((voter) => voter.id === id) ?? { id, name, peerUrls };
+    return { ...member, peerUrls: loggedAddresses.get(id) ?? member.peerUrls };
   });
-  const listedAt = members.find(({ id }) => id === own?.memberId)?.peerUrls[0];
+  const listedAt = members.find(({ id }) => id === owner?.memberId)?.peerUrls[0];
   return { members, ...(listedAt === undefined ? {} : { listedAt }) };
 }
 

@@ -8,8 +8,8 @@ import type { DisputeStore } from '../runtime/host.ts';
 const disputeSchema = z.object({ copies: z.array(z.string()) });
 
 /**
- * A real host's `DisputeStore`, stored in the state dir. An unreadable file still counts as a
- * dispute.
+ * Stores a dispute in the state dir: this member's data differs from another's, and it is unknown
+ * which is right. An unreadable file still counts as a dispute.
  */
 export function disputeFile(stateDir: string): DisputeStore {
   const path = join(stateDir, 'dispute.json');

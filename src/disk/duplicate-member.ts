@@ -24,11 +24,11 @@ export async function withDuplicateMember(
   if (isSameAddress(listedAt, urls.peerAdvertise)) return hostCheck;
   const runsAt = clientUrlAt(hostOf(listedAt), urls.clientAdvertise);
   if (runsAt === urls.clientAdvertise) return hostCheck;
-  const found = await endpoints
+  const status = await endpoints
     .at(runsAt)
     .status({ timeoutMs: statusTimeoutMs })
     .catch(() => null);
   const isSameMemberId =
-    found?.memberId === member.memberId && found.clusterId === member.clusterId;
+    status?.memberId === member.memberId && status.clusterId === member.clusterId;
   return isSameMemberId ? { ...hostCheck, data: { ...data, runsAt } } : hostCheck;
 }

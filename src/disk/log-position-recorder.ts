@@ -28,21 +28,22 @@ export class LogPositionRecorder {
 
   constructor(
     config: Settings,
-    { place, log }: { readonly place: MarkerLocation; readonly log: Pick<Log, 'warn'> },
+    { place: location, log }: { readonly place: MarkerLocation; readonly log: Pick<Log, 'warn'> },
   ) {
     this.#config = config;
-    this.#location = place;
+    this.#location = location;
     this.#log = log;
   }
 
   /**
-   * Rejects if the marker cannot be written, and warns once, because nothing else would report it.
+   * Writes the log position to the marker. If that fails, it rejects and warns once, because
+   * nothing else would report it.
    */
-  async remember(reach: LogHighWaterMark): Promise<void> {
+  async remember(highWaterMark: LogHighWaterMark): Promise<void> {
     try {
       const { requiredSize, urls } = this.#config;
       const peerUrl = urls.peerAdvertise;
-      await writeMachineMarker(this.#location, { peerUrl, reach: { requiredSize, ...reach } });
+      await writeMachineMarker(this.#location, { peerUrl, reach: { requiredSize, ...highWaterMark } });
       this.#lastError = null;
     } catch (error) {
       const message =
@@ -59,9 +60,10 @@ export class LogPositionRecorder {
     return this.#lastError === null ? [] : [this.#lastError];
   }
 
+  /** Records which member this machine runs, unless the marker already names it. */
   async rememberMember(owner: DataOwner): Promise<void> {
-    const { reach = null } = (await readMachineMarker(this.#location).catch(() => null)) ?? {};
-    if (!isSameMember(reach, owner))
+    const { reach: highWaterMark = null } = (await readMachineMarker(this.#location).catch(() => null)) ?? {};
+    if (!isSameMember(highWaterMark, owner))
       await this.remember({ ...owner, index: 0 }).catch(() => undefined);
   }
 

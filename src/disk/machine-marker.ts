@@ -66,6 +66,7 @@ const markerSchema = z.looseObject({
       lineage: z.string().exactOptional(),
       requiredSize: z.int().exactOptional(),
       voters: votersSchema.exactOptional(),
+      /** The voters that were down while the cluster kept writing, and have not returned. */
       without: votersSchema.exactOptional(),
     })
     .readonly()
@@ -142,16 +143,16 @@ async function readMarkerAt(
  */
 export async function markerPathOf(location: MarkerLocation): Promise<string | null> {
   const dataDir = await realPathOf(location.dataDir);
-  const named = await markersByName(location, dataDir);
-  const isOwn = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
-  const [own] = named.filter(isOwn).sort((a, b) => editionOf(b) - editionOf(a));
-  if (own !== undefined) return own.path;
-  const others = (await readAllMarkers(location.env)).filter(
+  const foundByName = await markersByName(location, dataDir);
+  const isOwnMarker = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
+  const [ownMarker] = foundByName.filter(isOwnMarker).sort((a, b) => writeCountOf(b) - writeCountOf(a));
+  if (ownMarker !== undefined) return ownMarker.path;
+  const foundByDataDir = (await readAllMarkers(location.env)).filter(
     ({ mark }) => mark.dataDir === dataDir,
   );
-  const renamed = others.find(isOwn);
+  const renamed = foundByDataDir.find(isOwnMarker);
   if (renamed !== undefined) return renamed.path;
-  for (const { path, mark } of [...named, ...others])
+  for (const { path, mark } of [...foundByName, ...foundByDataDir])
     if (!(await belongsToOtherNode(mark, location))) return path;
   return null;
 }
@@ -162,13 +163,13 @@ export async function markerPathOf(location: MarkerLocation): Promise<string | n
  */
 export async function markersOfNode(location: MarkerLocation): Promise<readonly FoundMarker[]> {
   const dataDir = await realPathOf(location.dataDir);
-  const others = (await readAllMarkers(location.env)).filter(
+  const foundByDataDir = (await readAllMarkers(location.env)).filter(
     ({ mark }) => mark.dataDir === dataDir,
   );
-  const named = await markersByName(location, dataDir);
-  const all = [...new Map([...named, ...others].map((one) => [one.path, one])).values()];
-  const own = all.filter(({ mark }) => matchesPort(mark, location.peerUrl));
-  if (own.length > 0) return own.sort((a, b) => editionOf(b) - editionOf(a));
+  const foundByName = await markersByName(location, dataDir);
+  const all = [...new Map([...foundByName, ...foundByDataDir].map((one) => [one.path, one])).values()];
+  const ownMarkers = all.filter(({ mark }) => matchesPort(mark, location.peerUrl));
+  if (ownMarkers.length > 0) return ownMarkers.sort((a, b) => writeCountOf(b) - writeCountOf(a));
   const path = await markerPathOf(location);
   return all.filter((one) => one.path === path);
 }
@@ -181,14 +182,14 @@ async function markersByName(
   const paths = namesFor(dataDir, location.peerUrl).flatMap((name) =>
     directories.map((directory) => join(directory, name)),
   );
-  const named: FoundMarker[] = [];
+  const foundByName: FoundMarker[] = [];
   for (const path of paths) {
-    if (await exists(path)) named.push({ path, mark: parseMarker(await readSmallFile(path)) });
+    if (await exists(path)) foundByName.push({ path, mark: parseMarker(await readSmallFile(path)) });
   }
-  return named;
+  return foundByName;
 }
 
-function editionOf({ mark }: FoundMarker): number {
+function writeCountOf({ mark }: FoundMarker): number {
   return mark?.edition ?? 0;
 }
 
@@ -247,14 +248,14 @@ export async function findPreviousDataDir(
   { dataDir, env }: MarkerLocation,
   peerUrl: string,
 ): Promise<OtherDataDir | null> {
-  const own = await realPathOf(dataDir);
+  const ownDataDir = await realPathOf(dataDir);
   for (const { mark, path: rememberedIn } of await readAllMarkers(env)) {
-    const { dataDir: other, reach, peerUrl: before } = mark;
-    if (before === null || reach === null || other === own || !mayBeSameNode(before, peerUrl))
+    const { dataDir: otherDataDir, reach, peerUrl: previousPeerUrl } = mark;
+    if (previousPeerUrl === null || reach === null || otherDataDir === ownDataDir || !mayBeSameNode(previousPeerUrl, peerUrl))
       continue;
-    if (!(await exists(join(other, 'member')))) continue;
-    if (before !== peerUrl && (await isEtcdOn(other))) continue;
-    return { dataDir: other, peerUrl: before, rememberedIn };
+    if (!(await exists(join(otherDataDir, 'member')))) continue;
+    if (previousPeerUrl !== peerUrl && (await isEtcdOn(otherDataDir))) continue;
+    return { dataDir: otherDataDir, peerUrl: previousPeerUrl, rememberedIn };
   }
   return null;
 }
@@ -270,6 +271,7 @@ function mayBeSameNode(before: string, now: string): boolean {
 
 export interface FoundMarker<Marker = MachineMarker | null> {
   readonly path: string;
+  /** The content of the marker file. Null if it is damaged. */
   readonly mark: Marker;
 }
 
@@ -367,19 +369,19 @@ async function writeInPlace(path: string, text: string, problem: unknown): Promi
 
 /** Returns the data dir's marker name, or a node-specific name if another node already uses it. */
 async function unusedName({ env, peerUrl }: MarkerLocation, dataDir: string): Promise<string> {
-  const [shared = '', own = shared] = namesFor(dataDir, peerUrl).reverse();
+  const [sharedName = '', nodeName = sharedName] = namesFor(dataDir, peerUrl).reverse();
   const taken = await Promise.all(
-    markerDirectories(env).map((directory) => exists(join(directory, shared))),
+    markerDirectories(env).map((directory) => exists(join(directory, sharedName))),
   );
-  return taken.includes(true) ? own : shared;
+  return taken.includes(true) ? nodeName : sharedName;
 }
 
 /**
  * Returns the possible names of a node's marker: first the node-specific one, then the data dir's.
  */
 function namesFor(dataDir: string, peerUrl: string | undefined): string[] {
-  const own = peerUrl === undefined ? [] : [`${dataDir}:${portOf(peerUrl)}`];
-  return [...own, dataDir].map(
+  const nodeKeys = peerUrl === undefined ? [] : [`${dataDir}:${portOf(peerUrl)}`];
+  return [...nodeKeys, dataDir].map(
     (text) => `mark-${createHash('sha256').update(text).digest('hex').slice(0, 12)}.json`,
   );
 }

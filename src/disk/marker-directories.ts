@@ -36,7 +36,7 @@ export async function withServiceDirectories(
 
 /**
  * Returns the directories in order of preference for writing a marker. Those outside the data dir's
- * disk come first, because a marker on that disk would go missing with it.
+ * disk (`isApart`) come first, because a marker on that disk would go missing with it.
  */
 export async function directoriesToWrite(
   env: Environment,

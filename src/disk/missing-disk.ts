@@ -31,9 +31,9 @@ export async function findMissingDisk(
   path: string,
   location: MarkerLocation,
 ): Promise<MissingDisk | null> {
-  const mark = await readMachineMarker(location);
-  const markerPath = mark && (await markerPathOf(location));
-  return findMissingDiskByMarkers(path, mark && markerPath ? [{ mark, path: markerPath }] : []);
+  const marker = await readMachineMarker(location);
+  const markerPath = marker && (await markerPathOf(location));
+  return findMissingDiskByMarkers(path, marker && markerPath ? [{ mark: marker, path: markerPath }] : []);
 }
 
 /**
@@ -52,32 +52,32 @@ export async function findMissingDiskByMarkers(
   path: string,
   markers: readonly FoundMarker<DiskMarker>[],
 ): Promise<MissingDisk | null> {
-  const [real, mounts] = await Promise.all([realPathOf(path), readMounts()]);
-  const listed = missingMount(real, mounts);
-  if (listed !== null) {
+  const [realPath, mounts] = await Promise.all([realPathOf(path), readMounts()]);
+  const unmounted = missingMount(realPath, mounts);
+  if (unmounted !== null) {
     return {
-      problem: `${path} belongs on ${listed}, which is listed in /etc/fstab but not mounted`,
+      problem: `${path} belongs on ${unmounted}, which is listed in /etc/fstab but not mounted`,
       remedy:
-        `mount ${shellQuote(listed)}. ` +
+        `mount ${shellQuote(unmounted)}. ` +
         'If that disk is permanently lost, mount an empty one there',
     };
   }
-  for (const { mark, path: markerPath } of markers) {
+  for (const { mark: marker, path: markerPath } of markers) {
     const remedy =
       'mount the disk again. If it is permanently lost, mount an empty one, or run ' +
       `"rm ${shellQuote(markerPath)}" to continue without it`;
-    const recordedMount = mark.mountPoint;
+    const recordedMount = marker.mountPoint;
     if (
       recordedMount !== null &&
       !mounts.mounted.includes(recordedMount) &&
-      isAtOrAbove(recordedMount, real)
+      isAtOrAbove(recordedMount, realPath)
     ) {
       const problem = `${path} was on a disk mounted at ${recordedMount}, and nothing is mounted there now`;
       return { problem, remedy };
     }
     // In a container the path is always a mount. Without the disk, it is the underlying directory.
-    const isUnderDataDir = mark.isApart && isAtOrAbove(mark.dataDir, real);
-    if (isUnderDataDir && (await areOnSameDevice(mark.dataDir, markerPath))) {
+    const isUnderDataDir = marker.isApart && isAtOrAbove(marker.dataDir, realPath);
+    if (isUnderDataDir && (await areOnSameDevice(marker.dataDir, markerPath))) {
       return {
         problem: `${path} was on a separate disk, but is now on the same disk as ${markerPath}`,
         remedy,

@@ -6,7 +6,10 @@ import { withCheck$ } from './with-data-check.ts';
 
 const hostCheckIntervalMs = 1_000;
 
-/** Checks the disks repeatedly, because a disk may be mounted late or be repaired. */
+/**
+ * Checks the disks repeatedly, because a disk may be mounted late or be repaired. `isRejected`
+ * means that etcd has rejected the data, which is then checked in full.
+ */
 export function surveyHost(
   resources: ReadOnlyNodeResources,
   isRejected: boolean,

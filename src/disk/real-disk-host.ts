@@ -24,10 +24,11 @@ import type { LogPositionRecorder } from './log-position-recorder.ts';
 import type { MarkerLocation } from './machine-marker.ts';
 import { recordDisk } from './missing-disk.ts';
 
-interface DiskHostParts {
+interface DiskHostDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
+  /** The etcd version that is selected now, and the one that last ran on this data. */
   readonly chosen: Pick<EtcdSelector, 'version' | 'last'>;
   readonly markerLocation: MarkerLocation;
   readonly memory: LogPositionRecorder;
@@ -35,9 +36,9 @@ interface DiskHostParts {
 }
 
 /** The part of the host that reads and writes the data directory and the state directory. */
-export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
+export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
   const { dataDir, stateDir } = config;
-  const { clock, log, markerLocation, memory } = parts;
+  const { clock, log, markerLocation, memory: recorder } = deps;
   return {
     disk: new DiskWatch(dataDir),
     dispute: disputeFile(stateDir),
@@ -54,19 +55,19 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
       await prepareFirstStart(identity, config);
       return writeIdentity(stateDir, identity);
     },
-    inspectData: withDiskTimeout(() => inspectHost(config, parts), { dataDir, clock }),
+    inspectData: withDiskTimeout(() => inspectHost(config, deps), { dataDir, clock }),
     async checkData(signal) {
       const { checkData } = await import('../etcd/data-dir/check-data.ts');
       return checkData(join(dataDir, 'member'), signal);
     },
     readOwner: () => readOwner(join(dataDir, 'member', 'wal')).catch(() => null),
-    rememberReach: (reach) => memory.remember(reach),
-    rememberMember: (owner) => memory.rememberMember(owner),
-    hasLastEtcdEnded: () => hasLastEtcdEnded(stateDir, () => memory.hasRunOwnMember()),
+    rememberReach: (highWaterMark) => recorder.remember(highWaterMark),
+    rememberMember: (owner) => recorder.rememberMember(owner),
+    hasLastEtcdEnded: () => hasLastEtcdEnded(stateDir, () => recorder.hasRunOwnMember()),
     clearAbandonedStart: () => clearAbandonedStart(dataDir, clock.wallTime()),
     moveDataAside: (cause) => moveAside(dataDir, cause, clock.wallTime()),
     expireMovedAside: () =>
-      expireOldData(config, parts).catch((problem: unknown) => {
+      expireOldData(config, deps).catch((problem: unknown) => {
         log.warn(
           { rule: 'S3' },
           `Cannot check whether data that was moved aside has expired: ${textOf(problem)}.`,
@@ -77,13 +78,13 @@ export function realDiskHost(config: NodeConfig, parts: DiskHostParts) {
 
 async function inspectHost(
   config: NodeConfig,
-  { inspectDisk, endpoints, chosen }: DiskHostParts,
+  { inspectDisk, endpoints, chosen: selector }: DiskHostDeps,
 ): Promise<HostCheck> {
   const hostCheck = await withDuplicateMember(await inspectDisk(), config, endpoints);
-  const { version } = chosen;
+  const { version } = selector;
   if (version === null) return hostCheck;
   try {
-    return { ...hostCheck, etcd: { version, last: await chosen.last() } };
+    return { ...hostCheck, etcd: { version, last: await selector.last() } };
   } catch (error) {
     return unknownDataResult({ kind: 'unknown', problem: textOf(error) });
   }
@@ -91,7 +92,7 @@ async function inspectHost(
 
 async function expireOldData(
   { dataDir, stateDir }: NodeConfig,
-  { clock, log }: DiskHostParts,
+  { clock, log }: DiskHostDeps,
 ): Promise<void> {
   const identity = await readIdentity(stateDir);
   if (identity !== null && hasLeftLineage(identity)) return;

@@ -27,35 +27,35 @@ export async function rememberReach(
   { requiredSize, servedWithout = [] }: NodeEffects['rememberReach']['input'],
   signal: AbortSignal,
 ): Promise<never> {
-  const { host, own, clock } = resources;
-  let known: AbsenceProbe = { index: 0, missing: [], without: servedWithout };
+  const { host, own: localEtcd, clock } = resources;
+  let absences: AbsenceProbe = { index: 0, missing: [], without: servedWithout };
   let lastWritten = '';
   for (;;) {
     await pause(pollIntervalMs, clock, signal);
     const voters = resources.voters.map(({ id, name, peerUrls }) => ({ id, name, peerUrls }));
     if (voters.length === 0) continue;
     try {
-      const { memberId, clusterId, raftAppliedIndex: index } = await own.status({ signal });
-      known = nextAbsenceProbe(
+      const { memberId, clusterId, raftAppliedIndex: index } = await localEtcd.status({ signal });
+      absences = nextAbsenceProbe(
         { index, voters, running: runningVoters(resources, { memberId, clusterId }) },
-        known,
+        absences,
       );
       const { lineage } = resources.belonging;
-      const reach = {
+      const highWaterMark = {
         memberId,
         clusterId,
         index,
         voters,
-        without: known.without,
+        without: absences.without,
         requiredSize: Math.max(requiredSize, oddSizeFor(voters.length)),
         ...(lineage ? { lineage } : {}),
       };
-      const serialized = JSON.stringify(reach);
+      const serialized = JSON.stringify(highWaterMark);
       if (serialized === lastWritten) continue;
       // A follower applies entries before they are on its disk, but serves a linearizable read only
       // once they are in its WAL. So this never records an index that a power failure could lose.
-      await own.linearizableRead({ signal, timeoutMs: readTimeoutMs });
-      await host.rememberReach(reach);
+      await localEtcd.linearizableRead({ signal, timeoutMs: readTimeoutMs });
+      await host.rememberReach(highWaterMark);
       lastWritten = serialized;
     } catch {
       // Other code monitors whether etcd responds and the disk is writable.

@@ -56,6 +56,7 @@ export class Catalogue {
     return this.#schema;
   }
 
+  /** The etcd key of the stored schema. */
   get key(): string {
     return `${this.engine.root}schema`;
   }
@@ -127,10 +128,10 @@ export class Catalogue {
   }
 
   /** Checks whether the table had the same key prefix at a revision. */
-  async wasThere({ name, folder }: RowStore, revision: number): Promise<boolean> {
+  async wasThere({ name, folder: keyPrefix }: RowStore, revision: number): Promise<boolean> {
     // etcd treats revision 0 as the latest revision.
     const { found } = await this.engine.read([{ key: this.key, revision: Math.max(1, revision) }]);
-    return parseSchema(found[0]?.pairs[0]).tables[name]?.folder === folder;
+    return parseSchema(found[0]?.pairs[0]).tables[name]?.folder === keyPrefix;
   }
 
   /** Returns a key prefix for a table that no table has used before. */

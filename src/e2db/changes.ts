@@ -36,6 +36,7 @@ export type Change<Row> =
 export interface WatchTarget {
   readonly engine: Engine;
   readonly rows: RowStore;
+  /** Tells whether a row matches the query's filter. */
   readonly passes: (row: AnyRow) => boolean;
   readonly snapshot: () => Promise<Change<AnyRow> & { readonly type: 'reset' }>;
   /** Checks whether the table had the same key prefix at a revision. */
@@ -57,9 +58,9 @@ interface RowTransition {
  * first revision to emit, because the caller may have missed some of its changes.
  */
 export function watchChanges(target: WatchTarget, since: number | undefined): Observable<Changes> {
-  const { engine, rows, passes } = target;
+  const { engine, rows, passes: isMatch } = target;
   const toChanges: ToChanges = (transitions) =>
-    transitions.flatMap((transition) => changeOf(transition, passes));
+    transitions.flatMap((transition) => changeOf(transition, isMatch));
   const resumeFrom = (from: number) =>
     defer(() => target.wasThere(from)).pipe(
       retryTransient(),
@@ -71,7 +72,7 @@ export function watchChanges(target: WatchTarget, since: number | undefined): Ob
     );
   const changes = since === undefined ? snapshotThenWatch(target, toChanges) : resumeFrom(since);
   return changes.pipe(
-    filter((some) => some.length > 0),
+    filter((batch) => batch.length > 0),
     catchError((error) => {
       const isCompacted = error instanceof E2dbError && error.code === 'compacted';
       return isCompacted ? watchChanges(target, undefined) : throwError(() => error);
@@ -81,10 +82,10 @@ export function watchChanges(target: WatchTarget, since: number | undefined): Ob
 
 function changeOf(
   { revision, before, now }: RowTransition,
-  passes: WatchTarget['passes'],
+  isMatch: WatchTarget['passes'],
 ): Changes {
-  const matchedBefore = before !== undefined && passes(before);
-  if (now !== undefined && passes(now)) {
+  const matchedBefore = before !== undefined && isMatch(before);
+  if (now !== undefined && isMatch(now)) {
     return [{ type: matchedBefore ? 'changed' : 'added', row: now, revision }];
   }
   return matchedBefore ? [{ type: 'removed', row: before, revision }] : [];
@@ -119,7 +120,7 @@ function getSharedWatch(target: WatchTarget): SharedWatch {
 function snapshotThenWatch(target: WatchTarget, toChanges: ToChanges): Observable<Changes> {
   return defer(() => target.engine.recentRevision()).pipe(
     retryTransient(),
-    concatMap((recent) => {
+    concatMap((recentRevision) => {
       const buffered: (readonly RowTransition[])[] = [];
       let since: number | undefined;
       const laterThan = (transitions: readonly RowTransition[], last: number) =>
@@ -129,7 +130,7 @@ function snapshotThenWatch(target: WatchTarget, toChanges: ToChanges): Observabl
           subscriber.next(toChanges(transitions));
         // Subscribe to the feed first, so that no change is lost between it and the snapshot.
         const feed = getSharedWatch(target)
-          .from(recent)
+          .from(recentRevision)
           .subscribe({
             next: (transitions) =>
               since === undefined

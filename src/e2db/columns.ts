@@ -16,11 +16,12 @@ import {
 interface Traits {
   readonly optional?: true;
   readonly primary?: true;
-  /** etcd assigns the numbers. */
+  /** Auto-incremented: the values come from a sequence in etcd. */
   readonly counted?: true;
   readonly unique?: true;
   readonly indexed?: true;
   readonly encrypted?: true;
+  /** Returns the default value. */
   readonly fallback?: () => unknown;
 }
 
@@ -148,7 +149,7 @@ export function list<Value>(
   return new Column(listKind(of));
 }
 
-/** A mark on a nested field would have no effect, so a secret would be stored unencrypted. */
+/** A flag on a nested field would have no effect, so a secret would be stored unencrypted. */
 function rejectNestedFlags({ traits }: Column): void {
   const flags = ['encrypted', 'primary', 'unique', 'indexed'] as const;
   const flag = flags.find((one) => traits[one]);

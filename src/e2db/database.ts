@@ -112,9 +112,9 @@ export class DatabaseItself<T extends Tables> {
       const prefixes = [dropped?.folder, dropped?.moving?.folder].filter(
         (one) => one !== undefined,
       );
-      const numbers = { delete: `${engine.root}sequence/table/${name}` };
+      const deleteSequence = { delete: `${engine.root}sequence/table/${name}` };
       const writes = prefixes.flatMap((keyPrefix) => deleteTableWrites(engine.root, keyPrefix));
-      return { schema: { ...schema, tables }, writes: [...writes, numbers] };
+      return { schema: { ...schema, tables }, writes: [...writes, deleteSequence] };
     });
     this.#sequences.delete(`table/${name}`);
   }
@@ -127,11 +127,11 @@ export class DatabaseItself<T extends Tables> {
     await this.#catalogue.reencryptLookupKey();
     const { engine, secrets } = this.#catalogue;
     const patienceMs = this.#retryTimeoutMs;
-    const all = await loadFullCatalogue(engine, { secrets, patienceMs });
-    const fullDatabase = new DatabaseItself(all, {}, patienceMs);
+    const fullCatalogue = await loadFullCatalogue(engine, { secrets, patienceMs });
+    const fullDatabase = new DatabaseItself(fullCatalogue, {}, patienceMs);
     let count = 0;
-    for (const name of Object.keys(all.schema.tables)) {
-      count += await fullDatabase.#encryptRows(all.rowsOf(name));
+    for (const name of Object.keys(fullCatalogue.schema.tables)) {
+      count += await fullDatabase.#encryptRows(fullCatalogue.rowsOf(name));
     }
     return count;
   }
@@ -149,8 +149,8 @@ export class DatabaseItself<T extends Tables> {
       const { pairs } = await new UnitOfWork(this.#catalogue, false).range(rows, page);
       const last = pairs.at(-1);
       if (last === undefined) return count;
-      const old = pairs.filter((pair) => rows.needsOldKey(pair)).map((pair) => pair.key);
-      const done = await inTxnBatches(rows, old, (batch) =>
+      const keysToReencrypt = pairs.filter((pair) => rows.needsOldKey(pair)).map((pair) => pair.key);
+      const reencrypted = await inTxnBatches(rows, keysToReencrypt, (batch) =>
         this.#write(async (unit) => {
           for (const stored of await unit.rowsAt(rows, batch)) {
             if (stored !== undefined) unit.replace(rows, stored, stored.row);
@@ -158,7 +158,7 @@ export class DatabaseItself<T extends Tables> {
           return batch;
         }),
       );
-      count += done.length;
+      count += reencrypted.length;
       key = `${last.key}\0`;
     }
   }
@@ -170,16 +170,16 @@ export class DatabaseItself<T extends Tables> {
 
   #handles(scope: Scope): Handles<T> {
     const handles = Object.keys(this.#tables).map((name) => {
-      const numbers = this.#sequence(`table/${name}`);
-      return [name, new TableHandle<Columns>(scope, name, numbers)] as const;
+      const sequence = this.#sequence(`table/${name}`);
+      return [name, new TableHandle<Columns>(scope, name, sequence)] as const;
     });
     return Object.fromEntries(handles) as unknown as Handles<T>;
   }
 
   #sequence(name: string): Counter {
-    const known = this.#sequences.get(name) ?? new Counter(this.#catalogue, name);
-    this.#sequences.set(name, known);
-    return known;
+    const counter = this.#sequences.get(name) ?? new Counter(this.#catalogue, name);
+    this.#sequences.set(name, counter);
+    return counter;
   }
 
   async #write<R>(

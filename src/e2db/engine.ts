@@ -92,7 +92,7 @@ export class Engine {
    * `outcome-unknown` means that this could not be found out. All commits check the same `epoch`.
    */
   async commit({ checks, writes }: Commit, epoch: Epoch): Promise<Outcome | 'outdated'> {
-    const before = await this.recentRevision();
+    const revisionBefore = await this.recentRevision();
     this.#commitCount += 1;
     const id = `${this.#clientId}.${this.#commitCount}`;
     const request = {
@@ -107,7 +107,7 @@ export class Engine {
       return this.#findFailedChecks(request.checks, response.revision);
     } catch (problem) {
       if (!hasCode(problem, 'outcome-unknown') && !isOverQuota(problem)) throw problem;
-      return this.#resolveUnknownOutcome({ id, epoch, before, problem });
+      return this.#resolveUnknownOutcome({ id, epoch, before: revisionBefore, problem });
     }
   }
 
@@ -119,10 +119,10 @@ export class Engine {
     const { found } = await this.read(
       checks.map((check) => ({ ...readForCheck(check), revision })),
     );
-    const all = checks.map((check, at): Failure => ({ check, found: found[at]?.pairs[0] }));
-    const [epoch, ...failed] = all.map((one) => (checkPasses(one) ? null : one));
+    const results = checks.map((check, at): Failure => ({ check, found: found[at]?.pairs[0] }));
+    const [epoch, ...failed] = results.map((result) => (checkPasses(result) ? null : result));
     if (epoch !== null) return 'outdated';
-    return { failed: failed.filter((one) => one !== null), failedAt: revision };
+    return { failed: failed.filter((result) => result !== null), failedAt: revision };
   }
 
   get #commitsKey(): string {
@@ -156,11 +156,11 @@ export class Engine {
     const isAnswered = isOverQuota(unresolved.problem);
     try {
       const { key, at } = unresolved.epoch;
-      const end = at === 0 ? { put: key, value: JSON.stringify(emptySchema) } : { touch: key };
+      const endEpoch = at === 0 ? { put: key, value: JSON.stringify(emptySchema) } : { touch: key };
       const commits = { key: this.#commitsKey };
       const request = isAnswered
         ? { checks: [], success: [commits] }
-        : { checks: [unresolved.epoch], success: [commits, end], failure: [commits] };
+        : { checks: [unresolved.epoch], success: [commits, endEpoch], failure: [commits] };
       const last = (await this.#send(request)).found[0]?.pairs[0];
       const isLast = last?.value.toString() === unresolved.id;
       const revision = isLast

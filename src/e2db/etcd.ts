@@ -52,6 +52,7 @@ export interface RangeResult {
 }
 
 export interface TxnResponse {
+  /** True if all checks passed (etcd's `succeeded`). */
   readonly held: boolean;
   /** The revision in the response. If the transaction wrote, this is the revision of its writes. */
   readonly revision: number;
@@ -63,6 +64,7 @@ export interface Event {
   readonly deleted: boolean;
   /** The key did not exist before. */
   readonly created: boolean;
+  /** The key after the change. */
   readonly now: KeyValuePair;
   readonly before: KeyValuePair | undefined;
 }
@@ -115,23 +117,23 @@ export function checkToWire(check: Check): ICompare {
   return { ...range, target: 'Mod', result: 'Less', mod_revision: check.notAfter + 1 };
 }
 
-export function operationToWire(one: Read | Write): IRequestOp {
-  if ('put' in one) {
-    const put = { key: toBytes(one.put), value: Buffer.from(one.value) };
-    return { request_put: one.lease === undefined ? put : { ...put, lease: one.lease } };
+export function operationToWire(operation: Read | Write): IRequestOp {
+  if ('put' in operation) {
+    const put = { key: toBytes(operation.put), value: Buffer.from(operation.value) };
+    return { request_put: operation.lease === undefined ? put : { ...put, lease: operation.lease } };
   }
-  if ('touch' in one) return { request_put: { key: toBytes(one.touch), ignore_value: true } };
-  const end = one.to === undefined ? {} : { range_end: toBytes(one.to) };
-  if ('delete' in one) return { request_delete_range: { key: toBytes(one.delete), ...end } };
+  if ('touch' in operation) return { request_put: { key: toBytes(operation.touch), ignore_value: true } };
+  const end = operation.to === undefined ? {} : { range_end: toBytes(operation.to) };
+  if ('delete' in operation) return { request_delete_range: { key: toBytes(operation.delete), ...end } };
   return {
     request_range: {
-      key: toBytes(one.key),
+      key: toBytes(operation.key),
       ...end,
-      ...(one.limit === undefined ? {} : { limit: one.limit }),
-      ...(one.revision === undefined ? {} : { revision: one.revision }),
-      ...(one.changedAfter === undefined ? {} : { min_mod_revision: one.changedAfter + 1 }),
-      ...(one.backwards ? { sort_order: 'Descend' as const, sort_target: 'Key' as const } : {}),
-      ...(one.only === undefined ? {} : { keys_only: true, count_only: one.only === 'count' }),
+      ...(operation.limit === undefined ? {} : { limit: operation.limit }),
+      ...(operation.revision === undefined ? {} : { revision: operation.revision }),
+      ...(operation.changedAfter === undefined ? {} : { min_mod_revision: operation.changedAfter + 1 }),
+      ...(operation.backwards ? { sort_order: 'Descend' as const, sort_target: 'Key' as const } : {}),
+      ...(operation.only === undefined ? {} : { keys_only: true, count_only: operation.only === 'count' }),
     },
   };
 }

@@ -105,8 +105,8 @@ export function termsOf(filter: object): {
 } {
   if (filter instanceof Combination) {
     if (filter.kind !== 'and') return { terms: [], all: false };
-    const parts = filter.filters.map(termsOf);
-    return { terms: parts.flatMap(({ terms }) => terms), all: parts.every(({ all }) => all) };
+    const subfilters = filter.filters.map(termsOf);
+    return { terms: subfilters.flatMap(({ terms }) => terms), all: subfilters.every(({ all }) => all) };
   }
   const terms = Object.entries(filter).map(([column, value]) => ({
     column,
@@ -118,10 +118,10 @@ export function termsOf(filter: object): {
 /** Compiles a filter into a predicate on rows. */
 export function compileFilter(columns: Columns, filter: object): (row: AnyRow) => boolean {
   if (filter instanceof Combination) {
-    const parts = filter.filters.map((part) => compileFilter(columns, part));
-    if (filter.kind === 'and') return (row) => parts.every((part) => part(row));
-    if (filter.kind === 'or') return (row) => parts.some((part) => part(row));
-    return (row) => !parts.some((part) => part(row));
+    const predicates = filter.filters.map((subfilter) => compileFilter(columns, subfilter));
+    if (filter.kind === 'and') return (row) => predicates.every((subfilter) => subfilter(row));
+    if (filter.kind === 'or') return (row) => predicates.some((subfilter) => subfilter(row));
+    return (row) => !predicates.some((subfilter) => subfilter(row));
   }
   const tests = termsOf(filter).terms.map((term) => compileTerm(columns, term));
   return (row) => tests.every((test) => test(row));
@@ -165,11 +165,11 @@ function compileTerm(
     );
   }
   const compare = comparisons[condition.kind];
-  const part =
+  const subfilter =
     condition.kind === 'startsWith' ? escapeKeyText(expected as string) : toKeyPart(expected);
   return (row) => {
     const actual = toKeyPart(row[name]);
-    return (actual !== absentPart || condition.kind === 'equal') && compare(actual, part);
+    return (actual !== absentPart || condition.kind === 'equal') && compare(actual, subfilter);
   };
 }
 

@@ -68,36 +68,36 @@ function assertMigratable(name: string, { version }: Table, stored: StoredTable)
 async function migrate(catalogue: Catalogue, name: string, table: Table): Promise<void> {
   const lease = await Lease.open(catalogue.engine, migrationLeaseSeconds);
   try {
-    const by = randomBytes(9).toString('base64url');
+    const migratorId = randomBytes(9).toString('base64url');
     await catalogue.change((schema) => {
       const old = schema.tables[name];
       if (old === undefined || old.moving || old.version >= table.version) return undefined;
-      const moving = { folder: catalogue.newKeyPrefix(name), by };
+      const moving = { folder: catalogue.newKeyPrefix(name), by: migratorId };
       const tables = { ...schema.tables, [name]: { ...old, moving } };
-      const livenessKey = { put: catalogue.migratorKey(name), value: by, lease: lease.id };
+      const livenessKey = { put: catalogue.migratorKey(name), value: migratorId, lease: lease.id };
       return { schema: { ...schema, tables }, writes: [livenessKey] };
     });
     const stored = catalogue.schema.tables[name];
-    if (stored?.moving?.by !== by) return;
+    if (stored?.moving?.by !== migratorId) return;
     const { folder } = stored.moving;
     const from = catalogue.placeOf(name, tableOf(stored), stored.folder);
     const to = catalogue.placeOf(name, table, folder);
     const { key, columns } = table;
-    let highest = 0;
-    const next = (old: AnyRow) => {
+    let highestKey = 0;
+    const convertRow = (old: AnyRow) => {
       const row = migrateRow(name, table, stored.version, old);
-      if (columns[key]?.traits.counted) highest = Math.max(highest, Number(row[key]));
+      if (columns[key]?.traits.counted) highestKey = Math.max(highestKey, Number(row[key]));
       return row;
     };
     try {
-      await copy({ catalogue, from, to, next, isOurs: () => ownsMigration(catalogue, name, by) });
+      await copy({ catalogue, from, to, next: convertRow, isOurs: () => ownsMigration(catalogue, name, migratorId) });
       // The sequence may not cover the old keys, or the migration may have changed them.
-      await new Counter(catalogue, `table/${name}`).advancePast(highest);
+      await new Counter(catalogue, `table/${name}`).advancePast(highestKey);
     } catch (error) {
-      if (ownsMigration(catalogue, name, by)) await catalogue.callOff(name);
+      if (ownsMigration(catalogue, name, migratorId)) await catalogue.callOff(name);
       throw error;
     }
-    await switchToCopy(catalogue, { name, by, stored, next: { ...describeTable(table), folder } });
+    await switchToCopy(catalogue, { name, by: migratorId, stored, next: { ...describeTable(table), folder } });
   } finally {
     await lease.end();
   }
@@ -113,16 +113,16 @@ async function switchToCopy(
     readonly next: StoredTable;
   },
 ): Promise<void> {
-  const { name, by, stored, next } = migration;
+  const { name, by: migratorId, stored, next } = migration;
   await catalogue.change((schema) => {
-    if (schema.tables[name]?.moving?.by !== by) throw takeoverError(name);
+    if (schema.tables[name]?.moving?.by !== migratorId) throw takeoverError(name);
     const writes = deleteTableWrites(catalogue.engine.root, stored.folder);
     return { schema: { ...schema, tables: { ...schema.tables, [name]: next } }, writes };
   });
 }
 
-function ownsMigration({ schema }: Catalogue, name: string, by: string): boolean {
-  return schema.tables[name]?.moving?.by === by;
+function ownsMigration({ schema }: Catalogue, name: string, migratorId: string): boolean {
+  return schema.tables[name]?.moving?.by === migratorId;
 }
 
 function takeoverError(name: string): E2dbError {
@@ -137,15 +137,17 @@ function migrateRow(
 ) {
   let row: object = old;
   for (let next = from + 1; next <= version; next += 1) row = steps[next]?.(row as AnyRow) ?? row;
-  const known = Object.entries(row).filter(([column]) => Object.hasOwn(columns, column));
-  return validateRow(name, columns, Object.fromEntries(known));
+  const keptColumns = Object.entries(row).filter(([column]) => Object.hasOwn(columns, column));
+  return validateRow(name, columns, Object.fromEntries(keptColumns));
 }
 
 interface CopyJob {
   readonly catalogue: Catalogue;
   readonly from: RowStore;
   readonly to: RowStore;
+  /** Converts a row to the new version of the table. */
   readonly next: (row: AnyRow) => AnyRow;
+  /** False once another client has taken over the migration. */
   readonly isOurs: () => boolean;
 }
 
@@ -171,11 +173,11 @@ async function copy(job: CopyJob): Promise<void> {
 }
 
 async function write(
-  { catalogue, from, to, next, isOurs }: CopyJob,
+  { catalogue, from, to, next: convertRow, isOurs }: CopyJob,
   pairs: readonly KeyValuePair[],
 ) {
   const writes = new Map<string, Write>();
-  const rows = pairs.map((pair) => ({ pair, row: next(from.decode(pair)) }));
+  const rows = pairs.map((pair) => ({ pair, row: convertRow(from.decode(pair)) }));
   for (const { pair, row } of rows) {
     const leased = pair.lease === '0' ? {} : { lease: pair.lease };
     const key = to.keyOf(row);

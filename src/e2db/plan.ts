@@ -69,38 +69,38 @@ function checkOrder({ name: table, table: { columns } }: RowStore, name: string)
 /** Returns a row's sort key: the order columns, then the primary key to break ties. */
 export function sortKey(rows: RowStore, { columns }: Order, row: AnyRow): string {
   const { key } = rows.table;
-  const all = columns.includes(key) ? columns : [...columns, key];
-  return all.map((name) => rows.part(name, row[name])).join(separator);
+  const sortColumns = columns.includes(key) ? columns : [...columns, key];
+  return sortColumns.map((name) => rows.part(name, row[name])).join(separator);
 }
 
 function candidateFor(
   rows: RowStore,
   index: Index | null,
-  { terms, all }: ReturnType<typeof termsOf>,
+  { terms, all: isWholeFilter }: ReturnType<typeof termsOf>,
   order: Order | undefined,
 ): Candidate {
   const columns = index?.columns ?? [rows.table.key];
   const prefix = index === null ? rows.rows : rows.indexPrefix(index);
-  const used = new Set<Term>();
-  let starts: readonly (readonly string[])[] = [[]];
-  let fixed = 0;
+  const usedTerms = new Set<Term>();
+  let keyPrefixes: readonly (readonly string[])[] = [[]];
+  let fixedColumnCount = 0;
   for (const name of columns) {
     const term = terms.find(({ column, condition: { kind } }) => {
-      return column === name && (kind === 'equal' || (kind === 'oneOf' && starts.length === 1));
+      return column === name && (kind === 'equal' || (kind === 'oneOf' && keyPrefixes.length === 1));
     });
     if (term === undefined) break;
-    used.add(term);
+    usedTerms.add(term);
     const { kind, value } = term.condition;
     const values = kind === 'equal' ? [value] : (value as readonly unknown[]);
     const parts = [...new Set(values.map((one) => rows.part(name, one)))].sort();
-    starts = starts.flatMap((start) => parts.map((part) => [...start, part]));
-    if (starts.length === 1) fixed += 1;
+    keyPrefixes = keyPrefixes.flatMap((start) => parts.map((part) => [...start, part]));
+    if (keyPrefixes.length === 1) fixedColumnCount += 1;
   }
-  const depth = starts[0]?.length ?? columns.length;
-  const next = columns[depth];
-  const bounds = next === undefined ? undefined : boundsOf(rows, next, terms, used);
-  const ranges = starts.map((start) => rangeOf(prefix, start, columns.length, bounds));
-  const isSorted = order === undefined || isInOrder(rows, columns.slice(fixed), order);
+  const depth = keyPrefixes[0]?.length ?? columns.length;
+  const nextColumn = columns[depth];
+  const bounds = nextColumn === undefined ? undefined : boundsOf(rows, nextColumn, terms, usedTerms);
+  const ranges = keyPrefixes.map((start) => rangeOf(prefix, start, columns.length, bounds));
+  const isSorted = order === undefined || isInOrder(rows, columns.slice(fixedColumnCount), order);
   const isUniqueLookup = depth === columns.length && (index === null || index.unique);
   const score = depth * 10 + (isUniqueLookup ? 100 : 0) + (index === null ? 1 : 0);
   return {
@@ -108,8 +108,8 @@ function candidateFor(
     ranges,
     isSorted,
     order,
-    isExact: all && terms.every((term) => used.has(term)),
-    base: ranges.length === 1 ? groupStart(prefix, starts[0]?.slice(0, fixed) ?? []) : undefined,
+    isExact: isWholeFilter && terms.every((term) => usedTerms.has(term)),
+    base: ranges.length === 1 ? groupStart(prefix, keyPrefixes[0]?.slice(0, fixedColumnCount) ?? []) : undefined,
     score: score + (bounds === undefined ? 0 : 5) + (order !== undefined && isSorted ? 3 : 0),
   };
 }
@@ -138,7 +138,7 @@ function boundsOf(
   rows: RowStore,
   name: string,
   terms: readonly Term[],
-  used: Set<Term>,
+  usedTerms: Set<Term>,
 ): Bounds | undefined {
   if (rows.table.columns[name]?.traits.encrypted) return undefined;
   // Rows without a value sort first, and no comparison matches them.
@@ -150,7 +150,7 @@ function boundsOf(
     if (term.column !== name || value === undefined) continue;
     const termBounds = boundsOfTerm(rows, kind, name, value);
     if (termBounds === undefined) continue;
-    used.add(term);
+    usedTerms.add(term);
     isBound = true;
     if (termBounds.from > from) from = termBounds.from;
     if (termBounds.to < to) to = termBounds.to;

@@ -36,6 +36,7 @@ interface QuerySpec {
 interface PlannedQuery {
   readonly rows: RowStore;
   readonly plan: Plan;
+  /** Tells whether a row matches the filter. */
   readonly isMeant: (row: AnyRow) => boolean;
 }
 
@@ -103,8 +104,8 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   async page(after?: string): Promise<Page<Row>> {
     const { rows } = this.#plan();
     const { order = { columns: [rows.table.key], backwards: false }, limit = 100 } = this.#spec;
-    const more = { order, limit: limit + 1, ...(after === undefined ? {} : { skip: 0 }) };
-    const query = new Query<Row>(this.#scope, { ...this.#spec, ...more });
+    const pageSpec = { order, limit: limit + 1, ...(after === undefined ? {} : { skip: 0 }) };
+    const query = new Query<Row>(this.#scope, { ...this.#spec, ...pageSpec });
     const cursorKey = after && Buffer.from(after, 'base64url').toString('latin1');
     const found = await query.#collect(this.#scope.reader(), cursorKey);
     const page = found.slice(0, limit).map(({ row }) => row);
@@ -164,17 +165,17 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     const order = this.#spec.order ?? { columns: [rows.table.key], backwards: false };
     const { limit = Number.POSITIVE_INFINITY, skip = 0 } = this.#spec;
     return this.#changes(undefined).pipe(
-      accumulate((known, changes) => {
+      accumulate((rowsByKey, changes) => {
         for (const change of changes) {
-          if (change.type === 'reset') known.clear();
+          if (change.type === 'reset') rowsByKey.clear();
           for (const row of change.type === 'reset' ? change.rows : [change.row]) {
-            if (change.type === 'removed') known.delete(rows.keyOf(row));
-            else known.set(rows.keyOf(row), row);
+            if (change.type === 'removed') rowsByKey.delete(rows.keyOf(row));
+            else rowsByKey.set(rows.keyOf(row), row);
           }
         }
-        return known;
+        return rowsByKey;
       }, new Map<string, AnyRow>()),
-      map((known) => sortRows(rows, order, [...known.values()], (row) => row)),
+      map((rowsByKey) => sortRows(rows, order, [...rowsByKey.values()], (row) => row)),
       map((all) => all.slice(skip, skip + limit) as readonly object[] as readonly Row[]),
     );
   }
@@ -197,8 +198,8 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
     const { table, filter, order } = this.#spec;
     const rows = this.#scope.catalogue.rowsOf(table);
     if (this.#planned?.rows !== rows) {
-      const isMeant = compileFilter(rows.table.columns, filter);
-      this.#planned = { rows, isMeant, plan: planFor(rows, filter, order) };
+      const isMatch = compileFilter(rows.table.columns, filter);
+      this.#planned = { rows, isMeant: isMatch, plan: planFor(rows, filter, order) };
     }
     return this.#planned;
   }
@@ -209,10 +210,10 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   }
 
   #pages(unit: UnitOfWork, after?: string) {
-    const { rows, plan, isMeant } = this.#plan();
+    const { rows, plan, isMeant: isMatch } = this.#plan();
     const { limit, skip = 0 } = this.#spec;
     const wanted = limit !== undefined && this.#isSorted(unit) ? limit + skip : undefined;
-    return scan(unit, { rows, plan, passes: isMeant, wanted, after });
+    return scan(unit, { rows, plan, passes: isMatch, wanted, after });
   }
 
   /** Yields the rows in batches, or all at once if they must be sorted in memory. */
@@ -250,7 +251,7 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
   }
 
   #changes(since: number | undefined) {
-    const { rows, isMeant } = this.#plan();
+    const { rows, isMeant: isMatch } = this.#plan();
     const { table, filter } = this.#spec;
     const { catalogue } = this.#scope;
     const { engine } = catalogue;
@@ -261,18 +262,18 @@ export class Query<Row extends object, Ordered extends string = keyof Row & stri
       return { type: 'reset' as const, rows: all, revision: unit.revision ?? 0 };
     };
     const wasThere = (revision: number) => catalogue.wasThere(rows, revision);
-    return watchChanges({ engine, rows, passes: isMeant, snapshot, wasThere }, since);
+    return watchChanges({ engine, rows, passes: isMatch, snapshot, wasThere }, since);
   }
 
   async #modifyMatching(next: (row: AnyRow) => AnyRow | undefined): Promise<number> {
-    const { rows, isMeant } = this.#plan();
+    const { rows, isMeant: isMatch } = this.#plan();
     let count = 0;
     for await (const found of this.#batches(this.#scope.reader())) {
       const keys = found.map(({ pair }) => pair.key);
       const done = await inTxnBatches(rows, keys, (batch) =>
         this.#scope.write(async (unit) => {
-          const now = await unit.rowsAt(rows, batch);
-          const matching = now.filter((one) => one !== undefined && isMeant(one.row));
+          const currentRows = await unit.rowsAt(rows, batch);
+          const matching = currentRows.filter((one) => one !== undefined && isMatch(one.row));
           for (const one of matching) if (one) unit.replace(rows, one, next(one.row));
           return matching;
         }),

@@ -50,14 +50,14 @@ export class RowStore {
   readonly #location: RowStoreLocation;
   readonly #columns: readonly (readonly [string, Column])[];
 
-  constructor(table: Table, place: RowStoreLocation) {
+  constructor(table: Table, location: RowStoreLocation) {
     this.table = table;
-    this.name = place.name;
-    this.folder = place.folder;
-    this.rows = `${place.root}row/${place.folder}/`;
-    this.entries = `${place.root}index/${place.folder}/`;
-    this.removals = `${place.root}removed/${place.folder}`;
-    this.#location = place;
+    this.name = location.name;
+    this.folder = location.folder;
+    this.rows = `${location.root}row/${location.folder}/`;
+    this.entries = `${location.root}index/${location.folder}/`;
+    this.removals = `${location.root}removed/${location.folder}`;
+    this.#location = location;
     const columns = Object.entries(table.columns);
     // Decode the primary key first, because encrypted values are bound to it.
     this.#columns = columns.sort(([one], [two]) => +(two === table.key) - +(one === table.key));
@@ -128,10 +128,10 @@ export class RowStore {
       else if (found !== undefined) row[name] = column.kind.fromJson(found);
       if (row[name] !== undefined) continue;
       if (found === undefined && column.traits.optional) continue;
-      const place = Buffer.from(key, 'latin1').toString();
+      const readableKey = Buffer.from(key, 'latin1').toString();
       throw new E2dbError(
         'damaged',
-        `The row at ${JSON.stringify(place)} has no valid value for ${this.name}.${name}.`,
+        `The row at ${JSON.stringify(readableKey)} has no valid value for ${this.name}.${name}.`,
       );
     }
     return row;

@@ -15,6 +15,7 @@ const maxPageRows = 2_000;
 export interface Scan {
   readonly rows: RowStore;
   readonly plan: Plan;
+  /** Tells whether a row matches the filter. */
   readonly passes: (row: AnyRow) => boolean;
   /** The number of rows needed, if known. */
   readonly wanted?: number | undefined;
@@ -28,20 +29,20 @@ export async function* scan(unit: UnitOfWork, { rows, plan, ...request }: Scan) 
   const { order } = plan;
   const isAfter = (row: AnyRow) => {
     if (request.after === undefined || order === undefined) return true;
-    const own = sortKey(rows, order, row);
-    return order.backwards ? own < request.after : own > request.after;
+    const rowSortKey = sortKey(rows, order, row);
+    return order.backwards ? rowSortKey < request.after : rowSortKey > request.after;
   };
   const isMatch = (row: AnyRow) => isAfter(row) && request.passes(row);
   if (written.size > 0) {
-    const own = await unit.rowsAt(rows, [...written.keys()]);
-    yield own.filter((stored) => stored !== undefined && isMatch(stored.row)) as StoredRow[];
+    const pendingRows = await unit.rowsAt(rows, [...written.keys()]);
+    yield pendingRows.filter((stored) => stored !== undefined && isMatch(stored.row)) as StoredRow[];
   }
-  const wanted = plan.isExact && written.size === 0 ? request.wanted : undefined;
+  const rowsNeeded = plan.isExact && written.size === 0 ? request.wanted : undefined;
   const backwards = plan.isSorted && order?.backwards === true;
   const ranges = plan.ranges.map((range) => resumeRange(range, plan, request.after));
   for (const range of backwards ? ranges.toReversed() : ranges) {
     const isLookedUp = plan.index !== null;
-    for await (const pairs of readPages(unit, rows, range, { backwards, wanted, isLookedUp })) {
+    for await (const pairs of readPages(unit, rows, range, { backwards, wanted: rowsNeeded, isLookedUp })) {
       const found = await rowsOf(unit, rows, plan, pairs);
       const allMatch = plan.isExact && request.after === undefined && written.size === 0;
       yield allMatch
@@ -69,8 +70,8 @@ async function* readPages(
     readonly isLookedUp: boolean;
   },
 ): AsyncGenerator<readonly KeyValuePair[]> {
-  const { backwards, wanted = firstPageRows, isLookedUp } = options;
-  let limit = Math.max(1, Math.min(wanted, maxPageRows));
+  const { backwards, wanted: rowsNeeded = firstPageRows, isLookedUp } = options;
+  let limit = Math.max(1, Math.min(rowsNeeded, maxPageRows));
   let [from, end] = [key, to];
   while (from < end) {
     const range = { key: from, to: end, limit, backwards };

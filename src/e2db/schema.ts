@@ -8,7 +8,7 @@ import type { TableDescription } from './table.ts';
 export interface StoredTable extends TableDescription {
   /** The table's key prefix. */
   readonly folder: string;
-  /** Set while a migration copies the rows to a new key prefix. */
+  /** Set while a migration copies the rows to a new key prefix. `by` identifies the migration. */
   readonly moving?: { readonly folder: string; readonly by: string };
 }
 

@@ -21,6 +21,7 @@ export class Counter implements Sequence {
   readonly #key: string;
   #reserved = { next: 1, end: 1 };
   #blockSize = 1;
+  /** The counter in etcd as last seen: its value, and the revision of its last change. */
   #last = { value: 0, at: 0 };
   #queue: Promise<unknown> = Promise.resolve();
 

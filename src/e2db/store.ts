@@ -98,7 +98,7 @@ export function openStore(etcd: Endpoints, timeoutMs: number): Store {
 
 function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
   return new Observable<readonly Event[]>((subscriber) => {
-    let end = () => {};
+    let close = () => {};
     const fail = (thrown: unknown) => subscriber.error(toE2dbError(thrown));
     const onData = (response: IWatchResponse) => {
       if (response.canceled) fail(watchCancelError(response));
@@ -108,17 +108,17 @@ function watch(client: Etcd3, { key, to }: Range, fromRevision: number) {
     const call = client.kv.range({ key: toBytes(key), serializable: true, keys_only: true });
     const opened = call.then(() => client.watchClient.watch());
     opened.then((stream) => {
-      end = () => closeStream(stream);
+      close = () => closeStream(stream);
       stream.on('data', onData);
       stream.on('error', fail);
       stream.on('end', () => fail(new Error('the watch has ended')));
-      if (subscriber.closed) return end();
+      if (subscriber.closed) return close();
       const range = { key: toBytes(key), range_end: toBytes(to) };
       stream.write({
         create_request: { ...range, start_revision: fromRevision, prev_kv: true },
       });
     }, fail);
-    return () => end();
+    return () => close();
   });
 }
 

@@ -22,10 +22,10 @@ export class TableHandle<C extends Columns> {
   readonly #name: string;
   readonly #sequence: Counter;
 
-  constructor(scope: Scope, name: string, numbers: Counter) {
+  constructor(scope: Scope, name: string, sequence: Counter) {
     this.#scope = scope;
     this.#name = name;
-    this.#sequence = numbers;
+    this.#sequence = sequence;
   }
 
   /** Returns the row with this primary key, or undefined. */
@@ -68,11 +68,11 @@ export class TableHandle<C extends Columns> {
   async upsert(row: NewRowOf<C>, lifetime: Life = {}): Promise<RowOf<C>> {
     return this.#write(lifetime, async (unit, lease) => {
       const rows = this.#rows;
-      for (const { row: whole, isCounted } of await this.#fillDefaults([row])) {
-        const [stored] = await unit.rowsAt(rows, [rows.keyOf(whole)]);
-        if (stored === undefined) unit.insert(rows, whole, lease, isCounted);
-        else unit.replace(rows, stored, whole, lease);
-        return whole as RowOf<C>;
+      for (const { row: completeRow, isCounted: hasGeneratedKey } of await this.#fillDefaults([row])) {
+        const [stored] = await unit.rowsAt(rows, [rows.keyOf(completeRow)]);
+        if (stored === undefined) unit.insert(rows, completeRow, lease, hasGeneratedKey);
+        else unit.replace(rows, stored, completeRow, lease);
+        return completeRow as RowOf<C>;
       }
       throw new E2dbError('invalid', 'There is no row to write.');
     });
@@ -112,9 +112,9 @@ export class TableHandle<C extends Columns> {
   async #insert(inputRows: readonly object[], lifetime: Life): Promise<readonly AnyRow[]> {
     return inTxnBatches(this.#rows, inputRows, (batch) =>
       this.#write(lifetime, async (unit, lease) => {
-        const whole = await this.#fillDefaults(batch);
-        for (const { row, isCounted } of whole) unit.insert(this.#rows, row, lease, isCounted);
-        return whole.map(({ row }) => row);
+        const completeRows = await this.#fillDefaults(batch);
+        for (const { row, isCounted: hasGeneratedKey } of completeRows) unit.insert(this.#rows, row, lease, hasGeneratedKey);
+        return completeRows.map(({ row }) => row);
       }),
     );
   }
@@ -126,19 +126,19 @@ export class TableHandle<C extends Columns> {
       columns[key]?.traits.counted && row[key] === undefined;
     const generatedCount = inputRows.filter((row) => needsGeneratedKey(row as AnyRow)).length;
     const numbers = generatedCount === 0 ? [] : [...(await this.#sequence.take(generatedCount))];
-    const whole = inputRows.map((row) => {
-      const isCounted = needsGeneratedKey(row as AnyRow) === true;
-      const all = isCounted ? { ...row, [key]: numbers.shift() } : row;
-      return { row: validateRow(this.#name, columns, all), isCounted };
+    const completeRows = inputRows.map((row) => {
+      const hasGeneratedKey = needsGeneratedKey(row as AnyRow) === true;
+      const withKey = hasGeneratedKey ? { ...row, [key]: numbers.shift() } : row;
+      return { row: validateRow(this.#name, columns, withKey), isCounted: hasGeneratedKey };
     });
-    const explicitKeyRows = whole.filter(
-      ({ isCounted }) => columns[key]?.traits.counted && !isCounted,
+    const explicitKeyRows = completeRows.filter(
+      ({ isCounted: hasGeneratedKey }) => columns[key]?.traits.counted && !hasGeneratedKey,
     );
     if (explicitKeyRows.length > 0)
       await this.#sequence.advancePast(
         Math.max(...explicitKeyRows.map(({ row }) => Number(row[key]))),
       );
-    return whole;
+    return completeRows;
   }
 
   #write<T>({ ttlSeconds, lease }: Life, work: (unit: UnitOfWork, lease?: string) => Promise<T>) {

@@ -109,6 +109,7 @@ export interface ColumnDescription {
   readonly optional?: true;
   readonly encrypted?: true;
   readonly primary?: true;
+  /** Auto-incremented. */
   readonly counted?: true;
   /** The nested fields of an object or list. */
   readonly inner?: { readonly [name: string]: ColumnDescription };
@@ -136,7 +137,7 @@ function describeColumns(columns: Columns): Record<string, ColumnDescription> {
       const inner = kind.inner && { inner: describeColumns(kind.inner as Columns) };
       return [
         name,
-        { type: kind.name, ...Object.fromEntries(flags.filter(([, is]) => is)), ...inner },
+        { type: kind.name, ...Object.fromEntries(flags.filter(([, isSet]) => isSet)), ...inner },
       ];
     }),
   );

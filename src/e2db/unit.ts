@@ -115,8 +115,8 @@ export class UnitOfWork {
 
   /** Returns a lease that expires after `seconds`. Each attempt of a transaction gets its own. */
   async leaseFor(seconds: number): Promise<string> {
-    const known = this.#leases.get(seconds);
-    if (known !== undefined) return known;
+    const existing = this.#leases.get(seconds);
+    if (existing !== undefined) return existing;
     const { engine } = this.#catalogue;
     const { id, sentAt } = await engine.resend(() => engine.store.grantLease(seconds));
     this.#leases.set(seconds, id);
@@ -125,13 +125,13 @@ export class UnitOfWork {
   }
 
   /** Writes a row that must not exist yet. */
-  insert(rows: RowStore, row: AnyRow, lease?: string, isCounted = false): void {
+  insert(rows: RowStore, row: AnyRow, lease?: string, hasGeneratedKey = false): void {
     this.#assertOpen();
     const key = rows.keyOf(row);
     const pending = this.#pending.get(key);
     if (pending?.after !== undefined) throw taken(rows, [rows.table.key], row);
     const before = pending?.before ?? 'unread';
-    this.#pending.set(key, { rows, before, after: row, lease, inserted: row, isCounted });
+    this.#pending.set(key, { rows, before, after: row, lease, inserted: row, isCounted: hasGeneratedKey });
   }
 
   /** Replaces or deletes a row that was read. It keeps its lease unless a new one is given. */
@@ -144,7 +144,7 @@ export class UnitOfWork {
     this.#pending.set(key, { ...pending, rows, before, after, lease: lease ?? kept });
   }
 
-  /** Commits atomically. Throws `Changed` if the work must run again. */
+  /** Commits atomically. Throws `StaleReadError` if the work must run again. */
   async commit(): Promise<void> {
     this.#isFinished = true;
     const written = new Set([...this.#pending.values()].map(({ rows }) => rows));
@@ -195,19 +195,19 @@ export class UnitOfWork {
 
   #checks(claims: UniqueKeyClaims): readonly Check[] {
     for (const [key, claim] of claims) if (this.#keyReads.get(key)?.at) throw claim();
-    const free = [...claims.keys()].filter((key) => !this.#keyReads.has(key));
-    const always = [...this.#lockChecks, ...free.map((key) => ({ key, at: 0 }))];
-    const availableChecks = maxTxnOperations - always.length - this.#ranges.length - 3;
-    const { points, ranges } = mergeKeyReads([...this.#keyReads], availableChecks);
+    const absentKeys = [...claims.keys()].filter((key) => !this.#keyReads.has(key));
+    const requiredChecks = [...this.#lockChecks, ...absentKeys.map((key) => ({ key, at: 0 }))];
+    const availableChecks = maxTxnOperations - requiredChecks.length - this.#ranges.length - 3;
+    const { points: keyChecks, ranges } = mergeKeyReads([...this.#keyReads], availableChecks);
     const all = [...this.#ranges, ...ranges];
     // A range check cannot detect deleted keys.
     const removals = new Set(all.map(({ rows }) => rows.removals));
     const read = [...all, ...[...removals].map((key) => ({ key, to: `${key}\0` }))];
     const notAfter = this.#revision ?? 0;
     return [
-      ...always,
+      ...requiredChecks,
       ...read.map(({ key, to }) => ({ key, to, notAfter })),
-      ...points.map(([key, { at }]) => ({ key, at })),
+      ...keyChecks.map(([key, { at }]) => ({ key, at })),
     ];
   }
 
@@ -237,14 +237,14 @@ export class UnitOfWork {
     while (this.#revision === undefined && this.#firstRead !== undefined) await this.#firstRead;
     const revision = this.#revision;
     const all = revision === undefined ? reads : reads.map((one) => ({ ...one, revision }));
-    const answer = this.#catalogue.engine.read(all);
+    const response = this.#catalogue.engine.read(all);
     if (revision === undefined) {
-      this.#firstRead = answer.catch(() => {
+      this.#firstRead = response.catch(() => {
         this.#firstRead = undefined;
       });
     }
-    const { revision: now, found } = await answer;
-    this.#revision ??= now;
+    const { revision: responseRevision, found } = await response;
+    this.#revision ??= responseRevision;
     const foundAny = found.some(({ count }) => count > 0);
     if (!foundAny && !this.#confirmed.has(rows))
       await this.#catalogue.confirm(rows, this.#revision);

@@ -39,27 +39,27 @@ export function buildWrites(pending: ReadonlyMap<string, PendingWrite>): {
   readonly writes: readonly Write[];
   readonly claims: UniqueKeyClaims;
 } {
-  const steps = [...pending].map(([key, one]): RowKeyChange => {
+  const changes = [...pending].map(([key, one]): RowKeyChange => {
     const { rows, before, after } = one;
-    const old = typeof before === 'object' ? rows.entriesOf(before.row) : [];
-    return { ...one, key, old, now: after === undefined ? [] : rows.entriesOf(after) };
+    const oldEntries = typeof before === 'object' ? rows.entriesOf(before.row) : [];
+    return { ...one, key, old: oldEntries, now: after === undefined ? [] : rows.entriesOf(after) };
   });
-  const gone = new Set<string>();
-  for (const { key, old, now, before, after } of steps) {
-    for (const entry of old) if (!now.includes(entry)) gone.add(entry);
-    if (after === undefined && before !== 'unread') gone.add(key);
+  const removedKeys = new Set<string>();
+  for (const { key, old: oldEntries, now: newEntries, before, after } of changes) {
+    for (const entry of oldEntries) if (!newEntries.includes(entry)) removedKeys.add(entry);
+    if (after === undefined && before !== 'unread') removedKeys.add(key);
   }
   const claims = new Map<string, () => Error>();
   const puts = new Map<string, Write>();
-  for (const step of steps) put(step, { gone, claims, puts });
-  const deletedKeys = [...gone].filter((key) => !puts.has(key));
+  for (const change of changes) put(change, { gone: removedKeys, claims, puts });
+  const deletedKeys = [...removedKeys].filter((key) => !puts.has(key));
   const markerKeys = new Set<string>();
-  for (const step of steps) {
-    const { rows } = step;
+  for (const change of changes) {
+    const { rows } = change;
     const hasDeletion = deletedKeys.some(
       (key) => key.startsWith(rows.rows) || key.startsWith(rows.entries),
     );
-    if (hasDeletion || gainsLease(step)) markerKeys.add(rows.removals);
+    if (hasDeletion || gainsLease(change)) markerKeys.add(rows.removals);
   }
   const writes = [
     ...deletedKeys.map((key) => ({ delete: key })),
@@ -82,21 +82,21 @@ interface WriteSet {
   readonly puts: Map<string, Write>;
 }
 
-function put({ key, rows, before, after, old, now, ...step }: RowKeyChange, all: WriteSet): void {
-  if (before === 'unread') all.claims.set(key, () => primaryKeyConflict(rows, step));
+function put({ key, rows, before, after, old: oldEntries, now: newEntries, ...change }: RowKeyChange, writeSet: WriteSet): void {
+  if (before === 'unread') writeSet.claims.set(key, () => primaryKeyConflict(rows, change));
   if (after === undefined) return;
-  const lease = step.lease === '0' ? undefined : step.lease;
+  const lease = change.lease === '0' ? undefined : change.lease;
   const isLeaseNew = typeof before === 'object' && before.pair.lease !== (lease ?? '0');
-  all.puts.set(key, { put: key, value: rows.encode(after), lease });
+  writeSet.puts.set(key, { put: key, value: rows.encode(after), lease });
   const rowKeySuffix = key.slice(rows.rows.length);
-  for (const [at, entry] of now.entries()) {
-    const isOld = old.includes(entry);
+  for (const [at, entry] of newEntries.entries()) {
+    const isOld = oldEntries.includes(entry);
     if (isOld && !isLeaseNew) continue;
     const claim = () => taken(rows, rows.table.indexes[at]?.columns ?? [], after);
-    if (all.puts.has(entry)) throw claim();
-    all.puts.set(entry, { put: entry, value: rowKeySuffix, lease });
+    if (writeSet.puts.has(entry)) throw claim();
+    writeSet.puts.set(entry, { put: entry, value: rowKeySuffix, lease });
     // An entry that another row releases in the same commit is free.
-    if (!isOld && !all.gone.has(entry)) all.claims.set(entry, claim);
+    if (!isOld && !writeSet.gone.has(entry)) writeSet.claims.set(entry, claim);
   }
 }
 

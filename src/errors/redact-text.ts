@@ -13,8 +13,8 @@ export function withoutUser(url: string): string {
   // That `@` may also be part of the query.
   const after = /[?#]/.test(user) ? '' : `@${rest}${url.slice(end)}`;
   const shown = match === undefined ? url : `${before}${start}***${after}`;
-  return shown.replace(/(:\/\/[^?#]*)(?:([?#]).*)?/s, (all, path: string, mark?: string) =>
-    mark === undefined ? all : `${path}${mark}***`,
+  return shown.replace(/(:\/\/[^?#]*)(?:([?#]).*)?/s, (all, path: string, delimiter?: string) =>
+    delimiter === undefined ? all : `${path}${delimiter}***`,
   );
 }
 

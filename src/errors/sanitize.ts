@@ -2,8 +2,8 @@ const controlCharacters = /[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const controlCharactersExceptNewline = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 /** Colours, and the codes that redraw a progress line or table. */
-const ownCodes = '\u001b\\[(?:[\\d;]*m|\\d*A|[JK]|\\?7[lh])|[\n\r\t]';
-const controlCharactersExceptOwn = new RegExp(`(${ownCodes})|${controlCharacters.source}`, 'gu');
+const e2dEscapeCodes = '\u001b\\[(?:[\\d;]*m|\\d*A|[JK]|\\?7[lh])|[\n\r\t]';
+const controlCharactersExceptOwn = new RegExp(`(${e2dEscapeCodes})|${controlCharacters.source}`, 'gu');
 
 /** The pattern for untrusted names: at most 256 characters, and no control characters. */
 export const namePattern = /^\P{Cc}{0,256}$/u;
@@ -34,7 +34,7 @@ export function sanitizeOutput(text: string): string {
  * contain those too, so the caller must have sanitised it before adding them.
  */
 export function sanitizeStyled(text: string): string {
-  return text.replace(controlCharactersExceptOwn, (_, own?: string) => own ?? '?');
+  return text.replace(controlCharactersExceptOwn, (_, e2dCode?: string) => e2dCode ?? '?');
 }
 
 /** Truncates untrusted text after `maxCharacters`, and marks the cut with `…`. */

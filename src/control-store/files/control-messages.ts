@@ -47,6 +47,7 @@ export const commandLineageSchema = ownerSchema.extend({
 export const commandResponseSchema = z.object({
   version: z.literal(1),
   backup: z.string(),
+  /** The outcome of the command, as a message for its author. */
   sentence: z.string(),
   answeredAt: z.iso.datetime(),
 });

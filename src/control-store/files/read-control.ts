@@ -33,8 +33,8 @@ export function commandLineageKeyOf(commandKey: string): string {
 
 /** Reads everything in `control/`, or rejects. It never returns a partial result (S1). */
 export async function readControl(objects: ObjectStore, bounds: Bounds): Promise<ControlFiles> {
-  const found = await objects.list(controlDirectory, bounds);
-  const inaccessible = found.find(({ problem }) => problem !== undefined);
+  const listed = await objects.list(controlDirectory, bounds);
+  const inaccessible = listed.find(({ problem }) => problem !== undefined);
   if (inaccessible !== undefined) {
     const { key, problem: detail = '' } = inaccessible;
     throw storeError('failed', { place: objects.place, doing: `list "${key}"`, detail });
@@ -42,21 +42,21 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   const read = <Value>(object: StoredObject, schema: z.ZodType<Value>) =>
     // Use a new reader each time, because a reader caches and these files change.
     new ObjectReader(objects, schema).read(object, bounds);
-  const spec = found.find(({ key }) => key === specKey);
+  const spec = listed.find(({ key }) => key === specKey);
   const specRead = spec && (await read(spec, clusterSpecSchema));
   const problems = readProblems(specKey, specRead);
-  const owner = found.find(({ key }) => key === ownerKey);
+  const owner = listed.find(({ key }) => key === ownerKey);
   const ownerRead = owner && (await read(owner, ownerSchema));
   const commands: ControlCommand[] = [];
-  const files = found.filter(({ key }) => key.endsWith(`/${commandFile}`));
-  for (const object of files.slice(0, maxCommands)) {
+  const commandObjects = listed.filter(({ key }) => key.endsWith(`/${commandFile}`));
+  for (const object of commandObjects.slice(0, maxCommands)) {
     const { key } = object;
     const reading = await read(object, commandSchema);
     for (const problem of readProblems(key, reading)) problems.push(problem);
     if (!reading.ok) continue;
     const { timestamp, restoreBackup } = reading.value;
     const { backup, clusterSpec = null } = restoreBackup;
-    const lineageFile = found.find((one) => one.key === commandLineageKeyOf(key));
+    const lineageFile = listed.find((one) => one.key === commandLineageKeyOf(key));
     const lineageRead = lineageFile && (await read(lineageFile, commandLineageSchema));
     const matchesCommand = lineageRead?.ok && lineageRead.value.backup === backup;
     const lineage = matchesCommand ? lineageRead.value.lineage : null;
@@ -65,7 +65,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   return {
     spec: specRead === undefined ? null : specRead.ok ? specRead.value : 'unreadable',
     owner: ownerRead === undefined ? null : ownerRead.ok ? ownerRead.value.lineage : 'unreadable',
-    isMarkedCreated: found.some(({ key, sizeBytes }) => key === createdKey && sizeBytes > 0),
+    isMarkedCreated: listed.some(({ key, sizeBytes }) => key === createdKey && sizeBytes > 0),
     commands: commands.toSorted(byTime),
     problems,
   };

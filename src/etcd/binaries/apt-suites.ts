@@ -46,11 +46,11 @@ export function suitesToSearch(
     .filter(({ suite }) => family.baseSuites.has(suite))
     .sort((a, b) => rank(a) - rank(b))
     .flatMap((base) => {
-      const added = suiteSuffixes.map((suffix) => `${base.suite}-${suffix}`);
-      const alongside = lines.filter(({ suite }) => added.includes(suite));
+      const suffixedNames = suiteSuffixes.map((suffix) => `${base.suite}-${suffix}`);
+      const companionSuites = lines.filter(({ suite }) => suffixedNames.includes(suite));
       const newer = newerSuites(base.suite, family.orders, family.newest);
       return [
-        { name: base.suite, sources: [base, ...alongside] },
+        { name: base.suite, sources: [base, ...companionSuites] },
         ...newer.map((suite) => ({ name: suite, sources: [{ ...base, suite }] })),
       ];
     });

@@ -1,6 +1,6 @@
 import { compareVersions, type EtcdVersion, supportOf } from './etcd-version.ts';
 
-/** The kind of place where a usable etcd was found. */
+/** Where a usable etcd was found. `kept` is e2d's fallback copy of a binary that ran here. */
 export type EtcdOrigin = 'bin-dir' | 'cache' | 'path' | 'kept';
 
 /** An etcd that e2d can run; every path is absolute. */

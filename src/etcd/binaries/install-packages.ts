@@ -104,18 +104,18 @@ async function installFromSuite(installation: SuiteInstallation): Promise<EtcdBi
     onProgress({ kind: 'step', text: `Reading the package lists of ${suite.name}` });
     const apt = await createPrivateApt({ dir, sources: suite.sources, env, signal });
     await apt.update();
-    const offer = await chooseCandidate(apt, (version) => installation.accepts(version, suite));
-    const cached = await readCached(cacheDir, offer.version);
+    const candidate = await chooseCandidate(apt, (version) => installation.accepts(version, suite));
+    const cached = await readCached(cacheDir, candidate.version);
     if (cached !== null) return cached;
-    const text = `Downloading etcd-server and etcd-client ${offer.packageVersion} of ${suite.name}`;
+    const text = `Downloading etcd-server and etcd-client ${candidate.packageVersion} of ${suite.name}`;
     onProgress({ kind: 'step', text });
-    const unpacked = await unpack(apt, { dir, offer, env, signal });
-    const from = `packages etcd-server and etcd-client ${offer.packageVersion} of ${suite.name}`;
+    const unpacked = await unpack(apt, { dir, offer: candidate, env, signal });
+    const source = `packages etcd-server and etcd-client ${candidate.packageVersion} of ${suite.name}`;
     return installToCache({
       cacheDir,
       dir: unpacked,
-      version: offer.version,
-      source: from,
+      version: candidate.version,
+      source,
       signal,
     });
   });
@@ -153,11 +153,11 @@ interface Unpacking extends Pick<Installation, 'env' | 'signal'> {
 }
 
 /** Returns a directory that contains only the binaries. */
-async function unpack(apt: PrivateApt, { dir, offer, env, signal }: Unpacking): Promise<string> {
+async function unpack(apt: PrivateApt, { dir, offer: candidate, env, signal }: Unpacking): Promise<string> {
   const archives = join(dir, 'packages');
   const [root, binariesDir] = [join(dir, 'root'), join(dir, 'programs')];
   for (const directory of [archives, root, binariesDir]) await mkdir(directory);
-  const names = ['etcd-server', 'etcd-client'].map((name) => `${name}=${offer.packageVersion}`);
+  const names = ['etcd-server', 'etcd-client'].map((name) => `${name}=${candidate.packageVersion}`);
   await apt.download(names, archives);
   for (const name of await readdir(archives)) {
     const args = ['-x', join(archives, name), root];

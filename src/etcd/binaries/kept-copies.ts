@@ -21,7 +21,7 @@ const copySchema = z.object({
   version: z.string(),
   /** e2d runs the binary in this directory, so no other kind of path is accepted. */
   dir: z.string().regex(new RegExp(`^/.*/${directoryName}/\\d+\\.\\d+\\.\\d+-\\d+$`)),
-  /** The path of the original binary, and its stamp when it was started. */
+  /** The path of the original binary, and its `fileStamp` when it was started. */
   source: z.string(),
   stamp: z.string().nullable(),
 });
@@ -35,6 +35,7 @@ export interface RunningBinary {
   readonly pid: number;
   readonly exe: string;
   readonly version: string;
+  /** The `fileStamp` of `exe` when it was started. */
   readonly stamp: string | null;
 }
 
@@ -94,9 +95,9 @@ export class KeptCopies {
     const { exe: source, version, stamp } = running;
     const dir = await this.#copy(running, signal);
     const before = await this.list();
-    const known = before.find((copy) => copy.dir === dir);
-    const newest = known && isKeptCopy(source) ? known : { version, dir, source, stamp };
-    const copies = [newest, ...before.filter((copy) => copy !== known)].slice(0, keptCount);
+    const existing = before.find((copy) => copy.dir === dir);
+    const newest = existing && isKeptCopy(source) ? existing : { version, dir, source, stamp };
+    const copies = [newest, ...before.filter((copy) => copy !== existing)].slice(0, keptCount);
     // The copy is usable without a marker, for example in a cache that has become read-only.
     await writeFile(join(dir, this.#marker), '', { mode: 0o600 }).catch(() => undefined);
     if (JSON.stringify(newest) === JSON.stringify(before[0])) return;

@@ -10,9 +10,9 @@ export interface EtcdLocateOptions extends EtcdSearch {
  * Finds etcd, or installs it if there is none. Throws the errors of `findEtcd` and `installEtcd`.
  */
 export async function locateEtcd(options: EtcdLocateOptions): Promise<EtcdBinaries> {
-  const { binaries, passedOver } = await findEtcd(options);
+  const { binaries, passedOver: rejectionReasons } = await findEtcd(options);
   if (binaries !== null) return binaries;
   // Loaded lazily, because most starts install nothing.
   const { installEtcd } = await import('./install.ts');
-  return installEtcd({ ...options, passedOver });
+  return installEtcd({ ...options, passedOver: rejectionReasons });
 }

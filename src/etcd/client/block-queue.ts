@@ -18,8 +18,8 @@ export interface BlockQueueOptions {
 export class BlockQueue {
   readonly #options: BlockQueueOptions;
   readonly #blocks: Uint8Array[] = [];
-  #filling = Buffer.allocUnsafeSlow(blockBytes);
-  #filled = 0;
+  #currentBlock = Buffer.allocUnsafeSlow(blockBytes);
+  #currentBlockBytes = 0;
   #queuedBytes = 0;
   #isFull = false;
   #end: { readonly problem: Error | null } | null = null;
@@ -32,11 +32,11 @@ export class BlockQueue {
   put(chunk: Uint8Array, start: number, end: number): void {
     let at = start;
     while (at < end) {
-      const stop = Math.min(end, at + blockBytes - this.#filled);
-      this.#filling.set(chunk.subarray(at, stop), this.#filled);
-      this.#filled += stop - at;
+      const stop = Math.min(end, at + blockBytes - this.#currentBlockBytes);
+      this.#currentBlock.set(chunk.subarray(at, stop), this.#currentBlockBytes);
+      this.#currentBlockBytes += stop - at;
       at = stop;
-      if (this.#filled === blockBytes) this.#flush();
+      if (this.#currentBlockBytes === blockBytes) this.#flush();
     }
   }
 
@@ -71,11 +71,11 @@ export class BlockQueue {
   }
 
   #flush(): void {
-    if (this.#filled === 0) return;
-    this.#blocks.push(this.#filling.subarray(0, this.#filled));
-    this.#queuedBytes += this.#filled;
-    this.#filling = Buffer.allocUnsafeSlow(blockBytes);
-    this.#filled = 0;
+    if (this.#currentBlockBytes === 0) return;
+    this.#blocks.push(this.#currentBlock.subarray(0, this.#currentBlockBytes));
+    this.#queuedBytes += this.#currentBlockBytes;
+    this.#currentBlock = Buffer.allocUnsafeSlow(blockBytes);
+    this.#currentBlockBytes = 0;
     if (!this.#isFull && this.#queuedBytes >= fullBytes) {
       this.#isFull = true;
       this.#options.onFull();

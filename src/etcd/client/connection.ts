@@ -128,17 +128,17 @@ export class Connection {
     this.#client?.close();
   }
 
-  async #call<T>(rpc: Rpc<T>, options: CallOptions, leader: boolean): Promise<T> {
+  async #call<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
     const { signal, timeoutMs } = options;
     const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
-    const aborted = () => signals.some((cancel) => cancel.aborted);
+    const aborted = () => signals.some((abortSignal) => abortSignal.aborted);
     const vendor = await loadEtcd3();
-    if (aborted()) throw this.#aborted();
+    if (aborted()) throw this.#abortedError();
     const deadline = Date.now() + (timeoutMs ?? this.#options.timeoutMs ?? defaultTimeoutMs);
     const client = this.#currentClient() ?? this.#dial(vendor);
     try {
       const token = this.#options.token?.() ?? null;
-      const interceptors = [callInterceptor(vendor, signals, { leader, token })];
+      const interceptors = [callInterceptor(vendor, signals, { leader: requiresLeader, token })];
       const response = await rpc(client, { deadline, interceptors });
       this.#lastResponseAtMs = performance.now();
       this.#lastResponder = responderOf(response);
@@ -147,11 +147,11 @@ export class Connection {
       this.#lastResponder = null;
       const error = toEtcdError(thrown);
       if (error.code === 'deadline') this.#redialIfUnresponsive(client);
-      if (aborted()) throw this.#aborted();
+      if (aborted()) throw this.#abortedError();
       // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.
       const remainingMs = deadline - Date.now();
       if (neverSent.test(error.message) && remainingMs > 0) {
-        return this.#call(rpc, { ...options, timeoutMs: remainingMs }, leader);
+        return this.#call(rpc, { ...options, timeoutMs: remainingMs }, requiresLeader);
       }
       const endpointError = errorAtEndpoint(this.#url, error);
       this.#options.onError?.(endpointError);
@@ -199,7 +199,7 @@ export class Connection {
     client.close();
   }
 
-  #aborted(): EtcdError {
+  #abortedError(): EtcdError {
     return new EtcdError('aborted', `The request to ${this.#url} was cancelled.`);
   }
 }
@@ -226,24 +226,25 @@ function credentialsOf(tls: EndpointTls | undefined) {
 const neverSent = /channel closed before call started/i;
 
 /**
- * Cancels the call when a signal fires. With `leader`, etcd fails it at once if there is no leader.
+ * Cancels the call when a signal fires. With `leader` set, etcd fails it at once if there is no
+ * leader.
  */
 function callInterceptor(
   vendor: Etcd3Vendor,
   signals: readonly AbortSignal[],
-  { leader, token }: { readonly leader: boolean; readonly token: string | null },
+  { leader: requiresLeader, token }: { readonly leader: boolean; readonly token: string | null },
 ): Interceptor {
   return (options, nextCall) => {
     const call = nextCall(options);
     const onAbort = () => call.cancelWithStatus(1, 'aborted');
     return new vendor.InterceptingCall(call, {
       start(metadata, _listener, next) {
-        if (leader) metadata.set('hasleader', 'true');
+        if (requiresLeader) metadata.set('hasleader', 'true');
         if (token !== null) metadata.set('token', token);
-        for (const cancel of signals) cancel.addEventListener('abort', onAbort);
+        for (const abortSignal of signals) abortSignal.addEventListener('abort', onAbort);
         next(metadata, {
           onReceiveStatus(status, pass) {
-            for (const cancel of signals) cancel.removeEventListener('abort', onAbort);
+            for (const abortSignal of signals) abortSignal.removeEventListener('abort', onAbort);
             pass(status);
           },
         });

@@ -64,10 +64,10 @@ export function createEtcdEndpoint(
   return {
     url,
     lastResponder: () => connection.lastResponder(),
-    ...membersOf(connection),
-    ...healthOf(connection),
-    ...keysOf(connection),
-    ...leasesOf(connection),
+    ...memberCallsOf(connection),
+    ...healthCallsOf(connection),
+    ...keyCallsOf(connection),
+    ...leaseCallsOf(connection),
     ...maintenanceCallsOf(connection),
     ...rolesOf(connection),
     quotaUsage: (callOptions) => metricsText(callOptions).then(parseDatabaseSize),
@@ -102,7 +102,7 @@ function withoutTls({ tls: _, ...rest }: ConnectionOptions): ConnectionOptions {
   return rest;
 }
 
-function membersOf(connection: Connection) {
+function memberCallsOf(connection: Connection) {
   const list = async (options?: CallOptions): Promise<MemberList> =>
     memberListFromWire(
       await connection.local(
@@ -170,7 +170,7 @@ async function readThroughQuorum(connection: Connection, options?: CallOptions):
   await read.catch(ignoreAuthError);
 }
 
-function healthOf(connection: Connection) {
+function healthCallsOf(connection: Connection) {
   return {
     async status(options) {
       return statusFromWire(
@@ -193,7 +193,7 @@ function healthOf(connection: Connection) {
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function keysOf(connection: Connection) {
+function keyCallsOf(connection: Connection) {
   return {
     async get(key, options) {
       const request = { key: Buffer.from(key) };
@@ -252,7 +252,7 @@ function keysOf(connection: Connection) {
   } satisfies Partial<EtcdEndpoint>;
 }
 
-function leasesOf(connection: Connection) {
+function leaseCallsOf(connection: Connection) {
   const readLease = (ID: string, options?: CallOptions) =>
     connection.quorum(
       ({ leaseClient }, call) => leaseClient.leaseTimeToLive({ ID }, call),

@@ -107,7 +107,7 @@ export function errorAtEndpoint(url: string, { code, message, cause }: EtcdError
 const authErrorHint =
   ' (etcd authentication is enabled: use a --client-cert whose CN is a user with this permission)';
 
-/** Converts any thrown value to a `Fault`, which is plain data. */
+/** Converts any thrown value to an `ErrorInfo`, which is plain data. */
 export function plainErrorOf(thrown: unknown): ErrorInfo {
   return toEtcdError(thrown).toInfo();
 }

@@ -42,7 +42,7 @@ interface GrpcMessage {
 export function grpcRequest(
   session: ClientHttp2Session,
   method: string,
-  { message = Buffer.alloc(0), token = null, stays = false }: GrpcMessage = {},
+  { message = Buffer.alloc(0), token = null, stays: staysOpen = false }: GrpcMessage = {},
 ): ClientHttp2Stream {
   const request = session.request({
     ':method': 'POST',
@@ -54,7 +54,7 @@ export function grpcRequest(
   const prefix = Buffer.alloc(prefixBytes);
   prefix.writeUInt32BE(message.length, 1);
   request.write(Buffer.concat([prefix, message]));
-  if (!stays) request.end();
+  if (!staysOpen) request.end();
   return request;
 }
 

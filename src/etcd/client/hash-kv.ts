@@ -24,31 +24,31 @@ export async function readHashKv(
   { revision, token = null, signal, timeoutMs = defaultTimeoutMs }: HashRequest,
 ): Promise<KeyspaceHash> {
   const { decodeMessage, encodeMessage } = await loadEtcd3();
-  const cancel = deadline(timeoutMs, signal);
+  const timeoutSignal = deadline(timeoutMs, signal);
   const requestError = (text: string, cause: unknown) =>
-    hasExpired(cancel)
+    hasExpired(timeoutSignal)
       ? new EtcdError(
           'deadline',
           `${url}: the hash request timed out after ${timeoutMs} ms.`,
           cause,
         )
       : new EtcdError(signal?.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
-  if (cancel.aborted) throw requestError('the request was cancelled.', cancel.reason);
+  if (timeoutSignal.aborted) throw requestError('the request was cancelled.', timeoutSignal.reason);
   const session = dialHttp2(url, tls);
   const destroy = () => session.destroy(new Error('the request was cancelled'));
-  cancel.addEventListener('abort', destroy);
+  timeoutSignal.addEventListener('abort', destroy);
   try {
     const message = encodeMessage('HashKVRequest', { revision });
     const request = grpcRequest(session, 'Maintenance/HashKV', { message, token });
     const sessionError = new Promise<never>((_, reject) => session.on('error', reject));
     const bytes = await Promise.race([grpcResponse(request, maxResponseBytes), sessionError]);
-    const found = decodeMessage('HashKVResponse', bytes, 'etcd sent an invalid hash response.');
-    return { revision, hash: found.hash, compactRevision: found.compactRevision.toNumber() };
+    const response = decodeMessage('HashKVResponse', bytes, 'etcd sent an invalid hash response.');
+    return { revision, hash: response.hash, compactRevision: response.compactRevision.toNumber() };
   } catch (error) {
     if (error instanceof EtcdError) throw errorAtEndpoint(url, error);
     throw requestError('the hash request failed.', error);
   } finally {
-    cancel.removeEventListener('abort', destroy);
+    timeoutSignal.removeEventListener('abort', destroy);
     session.destroy();
   }
 }

@@ -5,6 +5,7 @@ interface Paging<Row> {
   /** Reads up to `limit` keys in order, starting at `from`. */
   readonly read: (from: Buffer, limit: number) => Promise<readonly Row[]>;
   readonly bytesOf: (row: Row) => number;
+  /** The maximum number of keys per page. */
   readonly mostKeys: number;
   /** Called after each page is processed. Returns the key to continue from, to skip a range. */
   readonly skip?: (from: Buffer) => Promise<Buffer>;
@@ -14,7 +15,7 @@ interface Paging<Row> {
 export async function* keyPages<Row extends { readonly key: Uint8Array }>({
   read,
   bytesOf,
-  mostKeys,
+  mostKeys: maxKeysPerPage,
   skip = async (from) => from,
 }: Paging<Row>): AsyncGenerator<readonly Row[]> {
   let limit = 1;
@@ -30,6 +31,6 @@ export async function* keyPages<Row extends { readonly key: Uint8Array }>({
     yield page;
     from = await skip(Buffer.concat([last.key, Buffer.of(0)]));
     const bytes = page.reduce((sum, row) => sum + bytesOf(row), 0);
-    limit = bytes > pageBytes ? Math.max(1, limit >> 1) : Math.min(limit * 2, mostKeys);
+    limit = bytes > pageBytes ? Math.max(1, limit >> 1) : Math.min(limit * 2, maxKeysPerPage);
   }
 }

@@ -18,10 +18,10 @@ export interface OwnEtcd {
  * every write (S22). It could be another etcd, such as the distribution's or another cluster's.
  * It must report the ids of the data that the local etcd runs on.
  */
-export function withOwnEtcd(pool: EndpointPool, own: OwnEtcd): EndpointPool {
-  const checked = checkedEndpoint(own, () => pool.at(own.clientUrl));
+export function withOwnEtcd(pool: EndpointPool, localEtcd: OwnEtcd): EndpointPool {
+  const checked = checkedEndpoint(localEtcd, () => pool.at(localEtcd.clientUrl));
   return {
-    at: (clientUrl) => (clientUrl === own.clientUrl ? checked : pool.at(clientUrl)),
+    at: (clientUrl) => (clientUrl === localEtcd.clientUrl ? checked : pool.at(clientUrl)),
     keepOnly: (clientUrls) => pool.keepOnly(clientUrls),
     close: () => pool.close(),
   };
@@ -58,8 +58,8 @@ const selfIdentifyingReads: ReadonlySet<string> = new Set([
   'get',
 ]);
 
-function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
-  const status: EtcdEndpoint['status'] = (options) => ownStatus(own, open, options);
+function checkedEndpoint(localEtcd: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
+  const status: EtcdEndpoint['status'] = (options) => ownStatus(localEtcd, open, options);
   let checking: Promise<unknown> | null = null;
   /** Checks who answers. Calls that are made at the same time share one check. */
   const check = (): Promise<unknown> => {
@@ -71,8 +71,8 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
   const checked = endpointMethods.map((name) => [
     name,
     async (...args: readonly unknown[]) => {
-      const last = selfIdentifyingReads.has(name) ? (open().lastResponder?.() ?? null) : null;
-      const isCheckedAfter = last !== null && isOwner(last, await own.owner());
+      const lastResponder = selfIdentifyingReads.has(name) ? (open().lastResponder?.() ?? null) : null;
+      const isCheckedAfter = lastResponder !== null && isOwner(lastResponder, await localEtcd.owner());
       if (!isCheckedAfter) await check();
       const endpoint = open();
       const response: Promise<unknown> = Reflect.apply(endpoint[name], endpoint, args);
@@ -82,13 +82,13 @@ function checkedEndpoint(own: OwnEtcd, open: () => EtcdEndpoint): EtcdEndpoint {
         if (!['aborted', 'deadline'].includes(toEtcdError(error).code)) await check();
         throw error;
       });
-      if (!isOwner(endpoint.lastResponder?.() ?? null, last)) await check();
+      if (!isOwner(endpoint.lastResponder?.() ?? null, lastResponder)) await check();
       return result;
     },
   ]);
   return {
     ...(Object.fromEntries(checked) as Pick<EtcdEndpoint, (typeof endpointMethods)[number]>),
-    url: own.clientUrl,
+    url: localEtcd.clientUrl,
     status,
     // The check would time out on a slow disk, and the metrics name their member anyway.
     metrics: (options) => open().metrics(options),

@@ -27,7 +27,7 @@ export async function readRaftProgress(
   const text = await readText(`${url}/debug/vars`, tls, options);
   const { id, lead, commit, progress } = parse(text, url);
   if (id !== lead) throw new EtcdError('not-leader', `The member at ${url} is not the leader.`);
-  const match = Object.entries(progress).map(([member, known]) => [member, known.match] as const);
+  const match = Object.entries(progress).map(([member, entry]) => [member, entry.match] as const);
   return { commit, match: Object.fromEntries(match) };
 }
 

@@ -24,13 +24,13 @@ export const maxOperations = 128;
 /** Reads and writes the keys of applications as bytes. Keys are strings in latin1. */
 export class RawKeys {
   readonly #connection: Connection;
-  readonly #call: { readonly signal: AbortSignal };
+  readonly #callOptions: { readonly signal: AbortSignal };
 
   /** The caller must `close()` it. */
   constructor(url: string, { tls, ...options }: ConnectionOptions, signal: AbortSignal) {
     const isSecure = url.startsWith('https:') && tls !== undefined;
     this.#connection = new Connection(url, isSecure ? { ...options, tls } : options);
-    this.#call = { signal };
+    this.#callOptions = { signal };
   }
 
   /** Returns the values of the keys that exist. */
@@ -43,7 +43,7 @@ export class RawKeys {
       try {
         const { responses } = await this.#connection.quorum(
           ({ kv }, call) => kv.txn({ compare: [], success, failure: [] }, call),
-          this.#call,
+          this.#callOptions,
         );
         for (const pair of responses.flatMap(({ response_range: range }) => range?.kvs ?? [])) {
           found.set(pair.key.toString('latin1'), liveValueOf(pair));
@@ -64,7 +64,7 @@ export class RawKeys {
       const request = { key: from.compare(start) > 0 ? from : start, range_end: end, limit };
       const response = this.#connection.quorum(
         ({ kv }, call) => kv.range(request, call),
-        this.#call,
+        this.#callOptions,
       );
       return (await response).kvs;
     };
@@ -84,7 +84,7 @@ export class RawKeys {
     });
     const { succeeded } = await this.#connection.quorum(
       ({ kv }, call) => kv.txn({ compare, success, failure: [] }, call),
-      this.#call,
+      this.#callOptions,
     );
     return succeeded;
   }
@@ -92,7 +92,7 @@ export class RawKeys {
   async hasLease(ID: LeaseId): Promise<boolean> {
     const { TTL: seconds } = await this.#connection.quorum(
       ({ leaseClient }, call) => leaseClient.leaseTimeToLive({ ID }, call),
-      this.#call,
+      this.#callOptions,
     );
     return Number(seconds) >= 0;
   }

@@ -3,7 +3,7 @@ import { EtcdError } from './etcd-error.ts';
 
 export function parseMetrics(text: string): EtcdMetrics {
   const [, memberId] = /^etcd_server_id\{server_id="([0-9a-f]+)"\}/m.exec(text) ?? [];
-  if (memberId === undefined) throw missing('etcd_server_id');
+  if (memberId === undefined) throw missingMetricError('etcd_server_id');
   return {
     memberId,
     leaderChanges: sampleOf(text, 'etcd_server_leader_changes_seen_total'),
@@ -26,9 +26,9 @@ function histogramOf(text: string, name: string): Histogram {
 export function sampleOf(text: string, name: string): number {
   const value = Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
   if (Number.isFinite(value)) return value;
-  throw missing(name);
+  throw missingMetricError(name);
 }
 
-function missing(name: string): EtcdError {
+function missingMetricError(name: string): EtcdError {
   return new EtcdError('unexpected-answer', `etcd does not report the metric ${name}.`);
 }

@@ -47,7 +47,7 @@ export const isReadOnlyMethod: Readonly<Record<Method, boolean>> = {
   deleteRole: false,
 };
 
-/** The names of all methods of an endpoint, that send a request. */
+/** The names of all endpoint methods that send a request. */
 export const endpointMethods = [
   ...(Object.keys(isReadOnlyMethod) as Method[]),
   'transact',

@@ -18,7 +18,7 @@ const wireType = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as co
 export class SnapshotDecoder {
   readonly #onBlob: OnBlob;
   /**
-   * The part of a message that the next byte belongs to, unless `#run` bytes of a field come first.
+   * The part of a message that the next byte belongs to, once `#fieldBytesLeft` is 0.
    */
   #expect: 'prefix' | 'tag' | 'varint' | 'length' = 'prefix';
   #prefixLeft = prefixBytes;
@@ -61,25 +61,25 @@ export class SnapshotDecoder {
         this.#consume(end - at);
         at = end;
       } else {
-        this.#byte(chunk[at] ?? 0);
+        this.#readByte(chunk[at] ?? 0);
         at += 1;
       }
     }
   }
 
-  #byte(byte: number): void {
+  #readByte(byte: number): void {
     if (this.#expect === 'prefix') {
-      this.#prefix(byte);
+      this.#readPrefixByte(byte);
       return;
     }
     this.#value += (byte & 0x7f) * 2 ** (7 * this.#valueBytes);
     this.#valueBytes += 1;
     if (this.#valueBytes > maxVarintBytes) throw malformed();
-    if (byte < 0x80) this.#number(this.#value);
+    if (byte < 0x80) this.#onVarint(this.#value);
     this.#consume(1);
   }
 
-  #prefix(byte: number): void {
+  #readPrefixByte(byte: number): void {
     const isCompressedFlag = this.#prefixLeft === prefixBytes;
     if (isCompressedFlag && byte !== 0) throw malformed();
     this.#messageLeft = isCompressedFlag ? 0 : this.#messageLeft * 256 + byte;
@@ -87,43 +87,43 @@ export class SnapshotDecoder {
     if (this.#prefixLeft > 0) return;
     this.#remainingBytes = 0;
     this.#blobBytes = 0;
-    this.#next('tag');
+    this.#expectNext('tag');
     this.#endMessageWhenDone();
   }
 
-  #number(value: number): void {
+  #onVarint(value: number): void {
     switch (this.#expect) {
       case 'tag':
-        this.#tag(value);
+        this.#onTag(value);
         return;
       case 'varint':
         if (this.#field === remainingBytesField) this.#remainingBytes = value;
-        this.#next('tag');
+        this.#expectNext('tag');
         return;
       default:
-        this.#begin(value);
+        this.#beginField(value);
     }
   }
 
-  #tag(tag: number): void {
+  #onTag(tag: number): void {
     this.#field = Math.floor(tag / 8);
     const type = tag % 8;
-    if (type === wireType.varint) this.#next('varint');
-    else if (type === wireType.lengthDelimited) this.#next('length');
-    else if (type === wireType.fixed64) this.#begin(8);
-    else if (type === wireType.fixed32) this.#begin(4);
+    if (type === wireType.varint) this.#expectNext('varint');
+    else if (type === wireType.lengthDelimited) this.#expectNext('length');
+    else if (type === wireType.fixed64) this.#beginField(8);
+    else if (type === wireType.fixed32) this.#beginField(4);
     else throw malformed();
   }
 
   /** Starts reading a field's bytes. The length may be zero. */
-  #begin(length: number): void {
+  #beginField(length: number): void {
     this.#fieldBytesLeft = length;
     this.#fieldIsBlob = this.#field === blobField;
     if (this.#fieldIsBlob) this.#blobBytes += length;
-    this.#next('tag');
+    this.#expectNext('tag');
   }
 
-  #next(expect: 'tag' | 'varint' | 'length'): void {
+  #expectNext(expect: 'tag' | 'varint' | 'length'): void {
     this.#expect = expect;
     this.#value = 0;
     this.#valueBytes = 0;

@@ -13,7 +13,7 @@ export type BoltFile =
   | { readonly kind: 'missing' }
   | { readonly kind: 'empty' }
   | { readonly kind: 'damaged'; readonly problem: string }
-  /** `rootBuckets` is null if the root is too large for an unused database. */
+  /** The header is valid. `rootBuckets` is null if the root is too large for an unused database. */
   | { readonly kind: 'sound'; readonly rootBuckets: readonly string[] | null };
 
 export interface Meta {

@@ -69,12 +69,12 @@ function scan(bytes: Buffer, tail: WalTail, isLast: boolean): number | null {
       continue;
     }
     if (offset > 0 && isZero(bytes.subarray(offset))) return damagedAt;
-    const anchor = findAnchor(bytes, offset);
-    if (anchor === null && offset > 0 && isLast && isTorn(bytes, offset)) return damagedAt;
+    const resumeRecord = findResumeRecord(bytes, offset);
+    if (resumeRecord === null && offset > 0 && isLast && isTorn(bytes, offset)) return damagedAt;
     damagedAt ??= offset;
     tail.interrupt();
-    if (anchor === null) return damagedAt;
-    [offset, crc] = [anchor.nextOffset, anchor.crc];
+    if (resumeRecord === null) return damagedAt;
+    [offset, crc] = [resumeRecord.nextOffset, resumeRecord.crc];
   }
 }
 
@@ -84,7 +84,7 @@ function continuesChecksum(record: WalRecord, crc: number): boolean {
 }
 
 /** Finds the next record whose stored checksum verifies its successor, to continue after damage. */
-function findAnchor(bytes: Buffer, from: number): WalRecord | null {
+function findResumeRecord(bytes: Buffer, from: number): WalRecord | null {
   for (let at = from; at + 2 * alignmentBytes <= bytes.length; at += alignmentBytes) {
     // After its length, a record starts with the protobuf tags of its type and its checksum.
     if (bytes[at + 8] !== 0x08 || bytes[at + 10] !== 0x10) continue;

@@ -28,13 +28,13 @@ export function readKeyAt(
  */
 export function readKeysAt(
   path: string,
-  { revision, markOf }: { readonly revision: number; markOf(value: Buffer, key: string): string },
+  { revision, markOf: fingerprintOf }: { readonly revision: number; markOf(value: Buffer, key: string): string },
 ): Promise<Map<string, string>> {
   return withBoltTree(path, async (tree, root) => {
     const found = new Map<string, string | null>();
     for await (const { key, value } of versionsUpTo(revision, tree, root)) {
       const name = key.toString('latin1');
-      if (!found.has(name)) found.set(name, value === null ? null : markOf(value, name));
+      if (!found.has(name)) found.set(name, value === null ? null : fingerprintOf(value, name));
     }
     const existing = [...found].flatMap(([key, fingerprint]) =>
       fingerprint === null ? [] : [[key, fingerprint] as const],
@@ -62,9 +62,9 @@ export function readVersionsAt(
   return withBoltTree(path, async (tree, root) => {
     const versions = new Map<string, KeyVersion>();
     const seen = new Set<string>();
-    let last = 0;
+    let lastRevision = 0;
     for await (const { key, value, fields } of versionsUpTo(revision, tree, root)) {
-      last ||= Number(fields.get(modField) ?? 0);
+      lastRevision ||= Number(fields.get(modField) ?? 0);
       const name = key.toString('latin1');
       if (!isWanted(name) || seen.has(name)) continue;
       seen.add(name);
@@ -77,7 +77,7 @@ export function readVersionsAt(
         leaseId: typeof lease === 'bigint' ? String(BigInt.asIntN(64, lease)) : undefined,
       });
     }
-    return { versions, revision: Number.isFinite(revision) ? revision : last };
+    return { versions, revision: Number.isFinite(revision) ? revision : lastRevision };
   });
 }
 

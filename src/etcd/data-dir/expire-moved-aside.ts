@@ -75,7 +75,7 @@ export async function expireMovedAside(
 const agesSchema = z.object({ seenAtMs: z.number(), agesMs: z.record(z.string(), z.number()) });
 type Ages = z.infer<typeof agesSchema>;
 
-/** Ledgers that a full disk could not store, by path. The data must keep aging in that case too. */
+/** Ages that a full disk could not store, by path. The data must keep aging in that case too. */
 const unsavedAges = new Map<string, Ages>();
 
 /** Returns the ages of the directories by name. Without a file of ages, all ages start at zero. */

@@ -36,6 +36,7 @@ const bootstrapPlan = z.object({
     .exactOptional(),
 });
 
+/** The fields are documented at `Identity`. Their names are stored, so they cannot change. */
 const identitySchema = z.object({
   nodeId: text,
   name: text,

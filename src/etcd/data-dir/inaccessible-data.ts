@@ -26,10 +26,10 @@ const brokenDiskRemedy =
 async function permissionDenied(dataDir: string, path: string): Promise<OwnData> {
   const user = process.geteuid?.() ?? 0;
   const group = process.getegid?.() ?? 0;
-  const { shown, uid } = await nearestVisible(path);
+  const { shown: visiblePath, uid } = await nearestVisible(path);
   return {
     kind: 'unknown',
-    problem: `e2d runs as user ${user} and cannot access ${shown}, which belongs to user ${uid}`,
+    problem: `e2d runs as user ${user} and cannot access ${visiblePath}, which belongs to user ${uid}`,
     remedy:
       uid === user
         ? `chmod -R u+rwX ${shellQuote(dataDir)}`

@@ -10,7 +10,7 @@ import { readSmallFile } from './small-file.ts';
 const versionSchema = z.string().regex(/^\d+\.\d+\.\d+$/);
 const schema = z.object({
   version: versionSchema,
-  /** The version that ran before, and the stamp of the data as that version left it. */
+  /** The version that ran before, and the fingerprint of the data as that version left it. */
   previous: z.object({ version: versionSchema, stamp: z.string() }).optional().catch(undefined),
 });
 

@@ -27,7 +27,7 @@ export interface StateLock {
   release(): Promise<void>;
 }
 
-const attempts = 10;
+const maxAttempts = 10;
 
 /**
  * Ensures that only one e2d uses a state dir. The lock is a file that names its holder, and is
@@ -53,7 +53,7 @@ export async function acquireStateLock(stateDir: string): Promise<StateLock> {
       await clearIfStale(path, stateDir, `${tempPath}.old`);
       await writeTempLock(tempPath, text, releasedLockPath(stateDir));
     });
-    for (let attempt = 0; attempt < attempts; attempt += 1) {
+    for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
       if (await linkIfAbsent(tempPath, path)) {
         return { path, release: () => release(path, text, releasedLockPath(stateDir)) };
       }
@@ -99,10 +99,10 @@ async function clearIfStale(path: string, stateDir: string, stalePath: string): 
   if (content === null) return;
   const holder = parseHolder(content);
   if (holder !== null && (await isSameProcessAlive(holder))) {
-    const { folder } = holder;
-    const isCopy = folder !== undefined && folder.id !== (await idOf(stateDir));
+    const { folder: lockedDirectory } = holder;
+    const isCopy = lockedDirectory !== undefined && lockedDirectory.id !== (await idOf(stateDir));
     throw isCopy
-      ? copiedStateDirError(stateDir, { pid: holder.pid, path: folder.path })
+      ? copiedStateDirError(stateDir, { pid: holder.pid, path: lockedDirectory.path })
       : alreadyRunning(stateDir, `process ${holder.pid}`);
   }
   if (!(await renameIfExists(path, stalePath))) return;

@@ -22,6 +22,7 @@ export interface WalRecord {
   readonly data: Buffer;
   /** The running checksum over the data of all records so far. */
   readonly crc: number;
+  /** False if the record continues past the bytes that were read. */
   readonly isWhole: boolean;
   readonly nextOffset: number;
 }

@@ -2,7 +2,7 @@ import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { flagsOfEnvironment, parseExtraArguments } from './extra-arguments.ts';
 
 /** See `EtcdArgumentsInput`. */
-interface Extra {
+interface ExtraEtcdOptions {
   readonly extraArgs: readonly string[];
   readonly passEnv: readonly string[];
 }
@@ -14,22 +14,22 @@ const quotaFlag = 'quota-backend-bytes';
  * precedence. The exception is a higher local quota: a full database cannot store a settings
  * request, so this is the only way to raise its quota.
  */
-export function withClusterSettings(own: Extra, shared: EtcdSettings['flags'] = {}): Extra {
-  const ownQuota = quotaIn(own.extraArgs);
+export function withClusterSettings(local: ExtraEtcdOptions, shared: EtcdSettings['flags'] = {}): ExtraEtcdOptions {
+  const ownQuota = quotaIn(local.extraArgs);
   const isHigher = ownQuota > Number(shared[quotaFlag] ?? Number.POSITIVE_INFINITY);
   const effective = Object.entries(shared).filter(([flag]) => flag !== quotaFlag || !isHigher);
-  const given = effective.map(([flag, value]) => `--${flag}=${value}`);
+  const sharedArgs = effective.map(([flag, value]) => `--${flag}=${value}`);
   const isShared = (name: string) =>
     flagsOfEnvironment([name]).some((flag) => effective.some(([one]) => one === flag));
   return {
-    extraArgs: [...own.extraArgs, ...given],
-    passEnv: own.passEnv.filter((name) => !isShared(name)),
+    extraArgs: [...local.extraArgs, ...sharedArgs],
+    passEnv: local.passEnv.filter((name) => !isShared(name)),
   };
 }
 
 function quotaIn(args: readonly string[]): number {
-  const given = parseExtraArguments(args).flags.findLast(({ flag }) => flag === quotaFlag);
-  return Number(given?.value ?? 0);
+  const quota = parseExtraArguments(args).flags.findLast(({ flag }) => flag === quotaFlag);
+  return Number(quota?.value ?? 0);
 }
 
 /**
@@ -37,13 +37,13 @@ function quotaIn(args: readonly string[]): number {
  * are omitted, because they may be secrets.
  */
 export function overriddenOptionWarnings(
-  own: Extra & { readonly version: string | null },
+  local: ExtraEtcdOptions & { readonly version: string | null },
   { flags, version }: Pick<EtcdSettings, 'flags' | 'version'> = { flags: {} },
 ): readonly string[] {
-  const given = parseExtraArguments(own.extraArgs).flags;
-  const effective = parseExtraArguments(withClusterSettings(own, flags).extraArgs).flags;
+  const localFlags = parseExtraArguments(local.extraArgs).flags;
+  const effective = parseExtraArguments(withClusterSettings(local, flags).extraArgs).flags;
   const warnings = Object.entries(flags).flatMap(([flag, shared]) => {
-    const localFlag = given.findLast((one) => one.flag === flag);
+    const localFlag = localFlags.findLast((one) => one.flag === flag);
     const isApplied = effective.findLast((one) => one.flag === flag)?.value === localFlag?.value;
     if (localFlag === undefined || isApplied) return [];
     return [
@@ -52,11 +52,11 @@ export function overriddenOptionWarnings(
     ];
   });
   const isOtherVersion =
-    own.version !== null && version && !`${version}.`.startsWith(`${own.version}.`);
+    local.version !== null && version && !`${version}.`.startsWith(`${local.version}.`);
   return isOtherVersion
     ? [
         ...warnings,
-        `--etcd-version ${own.version} is ignored and can be removed: the cluster spec sets ` +
+        `--etcd-version ${local.version} is ignored and can be removed: the cluster spec sets ` +
           `etcd ${version}.`,
       ]
     : warnings;

@@ -47,19 +47,19 @@ export function parseExtraArguments(args: readonly string[]): {
   const problems: string[] = [];
   for (let index = 0; index < args.length; index += 1) {
     const argument = args[index] ?? '';
-    const parts = /^--?([a-z][a-z0-9-]*)(?:=(.*))?$/s.exec(argument);
-    const flag = parts?.[1];
+    const match = /^--?([a-z][a-z0-9-]*)(?:=(.*))?$/s.exec(argument);
+    const flag = match?.[1];
     if (flag === undefined) {
       // It may be a secret value whose flag is missing, so the message does not quote it.
       problems.push(`extra etcd argument ${index + 1} is not a flag; use the form --flag=value`);
       continue;
     }
     const next = args[index + 1];
-    const takesNext = parts?.[2] === undefined && next !== undefined && !next.startsWith('-');
+    const takesNext = match?.[2] === undefined && next !== undefined && !next.startsWith('-');
     if (takesNext) index += 1;
-    flags.push({ flag, value: parts?.[2] ?? (takesNext ? next : null) });
-    const owned = managedFlagProblem(flag);
-    if (owned !== null) problems.push(owned);
+    flags.push({ flag, value: match?.[2] ?? (takesNext ? next : null) });
+    const managedProblem = managedFlagProblem(flag);
+    if (managedProblem !== null) problems.push(managedProblem);
   }
   return { flags, problems };
 }

@@ -18,7 +18,7 @@ export interface NodeProcesses {
 
 export interface AbandonedLock {
   readonly leaseId: LeaseId;
-  /** The lock also stands for this node's etcd, which may be stopping or on trial. */
+  /** The lock covers a restart of this node's etcd, which may be stopping or in its trial run. */
   readonly isForRestart: boolean;
 }
 
@@ -35,7 +35,7 @@ export async function findAbandonedLock(
   if (lock?.leaseId === undefined) return null;
   const { process, change } = parseHolder(lock.value);
   if (process === undefined || !(await processes.hasExited(process))) return null;
-  // This is read after the proof, because a live holder could record a change at any time.
+  // Read this only once the holder is known to be dead, because a live one can record a change.
   if (await mayHaveChangeInFlight(endpoint, lock.leaseId, bounds)) return null;
   return { leaseId: lock.leaseId, isForRestart: change === 'restart' };
 }

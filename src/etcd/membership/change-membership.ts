@@ -135,14 +135,14 @@ async function recentDiskLosses(
 ): Promise<Pick<ClusterEvidence, 'recentDiskLosses'>> {
   if (change.kind !== 'remove' || change.ground.kind !== 'sameAddress') return {};
   const { peerUrl } = change.ground;
-  const before = lock.replacements.filter(
+  const earlierLosses = lock.replacements.filter(
     (one) => one.peerUrl === peerUrl && one.memberId !== change.memberId,
   );
-  const last = before.at(-1);
+  const last = earlierLosses.at(-1);
   if (last === undefined) return {};
   const remainingSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
   const sinceMs = (hourSeconds - (remainingSeconds ?? 0)) * 1_000;
-  return { recentDiskLosses: { memberIds: before.map(({ memberId }) => memberId), sinceMs } };
+  return { recentDiskLosses: { memberIds: earlierLosses.map(({ memberId }) => memberId), sinceMs } };
 }
 
 interface Observed {
@@ -156,13 +156,13 @@ interface Observed {
 /** Observes the current cluster. The member list is read first, to know which members to query. */
 export async function observe(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
-  { asksRaft }: { readonly asksRaft: boolean },
+  { asksRaft: samplesRaftProgress }: { readonly asksRaft: boolean },
 ): Promise<Observed> {
   const list = await deps.endpoint.memberList(bounds);
-  const pendingRequest = { signal: bounds.signal, timeoutMs: statusTimeoutMs };
-  const { statuses, found } = await queryMembers(list, deps.endpoints, pendingRequest);
-  const leader = found.get(leaderStatus(statuses)?.memberId ?? '');
-  const raft = asksRaft && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
+  const statusOptions = { signal: bounds.signal, timeoutMs: statusTimeoutMs };
+  const { statuses, found: endpointsById } = await queryMembers(list, deps.endpoints, statusOptions);
+  const leader = endpointsById.get(leaderStatus(statuses)?.memberId ?? '');
+  const raft = samplesRaftProgress && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
   const size = sizeOfCluster({ clusterId: list.clusterId, record: lock.size }, peers);
   const evidence = {
@@ -177,7 +177,7 @@ export async function observe(
     unfinishedAdditions: lock.unfinishedAdditions,
     ...(lock.pause === undefined ? {} : { pause: lock.pause }),
   };
-  return { evidence, found, leader };
+  return { evidence, found: endpointsById, leader };
 }
 
 /**
@@ -299,12 +299,12 @@ function respelled(
   const spellings = [4, 3, 2, 1].map(
     (capitals) => peerUrl.slice(0, capitals).toUpperCase() + peerUrl.slice(capitals),
   );
-  const free = spellings.find((url) => !listed.includes(url)) ?? peerUrl;
+  const unusedSpelling = spellings.find((url) => !listed.includes(url)) ?? peerUrl;
   return members
     .filter(({ id, peerUrls }) => id !== memberId && peerUrls.includes(peerUrl))
     .map(({ id, peerUrls }) => ({
       id,
-      peerUrls: peerUrls.map((url) => (url === peerUrl ? free : url)),
+      peerUrls: peerUrls.map((url) => (url === peerUrl ? unusedSpelling : url)),
     }));
 }
 

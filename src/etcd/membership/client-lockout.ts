@@ -46,5 +46,5 @@ export async function blockerToCopy(
     : null;
 }
 
-/** The suffix of `usersMark` when auth is enabled. */
+/** The suffix of the fingerprint from `usersMark` when auth is enabled. */
 const authEnabledSuffix = ' on';

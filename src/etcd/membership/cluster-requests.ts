@@ -36,11 +36,11 @@ const maxLeaving = 16;
 /** The cluster record and the latest requests, oldest first. */
 export interface RecordWithRequests {
   readonly record: ClusterRecord;
-  /** The pending requests of operators. */
+  /** The history of operators' requests, including finished ones. */
   readonly orders: readonly ClusterRequest[];
 }
 
-interface Found extends RecordWithRequests {
+interface StoredRecord extends RecordWithRequests {
   readonly revision: Revision;
   readonly pairs: readonly (KeyValue | undefined)[];
 }
@@ -55,11 +55,12 @@ export async function readClusterRequests(
   endpoint: EtcdEndpoint,
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
-  const { record, orders } = await readRecordAndRequests(endpoint, callOptions);
-  return { record, orders };
+  const { record, orders: requests } = await readRecordAndRequests(endpoint, callOptions);
+  return { record, orders: requests };
 }
 
 interface BaseRequest {
+  /** Who made the request. */
   readonly by: string;
   readonly at: Date;
   /** What the operator's preview was based on. Absent if there was no preview. */
@@ -71,40 +72,40 @@ export interface ResizeRequest extends BaseRequest {
 }
 
 /**
- * Refuses a request if another one was made after its preview. The record's edition cannot tell
- * that, because it also changes when e2d completes an earlier request.
+ * Refuses a request if another one was made after its preview. The record's change counter
+ * (`edition`) cannot tell that, because it also changes when e2d completes an earlier request.
  */
-function refuseStalePreview(current: RecordWithRequests, seen = current): void {
-  if (latestRequest(current) === latestRequest(seen)) return;
+function refuseStalePreview(current: RecordWithRequests, previewed = current): void {
+  if (latestRequest(current) === latestRequest(previewed)) return;
   throw new E2dError('The desired state of the cluster changed after this preview was made.', {
     code: 'E2D_SUPERSEDED',
     remedy: 'Nothing was changed. Run the command again to see a new preview.',
   });
 }
 
-function latestRequest({ record, orders }: RecordWithRequests): string {
-  const { by, at, what } = orders.at(-1) ?? {};
+function latestRequest({ record, orders: requests }: RecordWithRequests): string {
+  const { by, at, what } = requests.at(-1) ?? {};
   return JSON.stringify([record.lineage, desiredSizeOf(record), by, at, what]);
 }
 
 /**
  * Requests a new size, replacing any unfinished resize. Throws `E2D_SUPERSEDED` if another request
- * was made after `seen`.
+ * was made after the preview (`seen`).
  */
 export function requestResize(
   endpoint: EtcdEndpoint,
-  { by, size, at, seen }: ResizeRequest,
+  { by, size, at, seen: previewed }: ResizeRequest,
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
-  return updateRecord(endpoint, callOptions, ({ record, orders }) => {
-    refuseStalePreview({ record, orders }, seen);
+  return updateRecord(endpoint, callOptions, ({ record, orders: requests }) => {
+    refuseStalePreview({ record, orders: requests }, previewed);
     const from = record.requiredSize;
     const what = `from ${from} to ${size} members`;
     const request = { by, at: at.toISOString(), what, outcome: 'under way' } as const;
     return {
       // Set even if it equals the old size, because members may have joined or left meanwhile.
       record: { ...record, ...withFormerSizes(from, record), wantedSize: size },
-      orders: [...withOutcome(orders, { at, how: 'replaced' }), request],
+      orders: [...withOutcome(requests, { at, how: 'replaced' }), request],
     };
   });
 }
@@ -115,12 +116,12 @@ export function writeSizeReached(
   { size, at }: { readonly size: number; readonly at: Date },
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
-  return updateRecord(endpoint, callOptions, (found) => {
-    const { wantedSize, ...record } = found.record;
-    if (wantedSize !== size) return found;
+  return updateRecord(endpoint, callOptions, (current) => {
+    const { wantedSize, ...record } = current.record;
+    if (wantedSize !== size) return current;
     return {
       record: { ...record, requiredSize: size, ...withFormerSizes(size, record) },
-      orders: withOutcome(found.orders, { at, how: 'reached' }),
+      orders: withOutcome(current.orders, { at, how: 'reached' }),
     };
   });
 }
@@ -131,15 +132,15 @@ export function writeSizeReached(
  */
 export function requestSettings(
   endpoint: EtcdEndpoint,
-  { by, what, changed, at, since }: SettingsRequest,
+  { by, what, changed: applyChange, at, since: lowestVersion }: SettingsRequest,
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
-  return updateRecord(endpoint, callOptions, ({ record, orders }) => {
-    const { settings: known = { flags: {} } } = record;
+  return updateRecord(endpoint, callOptions, ({ record, orders: requests }) => {
+    const { settings: currentSettings = { flags: {} } } = record;
     // A member that cannot run the new version must know which version to fall back to.
-    const settings = since === undefined ? known : { ...known, version: since };
+    const settings = lowestVersion === undefined ? currentSettings : { ...currentSettings, version: lowestVersion };
     const { wantedSettings = settings } = record;
-    const desired = changed(wantedSettings, editionAfter(record, '0'));
+    const desired = applyChange(wantedSettings, editionAfter(record, '0'));
     const request = {
       by,
       at: at.toISOString(),
@@ -151,10 +152,10 @@ export function requestSettings(
     const isRestart =
       JSON.stringify(withoutRestarts(desired)) === JSON.stringify(withoutRestarts(wantedSettings));
     const before = isRestart
-      ? orders
-      : withOutcome(orders, { about: 'settings', at, how: 'replaced' });
+      ? requests
+      : withOutcome(requests, { about: 'settings', at, how: 'replaced' });
     return {
-      record: { ...record, ...(since && { settings }), wantedSettings: desired },
+      record: { ...record, ...(lowestVersion && { settings }), wantedSettings: desired },
       orders: [...before, request],
     };
   });
@@ -166,6 +167,7 @@ function withoutRestarts({ restarts: _, ...settings }: EtcdSettings): EtcdSettin
 
 export interface SettingsRequest {
   readonly by: string;
+  /** A description of the request, for the history. */
   readonly what: string;
   readonly at: Date;
   /** The lowest etcd version that the members run. Set if the request changes the version. */
@@ -180,18 +182,18 @@ export function writeSettingsReached(
   { settings, at }: { readonly settings: EtcdSettings; readonly at: Date },
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
-  return updateRecord(endpoint, callOptions, (found) => {
-    const { wantedSettings, ...record } = found.record;
-    if (wantedSettings === undefined) return found;
-    if (JSON.stringify(nextSettings(found.record)) !== JSON.stringify(settings)) return found;
+  return updateRecord(endpoint, callOptions, (current) => {
+    const { wantedSettings, ...record } = current.record;
+    if (wantedSettings === undefined) return current;
+    if (JSON.stringify(nextSettings(current.record)) !== JSON.stringify(settings)) return current;
     const { via: _, ...desired } = wantedSettings;
     const isFinalStep = JSON.stringify(desired) === JSON.stringify(settings);
     return isFinalStep
       ? {
           record: { ...record, settings },
-          orders: withOutcome(found.orders, { about: 'settings', at, how: 'reached' }),
+          orders: withOutcome(current.orders, { about: 'settings', at, how: 'reached' }),
         }
-      : { record: { ...found.record, settings }, orders: found.orders };
+      : { record: { ...current.record, settings }, orders: current.orders };
   });
 }
 
@@ -200,29 +202,30 @@ export function writeSettingsReached(
  */
 export async function storeDepartureRequest(
   endpoint: EtcdEndpoint,
-  { by, member, at, seen, isOff = false }: DepartureRequest,
+  { by, member, at, seen: previewed, isOff: isWithdrawal = false }: DepartureRequest,
   callOptions: CallOptions,
 ): Promise<RecordWithRequests> {
   const { members } = await endpoint.memberList(callOptions);
   // Once a member whose node may rejoin has left, its entry is no longer needed.
   const hasLeft = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
-  return updateRecord(endpoint, callOptions, ({ record: { leaving = [], ...record }, orders }) => {
-    refuseStalePreview({ record, orders }, seen);
+  return updateRecord(endpoint, callOptions, ({ record: { leaving = [], ...record }, orders: requests }) => {
+    refuseStalePreview({ record, orders: requests }, previewed);
     const others = leaving.filter((one) => one.id !== member.id && !hasLeft(one));
-    const nextLeaving = isOff ? others : [...others, member].slice(-maxLeaving);
-    const what = isOff
+    const nextLeaving = isWithdrawal ? others : [...others, member].slice(-maxLeaving);
+    const what = isWithdrawal
       ? `${member.name} may join again`
       : `${member.name} is to ${member.mayReturn ? 'be replaced' : 'leave'}`;
     return {
       record: nextLeaving.length === 0 ? record : { ...record, leaving: nextLeaving },
-      orders: [...orders, { by, at: at.toISOString(), what }],
+      orders: [...requests, { by, at: at.toISOString(), what }],
     };
   });
 }
 
 export interface DepartureRequest extends BaseRequest {
   readonly member: LeavingMember;
+  /** True to withdraw the request. */
   readonly isOff?: boolean;
 }
 
@@ -234,10 +237,10 @@ export function requestsAfterRestore(value: string | undefined): readonly Cluste
 }
 
 function withOutcome(
-  orders: readonly ClusterRequest[],
+  requests: readonly ClusterRequest[],
   {
     at,
-    how,
+    how: outcome,
     about,
   }: {
     readonly at: Date;
@@ -245,9 +248,9 @@ function withOutcome(
     readonly about?: 'settings';
   },
 ): readonly ClusterRequest[] {
-  return orders.map((one) =>
+  return requests.map((one) =>
     one.outcome === 'under way' && one.about === about
-      ? { ...one, outcome: how, endedAt: at.toISOString() }
+      ? { ...one, outcome, endedAt: at.toISOString() }
       : one,
   );
 }
@@ -258,13 +261,13 @@ const maxAttempts = 5;
 async function updateRecord(
   endpoint: EtcdEndpoint,
   callOptions: CallOptions,
-  changed: (found: RecordWithRequests) => RecordWithRequests,
+  applyChange: (current: RecordWithRequests) => RecordWithRequests,
 ): Promise<RecordWithRequests> {
   for (let attempt = 0; attempt < maxAttempts; attempt += 1) {
-    const { pairs, revision, ...found } = await readRecordAndRequests(endpoint, callOptions);
-    const changes = changed(found);
-    if (changes === found) return found;
-    const edition = editionAfter(found.record, revision);
+    const { pairs, revision, ...current } = await readRecordAndRequests(endpoint, callOptions);
+    const changes = applyChange(current);
+    if (changes === current) return current;
+    const edition = editionAfter(current.record, revision);
     const desired = { ...changes, record: { ...changes.record, edition } };
     const values = [
       serializeRecord(desired.record, pairs[0]?.value),
@@ -296,7 +299,7 @@ function editionAfter({ edition = 0 }: ClusterRecord, revision: Revision): numbe
 async function readRecordAndRequests(
   endpoint: EtcdEndpoint,
   callOptions: CallOptions,
-): Promise<Found> {
+): Promise<StoredRecord> {
   const success = keys.map((key) => ({ kind: 'get', key }) as const);
   const { found, revision } = await endpoint.transact({ conditions: [], success }, callOptions);
   const pairs = found.map(([pair]) => pair);

@@ -26,7 +26,7 @@ export async function queryMembers(
   options: CallOptions,
 ): Promise<MemberStatusResults> {
   const statuses: Record<MemberId, MemberStatus> = {};
-  const faults: Record<MemberId, ErrorInfo> = {};
+  const errors: Record<MemberId, ErrorInfo> = {};
   const found = new Map<MemberId, EtcdEndpoint>();
   const query = async (member: Member) => {
     try {
@@ -34,11 +34,11 @@ export async function queryMembers(
       statuses[member.id] = status;
       found.set(member.id, endpoint);
     } catch (error) {
-      faults[member.id] = plainErrorOf(error);
+      errors[member.id] = plainErrorOf(error);
     }
   };
   await Promise.all(members.map(query));
-  return { statuses, faults, found };
+  return { statuses, faults: errors, found };
 }
 
 /** Returns the first client URL's answer that has the expected member id and cluster id. */

@@ -58,6 +58,7 @@ export interface MembershipLock {
   readonly removedLastHour: readonly MemberId[];
   /** The removed voters that were replaced at the same address, oldest first. */
   readonly replacements: readonly CountedReplacement[];
+  /** The peer URL of each learner that was added in the last hour and has not been promoted. */
   readonly unfinishedAdditions: readonly string[];
   /** The size from the cluster record, with the record's revision. Null if there is no record. */
   readonly size: (ClusterDesiredState & { readonly modRevision: Revision }) | null;
@@ -180,6 +181,7 @@ function busyAttempt([pairs]: Found): LockAttempt {
   return { kind: 'busy', holder: parseHolder(pairs?.[0]?.value) };
 }
 
+/** The writes of `writeUnderLock`, with their conditions and call options. */
 export interface UnderLock {
   readonly writes: readonly Operation[];
   /** Additional conditions for the write. */

@@ -47,15 +47,15 @@ export function desiredStateReader(
     const size =
       record === null ? {} : { size: { lineage: record.lineage, ...desiredStateIn(record) } };
     if (pair === undefined) return size;
-    const askedMs = now();
+    const readAtMs = now();
     const isCached =
       cached.revision === pair.modRevision &&
-      askedMs <
+      readAtMs <
         Math.min(cached.askedMs + pauseEndRefreshMs, cached.untilMs ?? Number.POSITIVE_INFINITY);
     if (!isCached) {
-      const leftMs = await timeLeftMs(endpoint, pair, callOptions);
-      const untilMs = leftMs === null ? null : Math.round(now() + leftMs);
-      cached = { revision: pair.modRevision, askedMs, untilMs };
+      const remainingMs = await timeLeftMs(endpoint, pair, callOptions);
+      const untilMs = remainingMs === null ? null : Math.round(now() + remainingMs);
+      cached = { revision: pair.modRevision, askedMs: readAtMs, untilMs };
     }
     const end = pair.leaseId === undefined ? ({ isEndless: true } as const) : {};
     return { ...size, pause: { ...parsePause(pair.value), untilMs: cached.untilMs, ...end } };
@@ -82,6 +82,7 @@ export interface PauseRequest {
   readonly by: string;
   readonly why: string;
   readonly at: Date;
+  /** The duration of the pause. */
   readonly lastsMs: number;
 }
 
@@ -118,9 +119,9 @@ export async function beginPause(
   // A lock without a lease has no holder and would never be released.
   const lock = locks.find((one) => one.leaseId !== undefined) ?? null;
   if (before === undefined) return { replaced: null, lock };
-  const leftMs = await timeLeftMs(endpoint, before, callOptions);
+  const remainingMs = await timeLeftMs(endpoint, before, callOptions);
   await revokePauseLease(endpoint, before, callOptions);
-  return { replaced: { ...parsePause(before.value), leftMs }, lock };
+  return { replaced: { ...parsePause(before.value), leftMs: remainingMs }, lock };
 }
 
 /** Ends the cluster's pause and returns it. Null if it was not paused. */

@@ -23,12 +23,12 @@ export async function writeRestoredRecord(
   { record, restored }: RestoredCluster,
   options?: CallOptions,
 ): Promise<ClusterRecord> {
-  const old = await endpoint.get(clusterRecordKey, options);
+  const oldPair = await endpoint.get(clusterRecordKey, options);
   const requests = requestsAfterRestore((await endpoint.get(requestsKey, options))?.value);
-  const known = old && parseClusterRecord(old);
-  if (known?.lineage === record.lineage) return known;
+  const oldRecord = oldPair && parseClusterRecord(oldPair);
+  if (oldRecord?.lineage === record.lineage) return oldRecord;
   const { id: snapshotId, sha256, revision, replaces, isOrdered, isByHand, leftBehind } = restored;
-  const lineage = known?.lineage ?? replaces ?? null;
+  const lineage = oldRecord?.lineage ?? replaces ?? null;
   const isDiscarded = isOrdered === true && replaces !== undefined;
   const parent = {
     lineage,
@@ -38,7 +38,7 @@ export async function writeRestoredRecord(
     ...(isByHand === true ? { isByHand } : {}),
     ...(leftBehind === undefined ? {} : { leftBehind }),
   };
-  const ancestors = ancestorsBefore(parent, known, record, discardedAncestors(restored));
+  const ancestors = ancestorsBefore(parent, oldRecord, record, discardedAncestors(restored));
   const history =
     requests.length === 0
       ? []
@@ -48,14 +48,14 @@ export async function writeRestoredRecord(
     lineage: record.lineage,
     requiredSize: record.requiredSize,
     parent,
-    ...withFormerSizes(record.requiredSize, known ?? {}),
-    ...settingsAfterRestore(known?.settings, restored.copy),
+    ...withFormerSizes(record.requiredSize, oldRecord ?? {}),
+    ...settingsAfterRestore(oldRecord?.settings, restored.copy),
     ...(ancestors.length === 0 ? {} : { ancestors }),
   };
   const condition: Condition =
-    old === null
+    oldPair === null
       ? { key: clusterRecordKey, createRevision: '0' }
-      : { key: clusterRecordKey, modRevision: old.modRevision };
+      : { key: clusterRecordKey, modRevision: oldPair.modRevision };
   const marker = { lineage: record.lineage, snapshotId, sha256, revision, from: parent.lineage };
   const { succeeded, found } = await endpoint.transact(
     {

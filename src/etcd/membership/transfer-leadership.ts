@@ -20,26 +20,26 @@ export interface EtcdCluster {
  * log, excluding the members in `leaving`.
  */
 export async function transferOwnLeadership(
-  { own, endpoints }: EtcdCluster,
+  { own: localEtcd, endpoints }: EtcdCluster,
   leaving: readonly MemberId[],
   signal: AbortSignal,
 ): Promise<{ readonly moved: boolean }> {
   const callOptions = { signal, timeoutMs: 1_000 };
-  const { memberId, leaderId } = await own.status(callOptions);
+  const { memberId, leaderId } = await localEtcd.status(callOptions);
   if (leaderId !== memberId) return { moved: false };
-  const { clusterId, members } = await own.memberList({ ...callOptions, linearizable: false });
+  const { clusterId, members } = await localEtcd.memberList({ ...callOptions, linearizable: false });
   const others = votersOf(members).filter(({ id }) => id !== memberId);
-  const { statuses, found } = await queryMembers(
+  const { statuses, found: endpointsById } = await queryMembers(
     { clusterId, members: others },
     endpoints,
     callOptions,
   );
   const to = chooseNextLeader({ members, statuses }, memberId, leaving);
   if (to === undefined) return { moved: false };
-  await own.moveLeader(to.id, { signal, timeoutMs: 2_000 });
+  await localEtcd.moveLeader(to.id, { signal, timeoutMs: 2_000 });
   // The new leader's node removes the leaving members, and etcd has no event for an election. If
   // this write fails, that node notices at its next probe.
-  const newLeader = leaving.length === 0 ? undefined : found.get(to.id);
+  const newLeader = leaving.length === 0 ? undefined : endpointsById.get(to.id);
   await newLeader?.put(handOverKey, to.id, callOptions).catch(() => undefined);
   return { moved: true };
 }
@@ -52,13 +52,13 @@ export type ClusterObservation = MemberList & MemberStatusResults;
  * or on a learner, it uses the local list, which is enough to tell who is unreachable.
  */
 export async function probeCluster(
-  { own, endpoints }: EtcdCluster,
+  { own: localEtcd, endpoints }: EtcdCluster,
   signal: AbortSignal,
 ): Promise<ClusterObservation> {
   const callOptions = { signal, timeoutMs: 3_000 };
-  const list = await own
+  const list = await localEtcd
     .memberList(callOptions)
-    .catch(() => own.memberList({ ...callOptions, linearizable: false }));
+    .catch(() => localEtcd.memberList({ ...callOptions, linearizable: false }));
   return { ...list, ...(await queryMembers(list, endpoints, callOptions)) };
 }
 
@@ -91,21 +91,21 @@ const pollIntervalMs = 5;
  * new one has taken over.
  */
 export async function handOver(
-  { seen: { clusterId, members, statuses: before, found }, from, to }: LeadershipTransfer,
-  { own, endpoints, clock, signal }: EtcdCluster & { clock: Timers; signal: AbortSignal },
+  { seen: { clusterId, members, statuses: before, found: endpointsById }, from, to }: LeadershipTransfer,
+  { own: localEtcd, endpoints, clock, signal }: EtcdCluster & { clock: Timers; signal: AbortSignal },
 ): Promise<LeadershipTransferResult> {
   // A member that was already unreachable would delay every poll.
   const polled = { clusterId, members: votersOf(members).filter(({ id }) => id in before) };
   const transfer: { fault: ErrorInfo | null } = { fault: null };
   let oldLeaderSeenAtMs = clock.nowMs();
   const deadlineMs = oldLeaderSeenAtMs + watchLimitMs;
-  const leader = found.get(from) ?? own;
+  const leader = endpointsById.get(from) ?? localEtcd;
   leader.moveLeader(to, { signal, timeoutMs: transferTimeoutMs }).catch((error) => {
     transfer.fault = plainErrorOf(error);
   });
   for (;;) {
     // Read before the poll, because the voters may answer before the leader aborts the transfer.
-    const { fault } = transfer;
+    const { fault: transferError } = transfer;
     const polledAtMs = clock.nowMs();
     const { statuses } = await queryMembers(polled, endpoints, {
       signal,
@@ -114,9 +114,9 @@ export async function handOver(
     const leaderId = followedLeader({ members, statuses });
     const nowMs = clock.nowMs();
     if (leaderId === from) oldLeaderSeenAtMs = polledAtMs;
-    const isDone = leaderId === from ? fault !== null : leaderId !== null;
+    const isDone = leaderId === from ? transferError !== null : leaderId !== null;
     if (isDone || nowMs >= deadlineMs)
-      return { leaderId, leaderlessMs: nowMs - oldLeaderSeenAtMs, fault };
+      return { leaderId, leaderlessMs: nowMs - oldLeaderSeenAtMs, fault: transferError };
     await pause(pollIntervalMs, clock, signal);
   }
 }

@@ -43,6 +43,7 @@ export interface ClusterProbeTarget {
   readonly serves?: boolean;
 }
 
+/** The dependencies of a cluster probe. */
 export interface ClusterProbeParts {
   readonly endpoints: EndpointPool;
   /** Identifies the cluster to look for. */
@@ -107,6 +108,7 @@ export async function surveyCluster(
   return { kind: 'answers', clusterId, members, answering: Object.keys(statuses), record };
 }
 
+/** Summarizes a cluster for the report that several were found. */
 function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
   const names = members.map(memberName);
   return { clusterId, requiredSize: record?.requiredSize ?? null, names };
@@ -126,12 +128,12 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
  */
 async function findSuccessorCluster(
   targets: readonly ClusterProbeTarget[],
-  { endpoints, seeker }: ClusterProbeParts,
+  { endpoints, seeker: clusterQuery }: ClusterProbeParts,
   callOptions: CallOptions,
 ): Promise<ReplacementCluster | null> {
-  if (seeker.clusterId === null) return null;
+  if (clusterQuery.clusterId === null) return null;
   const others = targets.filter(
-    ({ clusterId }) => clusterId !== null && clusterId !== seeker.clusterId,
+    ({ clusterId }) => clusterId !== null && clusterId !== clusterQuery.clusterId,
   );
   const query = async ({
     clientUrl,
@@ -142,7 +144,7 @@ async function findSuccessorCluster(
       linearizable: false,
     });
     const isSuccessor =
-      successor.clusterId === clusterId && wasDiscardedFor(successor.record, seeker.lineage);
+      successor.clusterId === clusterId && wasDiscardedFor(successor.record, clusterQuery.lineage);
     return isSuccessor
       ? successor
       : Promise.reject(new Error(`${clientUrl} is not a successor of this cluster`));
@@ -185,16 +187,15 @@ export function probeClusters$(options: ClusterProbeOptions): Observable<Cluster
   );
 }
 
-/** One probe over a pool of endpoints, for `probeClusters
-/** One probe over a pool of endpoints, for . */
+/** Returns a function that runs one probe over a pool of endpoints, for `probeClusters$`. */
 export function probeClustersOnce$(
-  parts: ClusterProbeParts,
+  deps: ClusterProbeParts,
   timeoutMs: number,
 ): (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer> {
   return (targets) =>
     targets.length === 0
       ? of({ kind: 'silent' })
-      : abortable$((signal) => surveyCluster(targets, parts, { timeoutMs, signal }));
+      : abortable$((signal) => surveyCluster(targets, deps, { timeoutMs, signal }));
 }
 
 function areSame(

@@ -29,15 +29,15 @@ export function probeOwn$(
   endpoint: EtcdEndpoint,
   { intervalMs, now$ = NEVER, ...timing }: OwnProbeOptions,
 ): Observable<TimedProbe> {
-  const cadence = { everyMs$: of(intervalMs), now$, scheduler: timing.scheduler };
+  const schedule = { everyMs$: of(intervalMs), now$, scheduler: timing.scheduler };
   const { timeoutMs, now } = timing;
-  const readWanted = desiredStateReader(endpoint, now);
+  const readDesiredState = desiredStateReader(endpoint, now);
   const probe = (signal: AbortSignal) =>
-    probeOwn(endpoint, { bounds: { timeoutMs, signal }, now, readWanted });
-  return repeatProbe$(cadence, () => abortable$(probe));
+    probeOwn(endpoint, { bounds: { timeoutMs, signal }, now, readWanted: readDesiredState });
+  return repeatProbe$(schedule, () => abortable$(probe));
 }
 
-interface ProbeParts {
+interface ProbeDeps {
   readonly bounds: CallOptions;
   readonly now: () => number;
   readonly readWanted: ReturnType<typeof desiredStateReader>;
@@ -45,10 +45,10 @@ interface ProbeParts {
 
 async function probeOwn(
   endpoint: EtcdEndpoint,
-  { bounds, now, readWanted }: ProbeParts,
+  { bounds, now, readWanted: readDesiredState }: ProbeDeps,
 ): Promise<TimedProbe> {
   const [throughQuorum, serializable, status] = await Promise.all([
-    readWanted(bounds).then(
+    readDesiredState(bounds).then(
       (desired) => ({ linearizable: 'ok' as const, ...desired }),
       resultOfFailedRead,
     ),

@@ -71,20 +71,20 @@ const noResults: MemberStatusResults = { statuses: {}, faults: {}, found: new Ma
 export function probeMembers$(options: MembersProbeOptions): Observable<MembersProbe> {
   const { endpoint, endpoints, timeoutMs, now } = options;
   return defer(() => {
-    let known: MemberList | undefined;
+    let memberList: MemberList | undefined;
     const probe = async (signal: AbortSignal) => {
       const callOptions = { timeoutMs, signal };
       const members = await endpoint.memberList(callOptions).catch(plainErrorOf);
-      known =
+      memberList =
         'members' in members
           ? members
-          : await endpoint.memberList({ ...callOptions, linearizable: false }).catch(() => known);
+          : await endpoint.memberList({ ...callOptions, linearizable: false }).catch(() => memberList);
       const results =
-        known === undefined ? noResults : await queryMembers(known, endpoints, callOptions);
-      const progress = known === undefined ? null : await progressOf(known, results, callOptions);
-      const { statuses, faults } = results;
-      const asked = known?.members ?? [];
-      return { atMs: now(), members, asked, statuses, faults, progress };
+        memberList === undefined ? noResults : await queryMembers(memberList, endpoints, callOptions);
+      const progress = memberList === undefined ? null : await progressOf(memberList, results, callOptions);
+      const { statuses, faults: errors } = results;
+      const queried = memberList?.members ?? [];
+      return { atMs: now(), members, asked: queried, statuses, faults: errors, progress };
     };
     return repeatProbe$(options, () => abortable$(probe));
   });

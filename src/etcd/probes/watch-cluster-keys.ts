@@ -37,8 +37,8 @@ function changes$(endpoint: EtcdEndpoint): Observable<void> {
   return new Observable((subscriber) => {
     const abort = new AbortController();
     const follow = async () => {
-      const answers = await endpoint.watch({ from: 0, prefix: '/_e2d/', signal: abort.signal });
-      for await (const { events } of answers) {
+      const responses = await endpoint.watch({ from: 0, prefix: '/_e2d/', signal: abort.signal });
+      for await (const { events } of responses) {
         // The first answer has no events. A change just before it would otherwise be missed.
         if (events.length === 0 || events.some(isRelevant)) subscriber.next();
       }
