@@ -18,7 +18,7 @@ export async function openGossipKeys(config: NodeConfig, log: Log): Promise<Goss
   return GossipKeys.open(config, { scheduler: asyncScheduler, log });
 }
 
-/** Calls `act` as soon as `signal` is aborted, unless `until` is aborted first. */
+/** Calls `action` as soon as `signal` is aborted, unless `until` is aborted first. */
 export function whenAborted(signal: AbortSignal, action: () => void, until?: AbortSignal): void {
   if (signal.aborted) action();
   else signal.addEventListener('abort', action, { once: true, ...(until && { signal: until }) });

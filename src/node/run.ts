@@ -61,6 +61,7 @@ export interface StopSignals {
   readonly force: AbortSignal;
 }
 
+/** The dependencies of `runNode`. */
 export interface RunParts extends Pick<WaitOptions, 'reload'> {
   readonly stop: StopSignals;
   /** It may already have served requests while the node waited for its configuration. */
@@ -72,17 +73,17 @@ export interface RunParts extends Pick<WaitOptions, 'reload'> {
  * It releases its lock, sockets and timers. What happens to etcd depends on `--on-exit`.
  */
 export async function runNode(
-  first: NodeConfig,
+  initialConfig: NodeConfig,
   log: Log,
   { stop, reload, control }: RunParts,
 ): Promise<number> {
   const { graceful: signal } = stop;
-  whenAborted(signal, () => log.info(`Shutting down: ${shutdownMessages[first.onExit]}`));
-  const getReady = async (config: NodeConfig) => {
+  whenAborted(signal, () => log.info(`Shutting down: ${shutdownMessages[initialConfig.onExit]}`));
+  const prepareNode = async (config: NodeConfig) => {
     const onMissing = ({ problem, remedy }: MissingDisk) =>
       control.waitFor({ sentence: `a disk is missing: ${problem}.`, remedy }, config);
-    const place = markerLocationOf(config);
-    if (!(await waitForDisk(config.stateDir, place, { log, signal, onMissing }))) return null;
+    const location = markerLocationOf(config);
+    if (!(await waitForDisk(config.stateDir, location, { log, signal, onMissing }))) return null;
     await prepare(config, { log, control });
     return config;
   };
@@ -90,10 +91,10 @@ export async function runNode(
   const onProblem = ({ message, remedy }: E2dError, config: NodeConfig) =>
     control.waitFor({ sentence: message, remedy }, config);
   try {
-    const waiting = { log, signal, openKeys, reload, onProblem };
-    const config = await prepareWhileGossiping(first, getReady, waiting);
+    const waitOptions = { log, signal, openKeys, reload, onProblem };
+    const config = await prepareWhileGossiping(initialConfig, prepareNode, waitOptions);
     if (config === null) {
-      await stopLeftoverEtcd(first);
+      await stopLeftoverEtcd(initialConfig);
       return 0;
     }
     const owned = new ResourceStack();
@@ -132,6 +133,7 @@ async function prepare(
 interface RunContext {
   readonly log: Log;
   readonly stop: StopSignals;
+  /** The resources to release when the run ends. */
   readonly owned: ResourceStack;
   readonly control: NodeControl;
 }
@@ -210,6 +212,7 @@ async function runChart(
 interface StatusSources {
   readonly node: ComposedNode;
   readonly host: RealHost;
+  /** The connections to etcd, and the certificates that they use. */
   readonly reach: Connections;
   readonly journal: ReturnType<typeof openEventLog>;
   readonly inspection: Inspection;
@@ -226,12 +229,20 @@ function statusOf(
 ) {
   const { driver, resources } = node;
   const { watch, certificates, distrust } = reach;
-  const parts = [watch, certificates, distrust, host.snapshots, host, ...others, resources.gossip];
+  const sources = [
+    watch,
+    certificates,
+    distrust,
+    host.snapshots,
+    host,
+    ...others,
+    resources.gossip,
+  ];
   return statusReport(driver.snapshot, {
     processId: process.pid,
     clock: systemClock,
     ...inspection.since.ages(),
-    warnings: [...parts.flatMap(warningsOf), ...eventLogWarnings(journal), ...config.warnings],
+    warnings: [...sources.flatMap(warningsOf), ...eventLogWarnings(journal), ...config.warnings],
     certificates: watch?.report() ?? [],
     distrusted: distrust?.peers() ?? [],
     installing: host.installing(),
@@ -264,36 +275,36 @@ const shutdownMessages = {
   'keep-etcd': 'leaving etcd running, for the next e2d to adopt.',
 };
 
-function openHost(config: NodeConfig, parts: RealHostParts, owned: ResourceStack): RealHost {
-  const host = createRealHost(config, parts);
+function openHost(config: NodeConfig, deps: RealHostParts, owned: ResourceStack): RealHost {
+  const host = createRealHost(config, deps);
   owned.add(host.snapshots, (one) => one.close());
-  owned.add(host.disk.start(parts.clock, parts.log), stopWatch);
+  owned.add(host.disk.start(deps.clock, deps.log), stopWatch);
   return host;
 }
 
 /** Returns the cluster's current revision, raft term and raft index, after a linearizable read. */
-async function readLogPosition(own: EtcdEndpoint): Promise<LogPosition> {
-  await own.get(clusterRecordKey);
-  const { revision, raftTerm, raftAppliedIndex: raftIndex } = await own.status();
+async function readLogPosition(localEtcd: EtcdEndpoint): Promise<LogPosition> {
+  await localEtcd.get(clusterRecordKey);
+  const { revision, raftTerm, raftAppliedIndex: raftIndex } = await localEtcd.status();
   return { revision, raftTerm, raftIndex };
 }
 
 /** Returns the current warnings of a component, or none if the node does not have it. */
-function warningsOf(part: WarningSource): readonly string[] {
-  return part?.warnings() ?? [];
+function warningsOf(component: WarningSource): readonly string[] {
+  return component?.warnings() ?? [];
 }
 
-function clusterMethods({ endpoints, own }: NodeResources, driver: Driver): ControlMethods {
+function clusterMethods({ endpoints, own: etcd }: NodeResources, driver: Driver): ControlMethods {
   return {
-    standing: () => readLogPosition(own),
+    standing: () => readLogPosition(etcd),
     holdsKubernetes: async () =>
-      (await import('../kubernetes/holds-kubernetes.ts')).holdsKubernetes(own),
+      (await import('../kubernetes/holds-kubernetes.ts')).holdsKubernetes(etcd),
     members: ({ isBrief = false }) =>
       compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief }),
   };
 }
 
-interface HttpParts {
+interface HttpDeps {
   readonly config: NodeConfig;
   readonly driver: Driver;
   readonly host: RealHost;
@@ -301,16 +312,16 @@ interface HttpParts {
   readonly log: Log;
 }
 
-function httpCallbacks(asked: HttpParts): Pick<HttpNode, 'checkCondition' | 'backups'> {
-  const { own } = asked.resources;
+function httpCallbacks(deps: HttpDeps): Pick<HttpNode, 'checkCondition' | 'backups'> {
+  const { own: localEtcd } = deps.resources;
   return {
-    checkCondition: (standing) => checkCondition(own, standing),
-    backups: () => backupsOf(asked),
+    checkCondition: (condition) => checkCondition(localEtcd, condition),
+    backups: () => backupsOf(deps),
   };
 }
 
 /** Returns null if there is no backup store, or if operator certificates use a different CA. */
-function backupsOf({ config, driver, host, resources, log }: HttpParts): BackupParts | null {
+function backupsOf({ config, driver, host, resources, log }: HttpDeps): BackupParts | null {
   const { remoteControl, tls } = config;
   const { snapshots } = host;
   const usesOtherCa = remoteControl !== null && remoteControl.caCertFile !== tls?.caCertFile;
@@ -319,8 +330,8 @@ function backupsOf({ config, driver, host, resources, log }: HttpParts): BackupP
     open: () => snapshots.open(),
     take: (signal) => {
       const { lineage, requiredSize } = driver.snapshot.context.identity;
-      const asked = { lineage: lineage ?? '', requiredSize, endpoint: resources.own };
-      return snapshots.take({ ...asked, trigger: 'request' }, signal);
+      const request = { lineage: lineage ?? '', requiredSize, endpoint: resources.own };
+      return snapshots.take({ ...request, trigger: 'request' }, signal);
     },
     onRequested: (by) => log.info(`${by} requested a snapshot over HTTP.`),
   };

@@ -38,11 +38,11 @@ export function lockedPackages(): readonly LockedPackage[] {
 /** Returns the packages that e2d ships: the inlined ones, and everything that they depend on. */
 export function productionPackages(): readonly LockedPackage[] {
   const all = lockedPackages();
-  const reached = new Set<LockedPackage>();
+  const visited = new Set<LockedPackage>();
   const visit = (from: string, name: string): void => {
     const found = resolvePackage(all, from, name);
-    if (found === undefined || reached.has(found)) return;
-    reached.add(found);
+    if (found === undefined || visited.has(found)) return;
+    visited.add(found);
     const needed = {
       ...found.dependencies,
       ...found.optionalDependencies,
@@ -51,7 +51,7 @@ export function productionPackages(): readonly LockedPackage[] {
     for (const next of Object.keys(needed)) visit(found.path, next);
   };
   for (const name of readPackageMetadata().inlinedDependencies) visit('', name);
-  return all.filter((one) => reached.has(one));
+  return all.filter((one) => visited.has(one));
 }
 
 /** Resolves an import as Node.js does: in the nearest `node_modules` directory above `from`. */

@@ -5,7 +5,7 @@ const width = 100;
 
 /**
  * Returns the initial `/etc/e2d.yaml`, which lists every option as a comment with its help text.
- * The options in `set` are not commented out.
+ * The options in `overrides` are not commented out.
  */
 export function optionsFile(overrides: Readonly<Record<string, string>>): string {
   const groups = new Map<string, string[]>();

@@ -17,8 +17,8 @@ const notices = ['LICENSE', 'docs/sbom.cdx.json'];
 
 /** Copies the built program into a directory, from which it runs with only Node.js. */
 export function copyProgram(directory: string, metadata: PackageMetadata): void {
-  for (const part of [...bundleFiles(), ...runtimeFiles, ...notices]) {
-    cpSync(join(projectRoot, part), join(directory, part), { recursive: true });
+  for (const path of [...bundleFiles(), ...runtimeFiles, ...notices]) {
+    cpSync(join(projectRoot, path), join(directory, path), { recursive: true });
   }
   const { name, version, description, license, engines, bin } = metadata;
   const manifest = { name, version, description, license, type: 'module', engines, bin };

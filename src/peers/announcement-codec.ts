@@ -14,9 +14,7 @@ import { namePattern } from '../errors/sanitize.ts';
 /** memberlist's size limit for a node's metadata. */
 export const metadataLimitBytes = 512;
 
-/**
- * The first element of our metadata. It distinguishes it from other tools' and from later formats.
- */
+/** The first field. It distinguishes this format from later ones and from those of other tools. */
 const format = 'e2d1';
 
 const statuses = ['surveying', 'planning', 'restoring', 'starting', 'running', 'stopping'] as const;
@@ -186,16 +184,16 @@ export function encodeAnnouncement(announcement: Announcement): Uint8Array | nul
   if (machine !== undefined) {
     return encodeAnnouncement({ ...withoutMachine, machineIsUnknown: true });
   }
-  const { kin, ...withoutKin } = announcement;
-  if (kin !== undefined) return encodeAnnouncement(withoutKin);
+  const { kin: ancestors, ...withoutAncestors } = announcement;
+  if (ancestors !== undefined) return encodeAnnouncement(withoutAncestors);
   const { lostMember, ...withoutMember } = announcement;
   if (lostMember !== undefined) return encodeAnnouncement(withoutMember);
   const { storeUrl, storeContent, ...withoutUrl } = announcement;
   if (storeUrl !== undefined) return encodeAnnouncement(withoutUrl);
   const { memberMarks, ...withoutFingerprints } = announcement;
   if (memberMarks !== undefined) return encodeAnnouncement(withoutFingerprints);
-  const { fit, log, salvage, ...withoutFit } = announcement;
-  if ((fit ?? log ?? salvage) !== undefined) return encodeAnnouncement(withoutFit);
+  const { fit, log, salvage, ...withoutLog } = announcement;
+  if ((fit ?? log ?? salvage) !== undefined) return encodeAnnouncement(withoutLog);
   const { settingsMark, ...withoutSettings } = announcement;
   if (settingsMark !== undefined) return encodeAnnouncement(withoutSettings);
   const { parentLineage, ...rest } = announcement;
@@ -230,14 +228,14 @@ function encodeIfFits(fields: readonly unknown[]): Uint8Array | null {
  */
 function abbreviatedFields(announcement: Announcement): readonly unknown[] {
   const { name, peerUrl, clientUrl } = announcement;
-  const [own, nodeId, , , , ...rest] = fieldsOf(announcement, 0);
+  const [formatTag, nodeId, , , , ...rest] = fieldsOf(announcement, 0);
   const port = Number(clientUrl.slice(clientUrl.lastIndexOf(':') + 1));
-  const shortName = nameIn(peerUrl, name.length) === name ? name.length : name;
+  const shortName = hostPrefix(peerUrl, name.length) === name ? name.length : name;
   const shortUrl = atPort(peerUrl, port) === clientUrl ? port : clientUrl;
-  return [own, nodeId, shortName, peerUrl, shortUrl, ...rest];
+  return [formatTag, nodeId, shortName, peerUrl, shortUrl, ...rest];
 }
 
-function nameIn(url: string, length: number): string {
+function hostPrefix(url: string, length: number): string {
   const host = url.slice(url.indexOf('//') + 2);
   return host.slice(0, length);
 }
@@ -268,23 +266,23 @@ function fieldsOf(a: Announcement, unreachableKept: number): unknown[] {
 
 /** Returns the optional fields. An absent one gets an empty value if another one follows it. */
 function appendedFields(announcement: Announcement): readonly unknown[] {
-  const { parentLineage, fit, log, storeUrl, kin, salvage, ...seen } = announcement;
+  const { parentLineage, fit, log, storeUrl, kin, salvage, ...other } = announcement;
   const end = log && [log.term, log.index, log.isOlder ? 1 : 0];
   const bits = flagFields.map((flag, bit) => (announcement[flag] ? 2 ** bit : 0));
   const flagBits = bits.reduce((sum, bit) => sum + bit, 0) || undefined;
-  const older = kin?.join('');
-  const place = [seen.machine, seen.zone, seen.storeContent, seen.lostMember];
-  const known = [
-    ...place,
-    seen.memberMarks?.join(''),
-    seen.settingsMark,
-    seen.refusedSettings,
-    seen.etcdFetched,
-    seen.diskFreeBytes && Math.min(Math.floor(seen.diskFreeBytes / 2 ** 20), 2 ** 32),
+  const ancestors = kin?.join('');
+  const placement = [other.machine, other.zone, other.storeContent, other.lostMember];
+  const tail = [
+    ...placement,
+    other.memberMarks?.join(''),
+    other.settingsMark,
+    other.refusedSettings,
+    other.etcdFetched,
+    other.diskFreeBytes && Math.min(Math.floor(other.diskFreeBytes / 2 ** 20), 2 ** 32),
     salvage && [salvage.term, salvage.index, salvage.revision, salvage.isSuspect ? 1 : 0],
-    seen.fallback,
+    other.fallback,
   ];
-  const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, older, ...known];
+  const fields = [parentLineage, fit, end, log?.revision, flagBits, storeUrl, ancestors, ...tail];
   const empty = ['', '', 0, null, 0, '', '', '', '', '', '', '', '', '', '', '', 0, ''];
   const count = fields.findLastIndex((field) => field !== undefined) + 1;
   return fields.slice(0, count).map((field, at) => field ?? empty[at]);
@@ -294,8 +292,8 @@ function voteFields({ id, stage, proposal }: PlanVote, lineage: string | null): 
   const vote = [id === lineage ? 0 : id, stages.indexOf(stage)];
   if (proposal === undefined) return vote;
   const { nonce, nodeIds, snapshot } = proposal;
-  const offer = [...vote, nonce === nonceIn(id) ? 0 : nonce, nodeIds];
-  return snapshot === undefined ? offer : [...offer, snapshotFields(snapshot, lineage)];
+  const proposed = [...vote, nonce === nonceIn(id) ? 0 : nonce, nodeIds];
+  return snapshot === undefined ? proposed : [...proposed, snapshotFields(snapshot, lineage)];
 }
 
 function nonceIn(planId: string): string {
@@ -325,10 +323,10 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
   if (!parsed.success) return null;
   const [, nodeId, nameOrLength, peerUrl, client, requiredSize, status, data, ...rest] =
     parsed.data;
-  const name = typeof nameOrLength === 'number' ? nameIn(peerUrl, nameOrLength) : nameOrLength;
+  const name = typeof nameOrLength === 'number' ? hostPrefix(peerUrl, nameOrLength) : nameOrLength;
   if (name === '') return null;
   const [clusterId, lineage, vote, unreachable, etcdVersion, e2dVersion, ...more] = rest;
-  const [parentLineage, fit, log, revision, flagBits, storeUrl, kin, ...place] = more;
+  const [parentLineage, fit, log, revision, flagBits, storeUrl, kin, ...tail] = more;
   const [
     machine,
     zone,
@@ -341,7 +339,7 @@ export function decodeAnnouncement(bytes: Uint8Array): Announcement | null {
     diskFreeMiB,
     salvage,
     fallback,
-  ] = place;
+  ] = tail;
   return {
     nodeId,
     name,
@@ -391,10 +389,10 @@ function decodeSalvage([term, index, revision, suspect]: z.infer<typeof salvageS
 }
 
 function decodeVote(
-  [known, stage, nonce, nodeIds, snapshot]: z.infer<typeof voteSchema>,
+  [encodedId, stage, nonce, nodeIds, snapshot]: z.infer<typeof voteSchema>,
   lineage: string | null,
 ): PlanVote {
-  const id = known === 0 ? (lineage ?? '') : known;
+  const id = encodedId === 0 ? (lineage ?? '') : encodedId;
   const vote = { id, stage: stages[stage] as PlanStage };
   if (nonce === undefined || nodeIds === undefined) return vote;
   const proposal = { nonce: nonce === 0 ? nonceIn(id) : nonce, nodeIds };

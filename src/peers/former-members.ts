@@ -4,7 +4,10 @@ import { startPolling } from '../clock/polling.ts';
 import { clientUrlAt, hostOf } from '../runtime/host-of.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 
-/** Often enough that they learn of our cluster before theirs counts as one that stayed (S15). */
+/**
+ * Short enough that former members learn of this cluster before their own has had quorum for so
+ * long that it no longer steps down (S15).
+ */
 const pollIntervalMs = 3_000;
 const statusTimeoutMs = 1_000;
 
@@ -28,6 +31,7 @@ export class FormerMembers {
     this.#onChanged = onChanged;
   }
 
+  /** Polls these members, instead of those from the previous call. */
   follow(former: readonly FormerMember[]): void {
     if (isDeepStrictEqual(former, this.#former)) return;
     this.stop();

@@ -9,8 +9,8 @@ const keySizes: ReadonlySet<number> = new Set([16, 24, 32]);
 /** The most keys in a file, because every key is tried on a message that cannot be decrypted. */
 const maxKeys = 8;
 const maxFileBytes = 64 * 1024;
-const readableByGroup = 0o040;
-const openToOthers = 0o027;
+const groupReadBit = 0o040;
+const forbiddenModeBits = 0o027;
 
 /** A gossip encryption key. Its bytes never appear in JSON or in a log. */
 export class GossipKey {
@@ -60,27 +60,27 @@ export interface GossipKeyFile {
  * other users can access it.
  */
 export async function readGossipKeyFile(path: string): Promise<GossipKeyFile> {
-  const { bytes, mode } = await readPrivate(path);
+  const { bytes, mode } = await readPrivateFile(path);
   const { keys, warnings } = keysIn(bytes, path);
-  const ofMode =
-    (mode & readableByGroup) === 0 ? [] : [`The gossip key file ${path} is group-readable.`];
-  return { keys, warnings: [...warnings, ...ofMode] };
+  const modeWarnings =
+    (mode & groupReadBit) === 0 ? [] : [`The gossip key file ${path} is group-readable.`];
+  return { keys, warnings: [...warnings, ...modeWarnings] };
 }
 
 /**
  * Older versions of e2d do not decode the file, and end lines only at LF. If the file is valid when
- * read like that, those keys win, because peers with such a version use them.
+ * read like that, those keys take precedence, because peers with such a version use them.
  */
 function keysIn(bytes: Buffer, path: string): GossipKeyFile {
-  const plain = keysOrNull(() => parseGossipKeys(bytes.toString('latin1'), path));
+  const legacy = keysOrNull(() => parseGossipKeys(bytes.toString('latin1'), path));
   const decode = () => parseGossipKeys(decodeKeyFile(bytes, path), path);
-  if (plain === null) return { keys: decode(), warnings: [] };
+  if (legacy === null) return { keys: decode(), warnings: [] };
   const idsOf = (keys: readonly GossipKey[]) => keys.map(({ id }) => id).join();
-  if (idsOf(keysOrNull(decode) ?? plain) === idsOf(plain)) return { keys: plain, warnings: [] };
+  if (idsOf(keysOrNull(decode) ?? legacy) === idsOf(legacy)) return { keys: legacy, warnings: [] };
   const warning =
     `A key in the gossip key file ${path} is ignored, because the comment before it ends with ` +
     'CR instead of LF. Save the file with LF line endings.';
-  return { keys: plain, warnings: [warning] };
+  return { keys: legacy, warnings: [warning] };
 }
 
 function keysOrNull(parse: () => readonly GossipKey[]): readonly GossipKey[] | null {
@@ -141,7 +141,7 @@ function decodeKey(text: string): Buffer | null {
   return isCanonical && keySizes.has(bytes.length) ? bytes : null;
 }
 
-async function readPrivate(path: string): Promise<{ bytes: Buffer; mode: number }> {
+async function readPrivateFile(path: string): Promise<{ bytes: Buffer; mode: number }> {
   let found: { readonly bytes: Buffer; readonly mode: number };
   try {
     const file = await open(path, 'r');
@@ -154,7 +154,7 @@ async function readPrivate(path: string): Promise<{ bytes: Buffer; mode: number 
   } catch (cause) {
     throw gossipKeyError(`Cannot read the gossip key file ${path}: ${textOf(cause)}.`, cause);
   }
-  if ((found.mode & openToOthers) !== 0) {
+  if ((found.mode & forbiddenModeBits) !== 0) {
     const mode = (found.mode & 0o777).toString(8).padStart(4, '0');
     throw new E2dError(
       `The gossip key file ${path} has mode ${mode}: other users can access it, or its group ` +

@@ -53,7 +53,7 @@ export class GossipKeys {
   #inUse: readonly string[];
   #lastError: string | null = null;
 
-  private constructor(path: string, found: GossipKeyFile, deps: GossipKeysDeps & IsFile) {
+  private constructor(path: string, found: GossipKeyFile, deps: GossipKeysDeps & KeySource) {
     const { log, scheduler, isFile } = deps;
     this.#path = path;
     this.#log = log;
@@ -140,7 +140,8 @@ export class GossipKeys {
   }
 }
 
-interface IsFile {
+interface KeySource {
+  /** True for a gossip key file, which is polled. False if the key is derived from the CA key. */
   readonly isFile: boolean;
 }
 

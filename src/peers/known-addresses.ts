@@ -10,6 +10,7 @@ import type { Log } from '../log/create-log.ts';
 const maxAddresses = 100;
 const addressesSchema = z.array(z.string().min(1)).max(maxAddresses);
 
+/** Where the addresses are stored, and where problems with that file are logged. */
 export interface KnownAddressesParts {
   readonly stateDir: string;
   readonly log: Pick<Log, 'warn'>;

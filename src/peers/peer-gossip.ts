@@ -42,9 +42,9 @@ export function poolConfig(config: NodeConfig, name: string): GossipConfig {
  * because the copy may be the only data left and must stay visible (S2).
  */
 function yieldsName(holder: Uint8Array, claimant: Uint8Array): boolean {
-  const [copy, claim] = [holder, claimant].map(decodeAnnouncement);
-  if (!copy?.mayBeCopy || !claim || claim.mayBeCopy) return false;
-  return claim.data === 'readable' && claim.clusterId === copy.clusterId;
+  const [copy, claimed] = [holder, claimant].map(decodeAnnouncement);
+  if (!copy?.mayBeCopy || !claimed || claimed.mayBeCopy) return false;
+  return claimed.data === 'readable' && claimed.clusterId === copy.clusterId;
 }
 
 /**
@@ -82,7 +82,8 @@ interface PeerGossipOptions {
 export class PeerGossip {
   readonly name: string;
   readonly #gossip: Gossip;
-  readonly #known: readonly string[];
+  /** The addresses at which peers were last seen before this start. */
+  readonly #savedAddresses: readonly string[];
   readonly #log: PeerGossipOptions['log'];
   /** The addresses at which peers were seen since startup. */
   #seenAddresses: readonly string[] = [];
@@ -100,7 +101,7 @@ export class PeerGossip {
   private constructor(name: string, gossip: Gossip, { known = [], log = null }: PeerGossipOptions) {
     this.name = name;
     this.#gossip = gossip;
-    this.#known = known;
+    this.#savedAddresses = known;
     this.#log = log;
   }
 
@@ -144,7 +145,7 @@ export class PeerGossip {
       map(({ view }) => [...view.members.values()].filter((member) => peerOf(member).length > 0)),
       filter((others) => others.some(({ state }) => state === 'alive')),
       map((others) => others.map(({ addr: host, port }) => hostPort(host, port)).sort()),
-      startWith(this.#known),
+      startWith(this.#savedAddresses),
       distinctUntilChanged((before, after) => after.every((one) => before.includes(one))),
       skip(1),
     );
@@ -160,7 +161,7 @@ export class PeerGossip {
 
   #seekAll(): void {
     this.#gossip.seek([
-      ...this.#known,
+      ...this.#savedAddresses,
       ...this.#seenAddresses,
       ...this.#listed,
       ...this.#discovered,
@@ -168,9 +169,9 @@ export class PeerGossip {
   }
 
   /** Also looks for peers at the addresses from discovery, until gossip stops. */
-  discover(parts: Omit<DiscoveryParts, 'isComplete' | 'onFound'>, requiredSize: number): void {
+  discover(options: Omit<DiscoveryParts, 'isComplete' | 'onFound'>, requiredSize: number): void {
     this.#discovery = followDiscovery({
-      ...parts,
+      ...options,
       isComplete: () =>
         this.peers().filter(({ liveness }) => liveness === 'alive').length >= requiredSize - 1,
       onFound: (addresses) => {
@@ -213,8 +214,8 @@ export class PeerGossip {
       .slice(0, maxGossipWarnings)
       .map((message) => `gossip: ${message}`);
     const others = more > 0 ? [`gossip: ${more} more addresses have problems`] : [];
-    const own = this.#tooLongWarning === null ? [] : [this.#tooLongWarning];
-    return [...own, ...(this.#discovery?.warnings() ?? []), ...shownProblems, ...others];
+    const tooLong = this.#tooLongWarning === null ? [] : [this.#tooLongWarning];
+    return [...tooLong, ...(this.#discovery?.warnings() ?? []), ...shownProblems, ...others];
   }
 
   /** Returns a message for each `--peer-discovery` source that fails or has not answered yet. */
@@ -260,8 +261,8 @@ function peersIn(view: GossipView): readonly Peer[] {
 const announcements = new WeakMap<Uint8Array, Announcement | null>();
 
 function announcementOf({ meta }: Member): Announcement | null {
-  const known = announcements.get(meta);
-  if (known !== undefined) return known;
+  const cached = announcements.get(meta);
+  if (cached !== undefined) return cached;
   const announced = decodeAnnouncement(meta);
   announcements.set(meta, announced);
   return announced;

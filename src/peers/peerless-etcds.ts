@@ -15,8 +15,9 @@ const probeTimeoutMs = 1_000;
 /** The current peers, and the etcds at addresses where gossip sees no node. */
 interface GossipState {
   readonly peers: readonly Peer[];
-  /** The etcds at addresses where gossip sees no node. */
+  /** The client URLs of those etcds, or `unasked` until all such addresses have been probed. */
   readonly unheard?: EtcdWithoutGossip;
+  /** A message for each `--peer-discovery` source that fails or has not answered yet. */
   readonly undiscovered?: readonly string[];
 }
 
@@ -107,11 +108,11 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Ungo
  */
 function stillRelevant(
   found: UngossipedEtcd | null | undefined,
-  { voters, belonging: { clusterId: own } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
+  { voters, belonging: { clusterId: ownId } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
 ): UngossipedEtcd | null {
   if (found === null || found === undefined || voters.length > 0) return null;
-  const isOther = own === null || (found.clusterId !== null && found.clusterId !== own);
-  return isOther ? found : null;
+  const isOtherCluster = ownId === null || (found.clusterId !== null && found.clusterId !== ownId);
+  return isOtherCluster ? found : null;
 }
 
 /** Returns the client URLs on the hosts where gossip sees no node. */

@@ -35,13 +35,13 @@ export async function joinRealGossip(
   persistKnownAddresses(peers.addresses$(), addressFile);
   const { discovery, gossip, requiredSize } = config;
   const { host, port } = gossip.advertise;
-  const own = hostPort(host, port);
-  log.info(`This node's gossip address is ${own}.`);
+  const ownAddress = hostPort(host, port);
+  log.info(`This node's gossip address is ${ownAddress}.`);
   if (discovery.methods.length > 0) {
-    const access = { doToken: discovery.doToken, own, env: process.env };
+    const access = { doToken: discovery.doToken, own: ownAddress, env: process.env };
     const ownAddresses = () =>
       reachableAddresses(networkInterfaces()).map(({ address }) => address);
-    const parts = {
+    const discoveryOptions = {
       methods: discovery.methods,
       access,
       port,
@@ -49,7 +49,7 @@ export async function joinRealGossip(
       clock: systemClock,
       log,
     };
-    peers.discover(parts, requiredSize);
+    peers.discover(discoveryOptions, requiredSize);
   }
   return peers;
 }

@@ -40,11 +40,11 @@ export interface WaitOptions {
  * node is not a member that peers could miss, unless the error is an unwritable disk.
  */
 export async function prepareWhileGossiping<T>(
-  first: NodeConfig,
+  initialConfig: NodeConfig,
   prepare: (config: NodeConfig) => Promise<T>,
   options: WaitOptions,
 ): Promise<T | null> {
-  let config = first;
+  let config = initialConfig;
   let session: GossipSession | null = null;
   let lastLogged = '';
   const { log, signal } = options;

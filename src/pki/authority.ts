@@ -176,8 +176,8 @@ export function openCa({ certificate, key }: KeyPair): Authority {
 }
 
 function requireUsableKey(publicKey: KeyObject): void {
-  const keyIssue = keyProblem(publicKey);
-  if (keyIssue !== null) throw caError(`The certificate to reissue has ${keyIssue}.`);
+  const problem = keyProblem(publicKey);
+  if (problem !== null) throw caError(`The certificate to reissue has ${problem}.`);
 }
 
 function newContent(

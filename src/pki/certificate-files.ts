@@ -70,7 +70,7 @@ export function replaceLeaf(pem: string, leaf: string): string {
  * `E2D_PKI_FILE`, including if a certificate would overwrite a key.
  */
 export async function writeFiles(files: readonly NewFile[]): Promise<void> {
-  const prepared: Prepared[] = [];
+  const prepared: PreparedFile[] = [];
   try {
     for (const file of files) prepared.push(await prepare(file));
     for (const { temporary, target } of prepared) await rename(temporary, target);
@@ -90,21 +90,21 @@ export async function writeFiles(files: readonly NewFile[]): Promise<void> {
 /** Removes leftover temporary files of these targets. */
 async function removeLeftovers(targets: readonly string[]): Promise<void> {
   for (const target of targets) {
-    const [directory, start] = [dirname(target), `.${basename(target)}.`];
+    const [directory, prefix] = [dirname(target), `.${basename(target)}.`];
     const names = await readdir(directory);
     const leftovers = names.filter(
-      (name) => name.startsWith(start) && /^[0-9a-f]{12}$/.test(name.slice(start.length)),
+      (name) => name.startsWith(prefix) && /^[0-9a-f]{12}$/.test(name.slice(prefix.length)),
     );
     for (const name of leftovers) await rm(join(directory, name), { force: true });
   }
 }
 
-interface Prepared {
+interface PreparedFile {
   readonly temporary: string;
   readonly target: string;
 }
 
-async function prepare({ path, content, kind }: NewFile): Promise<Prepared> {
+async function prepare({ path, content, kind }: NewFile): Promise<PreparedFile> {
   await mkdir(dirname(path), { recursive: true, mode: 0o755 });
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => null);
@@ -137,8 +137,8 @@ function containsKey(pem: string): boolean {
 
 /** If root renews a key, e2d's user must still be able to read it. */
 async function keepOwner(path: string, previous: { uid: number; gid: number }): Promise<void> {
-  const own = await stat(path);
-  if (own.uid === previous.uid && own.gid === previous.gid) return;
+  const current = await stat(path);
+  if (current.uid === previous.uid && current.gid === previous.gid) return;
   await chown(path, previous.uid, previous.gid).catch(async (error) => {
     await rm(path, { force: true });
     throw error;

@@ -22,12 +22,12 @@ export function distinguishedName({
   commonName,
   organizations = [],
 }: Subject): RelativeDistinguishedNames {
-  const parts = [
+  const fields = [
     ...organizations.map((value) => ({ type: organizationOid, value })),
     { type: commonNameOid, value: commonName },
   ];
   const name = new asn1js.Sequence({
-    value: parts.map((part) => new asn1js.Set({ value: [attribute(part).toSchema()] })),
+    value: fields.map((part) => new asn1js.Set({ value: [attribute(part).toSchema()] })),
   });
   return RelativeDistinguishedNames.fromBER(name.toBER());
 }

@@ -28,8 +28,8 @@ export async function checkEtcdCanRead(
   const skipped = wanted.flatMap(({ der }, at) => (seen.has(der.toString('hex')) ? [] : [at + 1]));
   const [first] = skipped;
   if (first === undefined) {
-    const keyHolders = { certificate: wanted.slice(0, 1), ca: wanted, key: [] }[content];
-    return keyHolders.flatMap(({ der }) => keyProblems(path, der, content));
+    const blocksToCheck = { certificate: wanted.slice(0, 1), ca: wanted, key: [] }[content];
+    return blocksToCheck.flatMap(({ der }) => keyProblems(path, der, content));
   }
   const isUnusable = content === 'ca' ? skipped.length === wanted.length : first === 1;
   const what = isUnusable
@@ -42,10 +42,10 @@ export async function checkEtcdCanRead(
 
 function causeOf(bytes: Buffer): readonly [cause: string, remedy: string] {
   const text = bytes.toString();
-  const saveAgain = 'Save it as UTF-8 without a BOM, and with LF or CRLF line endings.';
-  if (!text.includes('-----BEGIN ')) return ['the file is encoded as UTF-16', saveAgain];
-  if (text.includes('\uFEFF-----')) return ['the file has a byte order mark (BOM)', saveAgain];
-  if (/-----\r(?!\n)|\r-----/.test(text)) return ['the file has CR line endings', saveAgain];
+  const encodingRemedy = 'Save it as UTF-8 without a BOM, and with LF or CRLF line endings.';
+  if (!text.includes('-----BEGIN ')) return ['the file is encoded as UTF-16', encodingRemedy];
+  if (text.includes('\uFEFF-----')) return ['the file has a byte order mark (BOM)', encodingRemedy];
+  if (/-----\r(?!\n)|\r-----/.test(text)) return ['the file has CR line endings', encodingRemedy];
   if (/[^\n]-----(BEGIN|END) |-----(BEGIN|END) [A-Z0-9 ]{1,40}-----[ \t]*\S/.test(text)) {
     return [
       'a BEGIN or END marker is indented or shares its line with other text',

@@ -160,23 +160,23 @@ function noCertificate(file: PemFile): CertificateProblem {
 }
 
 function keyProblems(
-  { x509, key: facts }: Certificate,
+  { x509, key: info }: Certificate,
   request: CertificateCheck,
 ): readonly CertificateProblem[] {
   const { certificate, key } = request;
   const problems: CertificateProblem[] = [];
-  if (facts.algorithm === 'rsa' && facts.bits !== null && facts.bits < minRsaBits) {
+  if (info.algorithm === 'rsa' && info.bits !== null && info.bits < minRsaBits) {
     problems.push(
       certificateProblem('weak-key', certificate, {
-        sentence: `The RSA key of the certificate ${certificate.path} has only ${facts.bits} bits.`,
+        sentence: `The RSA key of the certificate ${certificate.path} has only ${info.bits} bits.`,
         remedy: `Reissue it with an RSA key of at least ${minRsaBits} bits, or with ECDSA P-256.`,
       }),
     );
   }
   if (key === undefined) return problems;
-  const readable = readKey(key);
-  if ('code' in readable) return [...problems, readable];
-  if (x509.checkPrivateKey(readable)) return problems;
+  const privateKey = readKey(key);
+  if ('code' in privateKey) return [...problems, privateKey];
+  if (x509.checkPrivateKey(privateKey)) return problems;
   return [
     ...problems,
     certificateProblem('key-mismatch', key, {
@@ -312,10 +312,10 @@ function hostProblems(
   const { certificate, hosts } = request;
   const missing = hosts.filter((host) => !coversHost(x509, host));
   if (missing.length === 0) return [];
-  const known = [...names.dns, ...names.ips];
-  const more = known.length > maxNamesShown ? ` and ${known.length - maxNamesShown} more` : '';
-  const named = known.slice(0, maxNamesShown).join(', ');
-  const hostsText = known.length === 0 ? 'it lists no hosts' : `it lists only ${named}${more}`;
+  const listed = [...names.dns, ...names.ips];
+  const more = listed.length > maxNamesShown ? ` and ${listed.length - maxNamesShown} more` : '';
+  const shown = listed.slice(0, maxNamesShown).join(', ');
+  const hostsText = listed.length === 0 ? 'it lists no hosts' : `it lists only ${shown}${more}`;
   return [
     certificateProblem('wrong-host', certificate, {
       sentence:

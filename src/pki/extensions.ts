@@ -115,11 +115,11 @@ function authorityKeyIdentifier(issuer: Certificate): Extension {
  * agree, whichever tool issued them. It is computed if the issuer has none.
  */
 function keyIdentifierOf(issuer: Certificate): asn1js.OctetString {
-  const own = issuer.extensions?.find(
+  const existing = issuer.extensions?.find(
     ({ extnID }) => extnID === extensionOids.subjectKeyIdentifier,
   )?.parsedValue;
   const bytes =
-    own instanceof asn1js.OctetString ? own : keyIdentifier(issuer.subjectPublicKeyInfo);
+    existing instanceof asn1js.OctetString ? existing : keyIdentifier(issuer.subjectPublicKeyInfo);
   return new asn1js.OctetString({ valueHex: bytes.valueBlock.valueHexView });
 }
 

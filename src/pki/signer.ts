@@ -37,8 +37,8 @@ export interface SignedCertificate {
 /** Loads a CA's key and certificate. Throws `E2D_PKI_AUTHORITY`, like `openCa`. */
 export function openSigner(certificates: string, keyPem: string): Signer {
   const key = readPrivateKey(keyPem, 'E2D_PKI_AUTHORITY');
-  const keyIssue = keyProblem(key);
-  if (keyIssue !== null) throw caError(`The CA has ${keyIssue}.`);
+  const problem = keyProblem(key);
+  if (problem !== null) throw caError(`The CA has ${problem}.`);
   const x509 = certificateMatchingKey(certificates, key);
   const certificate = Certificate.fromBER(x509.raw);
   const { commonName } = subjectIn(certificate.subject);

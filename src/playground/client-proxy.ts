@@ -51,11 +51,11 @@ export class ClientProxy {
 }
 
 function listen(server: Server, port: number): Promise<void> {
-  return new Promise((listening, failed) => {
-    server.once('error', failed);
+  return new Promise((resolve, reject) => {
+    server.once('error', reject);
     server.listen(port, host, () => {
-      server.off('error', failed);
-      listening();
+      server.off('error', reject);
+      resolve();
     });
   });
 }

@@ -10,6 +10,7 @@ const logLineSchema = z.object({
   effect: z.string().optional(),
   reason: z.string().optional(),
   kind: z.string().optional(),
+  /** The event type of an operator-facing log event. See `logEventMeanings`. */
   news: z.string().optional(),
   outcome: z
     .object({

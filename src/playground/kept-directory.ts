@@ -54,7 +54,7 @@ export class KeptDirectory {
     }
   }
 
-  /** Kills all of the cluster's processes, like a power loss. */
+  /** Kills the cluster's processes, like a power loss, and releases the lock. The files stay. */
   async remove(): Promise<void> {
     process.off('exit', this.#killAll);
     this.#killAll();

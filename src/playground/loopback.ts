@@ -29,11 +29,11 @@ async function freePorts(host: string, count: number): Promise<number[]> {
     return await Promise.all(
       servers.map(
         (server) =>
-          new Promise<number>((found, failed) => {
-            server.on('error', failed);
+          new Promise<number>((resolve, reject) => {
+            server.on('error', reject);
             server.listen(0, host, () => {
               const address = server.address();
-              found(address === null || typeof address === 'string' ? 0 : address.port);
+              resolve(address === null || typeof address === 'string' ? 0 : address.port);
             });
           }),
       ),

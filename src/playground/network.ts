@@ -66,6 +66,7 @@ function namespacesOf(id: string): string[] {
  * partitions do not affect. Needs root and `ip` from iproute2.
  */
 export class IsolatedNetwork {
+  /** The address and the namespace of each node, in node order. */
   readonly places: IsolatedNode[] = [];
   readonly #id: string;
   readonly #relays: ChildProcess[] = [];
@@ -126,8 +127,8 @@ export class IsolatedNetwork {
     const host = `10.77.0.${number}`;
     const link = linkOf(host);
     addNamespace(namespace);
-    const far = ['peer', 'name', 'eth0', 'netns', namespace];
-    ip('-n', this.#hub, 'link', 'add', link, 'type', 'veth', ...far);
+    const peerArgs = ['peer', 'name', 'eth0', 'netns', namespace];
+    ip('-n', this.#hub, 'link', 'add', link, 'type', 'veth', ...peerArgs);
     ip('-n', this.#hub, 'link', 'set', link, 'master', 'hub', 'up');
     ip('-n', namespace, 'addr', 'add', `${host}/24`, 'dev', 'eth0');
     ip('-n', namespace, 'link', 'set', 'eth0', 'up');
@@ -165,14 +166,14 @@ function startRelay(prefix: readonly string[], socket: string, host: string): Ch
 
 async function listenTcpToSocket(socket: string): Promise<Server> {
   const server = createServer((clientSocket) => {
-    const far = connect(socket);
-    clientSocket.pipe(far).pipe(clientSocket);
-    clientSocket.on('error', () => far.destroy());
-    far.on('error', () => clientSocket.destroy());
+    const relaySocket = connect(socket);
+    clientSocket.pipe(relaySocket).pipe(clientSocket);
+    clientSocket.on('error', () => relaySocket.destroy());
+    relaySocket.on('error', () => clientSocket.destroy());
   });
-  await new Promise<void>((listening, failed) => {
-    server.on('error', failed);
-    server.listen(0, '127.0.0.1', listening);
+  await new Promise<void>((resolve, reject) => {
+    server.on('error', reject);
+    server.listen(0, '127.0.0.1', resolve);
   });
   // This server alone must not keep the process alive.
   server.unref();

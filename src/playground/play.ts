@@ -41,13 +41,13 @@ export async function play(options: PlayOptions): Promise<boolean> {
   const restoreTerminal = () => screen.close();
   process.on('exit', restoreTerminal);
   try {
-    const end = await new InteractiveSession(playground, screen, feed).run(options);
-    if (end === hangUpSignal) screen.abandon();
+    const stopReason = await new InteractiveSession(playground, screen, feed).run(options);
+    if (stopReason === hangUpSignal) screen.abandon();
     else {
       screen.close();
       options.output.write(`${exitMessage(playground)}\n`);
     }
-    return end !== hangUpSignal;
+    return stopReason !== hangUpSignal;
   } finally {
     screen.close();
     process.off('exit', restoreTerminal);

@@ -46,7 +46,7 @@ export async function killAndWait(pid: number, timeoutMs = 10_000): Promise<void
 
 /**
  * Returns the pids of other processes whose arguments contain a path under `directory`. If
- * `program` is given, only its processes count.
+ * `binaryName` is given, only its processes count.
  */
 export function processesIn(directory: string, binaryName?: string): number[] {
   return readdirSync('/proc')

@@ -22,10 +22,10 @@ export function nodeLines({ nodes, selected }: PlaygroundView, columns: number):
 export function selectedNodeLines({ nodes, selected }: PlaygroundView, columns: number): Line[] {
   const node = nodes[selected];
   if (node === undefined) return [];
-  const { name, own } = node;
-  if (own === null) return [[span(`${name} is not responding.`, 'faint')], [], []];
-  const state = wrap(`${name} is in state ${own.state}`, columns).slice(0, 2);
-  const lines = [...state, ...wrap(`next: ${own.nextStep}`, columns)];
+  const { name, own: report } = node;
+  if (report === null) return [[span(`${name} is not responding.`, 'faint')], [], []];
+  const state = wrap(`${name} is in state ${report.state}`, columns).slice(0, 2);
+  const lines = [...state, ...wrap(`next: ${report.nextStep}`, columns)];
   // Always use the same number of lines, so that the content below does not jump.
   return Array.from({ length: 3 }, (_, index): Line => [span(lines[index] ?? '', 'faint')]);
 }
@@ -35,6 +35,7 @@ interface Field {
   readonly width: number;
   /** The minimum terminal width at which this column is shown. */
   readonly from: number;
+  /** Renders this column's cell for a node. */
   readonly of: (node: NodeView) => TextSpan;
 }
 
@@ -78,15 +79,15 @@ function healthOf({ health }: NodeView): TextSpan {
   return span(health === 'unknown' ? '?' : health, tones[health]);
 }
 
-function stateOf(own: SelfReport | null, width: number): TextSpan {
-  if (own === null) return span('no answer', 'bad');
-  const [summary = ''] = splitState(own.state);
+function stateOf(report: SelfReport | null, width: number): TextSpan {
+  if (report === null) return span('no answer', 'bad');
+  const [summary = ''] = splitState(report.state);
   const tone = summary === 'voting' ? 'good' : 'warn';
   return span(summary.slice(0, width - 1), tone);
 }
 
-function stateDetail(own: SelfReport | null): string {
-  return own === null ? '' : (splitState(own.state)[1] ?? '');
+function stateDetail(report: SelfReport | null): string {
+  return report === null ? '' : (splitState(report.state)[1] ?? '');
 }
 
 /**

@@ -3,8 +3,8 @@ import type { Playground } from './playground.ts';
 import type { StoryName } from './story-names.ts';
 
 /**
- * A script of actions and expected results. The runner passes in `Step`, which prints and times
- * each step.
+ * A scripted failure scenario (`--script`): actions and their expected results. The runner passes
+ * in `Step`, which prints and times each step.
  */
 export interface Story {
   readonly name: StoryName;

@@ -35,6 +35,7 @@ export interface NodeView {
 export interface SelfReport {
   /** The chart's state in full, e.g. `active.running.(etcd.up.healthy ...)`. */
   readonly state: string;
+  /** How the node joined or formed the cluster, as `e2d status` shows it. */
   readonly path: string | null;
   readonly sinceMs: number;
   /** The next thing that it waits for or would do, with the rule. */

@@ -56,6 +56,7 @@ export class Writer {
     await this.#loop;
   }
 
+  /** Returns the current write statistics. */
   figures(): WriteStats {
     const nowMs = performance.now();
     const sinceLastMs = this.#lastMs === null ? null : nowMs - this.#lastMs;

@@ -21,18 +21,18 @@ interface WaitOptions {
  * any time. A request from another node counts too. Rejects with etcd's error.
  */
 export async function lowerStorage(
-  own: EtcdEndpoint,
+  etcd: EtcdEndpoint,
   { minor, isBegun }: { readonly minor: string; readonly isBegun: boolean },
   { clock, signal }: WaitOptions,
 ): Promise<void> {
   const bounds = { signal, timeoutMs: callTimeoutMs };
   const untilMs = clock.nowMs() + downgradeTimeoutMs;
   for (;;) {
-    await requestDowngrade('Enable', own, minor, bounds);
+    await requestDowngrade('Enable', etcd, minor, bounds);
     // An older etcd does not report its storage version, which is then the cluster version.
-    const { cluster, storage = cluster } = await own.versions(bounds);
+    const { cluster, storage = cluster } = await etcd.versions(bounds);
     const isDowngraded = minorOf(cluster) === minor && minorOf(storage) === minor;
-    if (isDowngraded && (isBegun || (await isDowngradeInProgress(own, cluster, bounds)))) return;
+    if (isDowngraded && (isBegun || (await isDowngradeInProgress(etcd, cluster, bounds)))) return;
     if (clock.nowMs() >= untilMs) {
       throw new EtcdError('deadline', `etcd has not downgraded its data to ${minor} yet.`);
     }

@@ -21,8 +21,8 @@ export function rollingRestartEffects(resources: NodeResources) {
       await checkFetched(host, request, signal);
       return version;
     },
-    lowerStorage: async (to, signal) => {
-      await lowerStorage(own, to, { clock, signal });
+    lowerStorage: async (target, signal) => {
+      await lowerStorage(own, target, { clock, signal });
       return null;
     },
     takeTurn: async (request, signal) =>
@@ -52,7 +52,7 @@ async function takeRestartLock(
 ): Promise<RestartLockOutcome> {
   const { certificates } = resources.host;
   const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
-  const examineTrust: CertificateManager['examineTrust'] = async (members, until) =>
-    certificates?.examineTrust(members, until) ?? { refusal: null, newlyTrusted: [] };
+  const examineTrust: CertificateManager['examineTrust'] = async (members, probeSignal) =>
+    certificates?.examineTrust(members, probeSignal) ?? { refusal: null, newlyTrusted: [] };
   return acquireRestartLock({ ...deps, examineTrust });
 }

@@ -42,7 +42,7 @@ export interface NoVersionPath extends Pick<VersionPlan, 'from' | 'to'> {
   readonly why: string;
 }
 
-interface PlanParts {
+interface PlanDeps {
   readonly etcd: EtcdEndpoint;
   readonly endpoints: EndpointPool;
   /** Intermediate versions that are already in this cache are preferred. */
@@ -56,14 +56,14 @@ interface PlanParts {
  */
 export async function planVersion(
   requested: string,
-  parts: PlanParts,
+  deps: PlanDeps,
 ): Promise<VersionPlan | NoVersionPath> {
-  const { etcd, endpoints, cacheDir, bounds } = parts;
+  const { etcd, endpoints, cacheDir, bounds } = deps;
   const { statuses } = await probeCluster({ own: etcd, endpoints }, bounds.signal);
   const running = Object.values(statuses).flatMap(({ version }) => parseEtcdVersion(version) ?? []);
   const [from] = running.toSorted(compareVersions);
-  const here = (await readCache(cacheDir)).map(({ version }) => version);
-  const to = newestOf(requested) ?? newestAmong(here)(requested);
+  const cached = (await readCache(cacheDir)).map(({ version }) => version);
+  const to = newestOf(requested) ?? newestAmong(cached)(requested);
   if (from === undefined || to === null) {
     throw versionRefused(
       from === undefined
@@ -71,12 +71,12 @@ export async function planVersion(
         : `etcd ${requested} is not a known version`,
     );
   }
-  const path = versionPathOf({ from, to, running, here });
-  await refuseDifferingData(parts);
+  const path = versionPathOf({ from, to, running, here: cached });
+  await refuseDifferingData(deps);
   if ('refusal' in path) return { from, to, why: path.refusal.sentence };
   const { versions } = path;
-  await validateDowngrade(from, versions[0] ?? to, parts);
-  const isKnown = [...releasedVersions(), ...here].some((one) => one === to);
+  await validateDowngrade(from, versions[0] ?? to, deps);
+  const isKnown = [...releasedVersions(), ...cached].some((one) => one === to);
   return { from, to, via: versions.slice(0, -1), isKnown };
 }
 
@@ -95,7 +95,7 @@ export function changeToVersion({
 /**
  * etcd compares data at startup, so one member with different data keeps the others from serving.
  */
-async function refuseDifferingData({ etcd, endpoints }: PlanParts): Promise<void> {
+async function refuseDifferingData({ etcd, endpoints }: PlanDeps): Promise<void> {
   const verdict = compareDataHashes((await compareMembers(endpoints, [etcd.url])).members);
   if (verdict.kind === 'differing') {
     throw versionRefused(
@@ -110,7 +110,7 @@ async function refuseDifferingData({ etcd, endpoints }: PlanParts): Promise<void
 async function validateDowngrade(
   from: string,
   to: string,
-  { etcd, bounds }: PlanParts,
+  { etcd, bounds }: PlanDeps,
 ): Promise<void> {
   if (!hasDowngrade(from, to)) return;
   await requestDowngrade('Validate', etcd, minorOf(to), bounds).catch((problem) => {
@@ -118,17 +118,18 @@ async function validateDowngrade(
   });
 }
 
-interface Steps {
+interface VersionPathInput {
   readonly from: string;
   readonly to: string;
   readonly running: readonly string[];
+  /** The versions in this machine's cache. */
   readonly here: readonly EtcdVersion[];
 }
 
 /** Returns the versions to step through, ending with the target, or why there is no such path. */
-function versionPathOf({ from, to, running, here }: Steps): VersionPath {
+function versionPathOf({ from, to, running, here: cached }: VersionPathInput): VersionPath {
   const [viaCached, viaReleased] = [
-    versionPathBetween(from, to, newestAmong(here)),
+    versionPathBetween(from, to, newestAmong(cached)),
     versionPathBetween(from, to, newestOf),
   ];
   const path = 'refusal' in viaCached ? viaReleased : viaCached;
@@ -146,9 +147,9 @@ function versionPathOf({ from, to, running, here }: Steps): VersionPath {
  * Prefers intermediate versions that this machine already has, because those are known to be
  * available.
  */
-function newestAmong(here: readonly EtcdVersion[]): (minor: string) => string | null {
+function newestAmong(cached: readonly EtcdVersion[]): (minor: string) => string | null {
   return (minor) => {
-    const matching = here.filter((version) => matchesPin(version, parseVersionPin(minor)));
+    const matching = cached.filter((version) => matchesPin(version, parseVersionPin(minor)));
     return matching.toSorted(compareVersions).at(-1) ?? newestOf(minor);
   };
 }

@@ -58,12 +58,12 @@ export async function acquireRestartLock(deps: RestartLockDeps): Promise<Restart
 
 /** Revokes the lock's lease. If this rejects with an `EtcdError`, the lease expires on its own. */
 export async function releaseRestartLock(
-  own: EtcdEndpoint,
+  localEtcd: EtcdEndpoint,
   leaseId: string,
   signal: AbortSignal,
 ): Promise<void> {
   const bounds = { signal, timeoutMs: stepTimeoutMs };
-  await own.revokeLease(leaseId, bounds).catch((problem) => {
+  await localEtcd.revokeLease(leaseId, bounds).catch((problem) => {
     if (problem instanceof EtcdError && problem.code === 'not-found') return;
     throw problem;
   });

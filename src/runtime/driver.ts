@@ -36,7 +36,7 @@ export interface DriverEntry extends Step {
   readonly event: AnyEventObject;
 }
 
-/** A pending delay of the chart, as `inspect` shows it. */
+/** A pending delayed transition of the chart, as `inspect` shows it. */
 export interface PendingTimer {
   readonly id: string;
   /** The time left until it fires. */

@@ -9,7 +9,7 @@ export function hostOf(url: string): string {
  * Returns the client URL of a node on another host. It assumes this node's port and scheme, which
  * is nearly always right.
  */
-export function clientUrlAt(host: string, own: string): string {
-  const { protocol, port } = new URL(own);
+export function clientUrlAt(host: string, ownUrl: string): string {
+  const { protocol, port } = new URL(ownUrl);
   return formatUrl(protocol === 'https:' ? 'https' : 'http', host, Number(port));
 }

@@ -131,6 +131,7 @@ export interface DisputeStore {
   write(copies: readonly string[] | null): Promise<void>;
 }
 
+/** The etcd member that runs on this node. */
 export type OwnMember = NodeEffects['publishCertificates']['input']['member'];
 
 /** This node's certificates, and the CAs that its etcd trusts. */
@@ -143,7 +144,7 @@ export interface CertificateManager {
   renew(roles: readonly string[]): Promise<void>;
   /** Does this node's part of a CA rotation, unless it is already done. */
   follow(work: RotationWork): Promise<void>;
-  /** Tells whether an etcd that starts now could talk to these members. */
+  /** Checks whether an etcd that starts now could talk to these members. */
   examineTrust(members: readonly Member[], signal: AbortSignal): Promise<TrustReport>;
 }
 
@@ -200,6 +201,7 @@ export interface Host {
   writeIdentity(identity: Identity): Promise<void>;
   /** Reads the progress of the migration to TLS from the state dir; null when there is none. */
   readTlsListing(): Promise<TlsListing | null>;
+  /** Stores the progress of the migration to TLS. Null removes it. */
   writeTlsListing(listing: TlsListing | null): Promise<void>;
   readonly ungossipedEtcds: UngossipedEtcdStore;
   /** Absent on a host that never compares data. */
@@ -292,6 +294,7 @@ export interface Host {
    * First checks that the etcd binary is still the one that was found, and searches again if not.
    */
   launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
+  /** Checks an unresponsive etcd process for signs of life. */
   processActivity(pid: number): Promise<ProcessActivity>;
 }
 

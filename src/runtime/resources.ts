@@ -39,12 +39,13 @@ export interface NodeResources<HostType extends ReadOnlyHost = Host> {
   readonly own: EtcdEndpoint;
   /** The member probe interval in milliseconds. It is long while all is healthy. */
   readonly membersEveryMs$: Observable<number>;
+  /** The probe interval of the local etcd, in milliseconds. */
   readonly ownEveryMs$: Observable<number>;
   /** Makes the probes of the local etcd and of the members run at once. */
   readonly probeNow$: Subject<void>;
   /** The client URLs to read the member list from: our own, unless our member is a learner. */
   readonly listFrom$: Observable<readonly string[]>;
-  /** These are set once the host has been read. */
+  /** The local etcd process. Null until one is launched or adopted. */
   etcd: EtcdProcess | null;
   /**
    * Work in progress that may still produce an etcd process, such as preparing the host or a

@@ -13,7 +13,7 @@ type Member = NodeObservers['claimShutdown'];
 /** How long a start waits for a backup store that does not answer (S19). */
 const startTimeoutMs = 5_000;
 const firstRetryMs = 1_000;
-const retryMs = 5_000;
+const laterRetryMs = 5_000;
 
 /**
  * S29: claims the shutdown record for a returning member. It keeps trying while the backup store is
@@ -38,7 +38,7 @@ export function claimOnReturn(
           subscriber.next(check);
         }
         if (check?.kind === 'clear') return;
-        await pause(attempt < 4 ? firstRetryMs : retryMs, clock, signal);
+        await pause(attempt < 4 ? firstRetryMs : laterRetryMs, clock, signal);
         if (check !== null && resources.belonging.lineage !== member.lineage) return;
       }
     };

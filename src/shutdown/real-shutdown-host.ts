@@ -19,7 +19,7 @@ import { readLogEnd } from '../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import type { ShutdownHost, StoppedData } from './shutdown-host.ts';
 
-interface Parts {
+interface ShutdownHostDeps {
   readonly dataDir: string;
   readonly clock: Clock;
   readonly open: () => Promise<OpenSnapshots>;
@@ -29,8 +29,8 @@ interface Parts {
 
 const sha256Bytes = 32;
 
-export function realShutdownHost(parts: Parts): ShutdownHost {
-  const { dataDir, open } = parts;
+export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
+  const { dataDir, open } = deps;
   return {
     hasConditionalWrites,
     open: async (signal) => {
@@ -43,7 +43,7 @@ export function realShutdownHost(parts: Parts): ShutdownHost {
     needsSnapshotAfter: async (raftIndex) =>
       (await open()).config.backupDelayMs === null &&
       (await readRequestsAfter(walIn(dataDir), raftIndex).catch(() => null))?.length !== 0,
-    saveStoppedData: (newest, signal) => saveStoppedData(newest, parts, signal),
+    saveStoppedData: (newest, signal) => saveStoppedData(newest, deps, signal),
   };
 }
 
@@ -66,7 +66,7 @@ async function readStoppedData(dataDir: string): Promise<StoppedData> {
 
 async function saveStoppedData(
   entry: E2dEntry,
-  { dataDir, clock, open, etcdVersion }: Parts,
+  { dataDir, clock, open, etcdVersion }: ShutdownHostDeps,
   signal: AbortSignal,
 ): Promise<void> {
   const { config, catalogue, encryptionKey } = await open();
@@ -87,7 +87,7 @@ async function saveStoppedData(
       // Each member keeps the machine id that the newest snapshot has for it.
       machines: {},
     },
-    // Only this snapshot counts: a member that stores a later one meanwhile is no rollback.
+    // Compare only with this snapshot. A later one from another member does not mean a rollback.
     past: { newest: entry, isInDoubt: false },
     compression: config.compression ? 'gzip' : 'none',
     key: encryptionKey,
@@ -114,7 +114,8 @@ async function sourceOf(database: string, newest: SnapshotRecord): Promise<Snaps
     }
     yield hash.digest();
   }
-  // Members that stop together may end in different terms. With one term, the revision orders them.
+  // Members that stop together may end in different terms. All reuse the newest snapshot's term,
+  // so that their snapshots are ordered by revision.
   const { raftTerm, etcdVersion: version } = newest;
   const raftAppliedIndex = Math.max(index, newest.raftIndex);
   return {
@@ -141,11 +142,11 @@ async function usedBytes(database: string): Promise<number> {
  * Names and client URLs may be missing there too.
  */
 function asVoter(member: Omit<Member, 'learner'>, { members }: SnapshotRecord): Member {
-  const known = members.find(({ id }) => id === member.id);
+  const recorded = members.find(({ id }) => id === member.id);
   return {
     ...member,
-    name: member.name || (known?.name ?? ''),
-    clientUrls: member.clientUrls.length > 0 ? member.clientUrls : (known?.clientUrls ?? []),
+    name: member.name || (recorded?.name ?? ''),
+    clientUrls: member.clientUrls.length > 0 ? member.clientUrls : (recorded?.clientUrls ?? []),
     learner: false,
   };
 }

@@ -11,11 +11,11 @@ const consequence =
 /** Logs whether a stop left a shutdown record, and a start that could not claim it (S29). */
 export function shutdownLogEvents(step: Step): readonly LogEvent[] {
   const { event } = step;
-  const news = { news: 'cluster.shutdown', rule: 'S29' } as const;
+  const common = { news: 'cluster.shutdown', rule: 'S29' } as const;
   if (event.type === 'shutdown.checked' && event['check'].kind === 'unreachable') {
     const message =
       'the backup store is unreachable, so this node starts without checking whether new machines took over its cluster. It keeps trying';
-    return [{ ...news, level: 'warn', sentence: message }];
+    return [{ ...common, level: 'warn', sentence: message }];
   }
   if (event.type === 'xstate.done.actor.recordShutdown') {
     const { revision } = event['output'];
@@ -25,11 +25,11 @@ export function shutdownLogEvents(step: Step): readonly LogEvent[] {
         : `wrote the shutdown record at revision ${revision}. A majority of the members has ` +
           'stopped, and all writes are backed up. New machines can restore the cluster ' +
           'automatically once no old member responds';
-    return [{ ...news, level: 'info', sentence: message }];
+    return [{ ...common, level: 'info', sentence: message }];
   }
   const failure = failureIn(step);
   if (failure === null) return [];
-  return [{ ...news, level: 'warn', sentence: `no shutdown record was written: ${failure}` }];
+  return [{ ...common, level: 'warn', sentence: `no shutdown record was written: ${failure}` }];
 }
 
 function failureIn({ event, snapshot: { context } }: Step): string | null {

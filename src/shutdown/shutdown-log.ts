@@ -6,7 +6,7 @@ import type { Bounds, ObjectStore, StoredObject } from '../backup/store/object-s
 import { E2dError } from '../errors/e2d-error.ts';
 import { namePattern } from '../errors/sanitize.ts';
 
-/** Released versions ignore everything this deep in the backup store. */
+/** Holds the shutdown records. Older e2d releases ignore files that are nested this deeply. */
 export const shutdownDirectory = 'e2d.shutdown';
 
 const recordFile = 'record.json';
@@ -30,6 +30,7 @@ const claimSchema = z.union([
   z.object({ by: z.literal('new-machines'), nodes: z.array(nodeSchema).min(1) }),
 ]);
 
+/** Who claimed a shutdown first: a returning member, or new machines that restore the cluster. */
 export type Claim =
   | { readonly by: 'member'; readonly memberId: MemberId }
   | { readonly by: 'new-machines'; readonly nodes: Takeover['nodes'] };
@@ -102,7 +103,7 @@ export class ShutdownLog {
     return this.latest();
   }
 
-  /** Deletes everything but the claim and the record of this claimed shutdown, and later ones. */
+  /** Deletes all earlier shutdowns, and the member reports of this claimed one. */
   async prune({ number }: Shutdown): Promise<void> {
     const outdated = (await this.#list()).filter(
       (one) => one.number < number || (one.number === number && one.file.startsWith('member-')),

@@ -12,7 +12,7 @@ import { ShutdownLog } from './shutdown-log.ts';
 
 const probeEveryMs = 1_000;
 
-/** Adds the shutdown record to a reading. One that cannot be read is no evidence (S1). */
+/** Adds the shutdown record to a backup store reading. An unreadable record is ignored (S1). */
 export async function withCleanShutdown(
   reading: StoreReading,
   host: ShutdownHost | undefined,

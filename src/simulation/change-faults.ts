@@ -84,8 +84,8 @@ export const changeFaults: Readonly<Record<ChangeKind, Inject>> = {
     const bytes = Buffer.from('theirs');
     const event = { kind: 'put', key: bytes, value: bytes, createRevision: 2, version: 1 } as const;
     const changes = body.changes.map((change) => ({ ...change, events: [event] }));
-    const marks = { before: 'f0'.repeat(8), after: 'f1'.repeat(8) };
-    const targetKey = strength < 0.5 ? key : renameSegment(key, () => marks);
+    const foreignHashes = { before: 'f0'.repeat(8), after: 'f1'.repeat(8) };
+    const targetKey = strength < 0.5 ? key : renameSegment(key, () => foreignHashes);
     store.put(targetKey, { ...body, before: 'f0'.repeat(32), changes, isForeign: true });
     store.damagedSegments.add(targetKey);
     return noop;

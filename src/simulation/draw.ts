@@ -8,6 +8,7 @@ import type { ClusterSettings } from './world.ts';
 /** The run that a seed determines: a cluster and its faults. */
 export interface Scenario {
   readonly seed: number;
+  /** The cluster settings that the seed chose. */
   readonly draft: ClusterSettings;
   readonly faults: readonly Fault[];
 }
@@ -17,6 +18,7 @@ export const durationMs = 300_000;
 /** No fault starts or lasts beyond this time. */
 export const healAtMs = 150_000;
 
+/** Generates a scenario from a seed. To draw a value means to choose it at random. */
 export function drawScenario(seed: number, kinds: readonly FaultKind[] = faultKinds): Scenario {
   const random = new SeededRandom(seed);
   const draft = drawClusterSettings(random);
@@ -140,7 +142,7 @@ const followUpKinds: Readonly<Partial<Record<FaultKind, readonly FaultKind[]>>> 
   ...Object.fromEntries(changeLogFaultKinds.map((kind) => [kind, ['total-loss']])),
 };
 
-/** Faults for the last machine of a wave, while it is the only one running. */
+/** Faults for the last machine of a rolling outage, while it is the only one running. */
 const lastMachineFaultKinds: readonly FaultKind[] = [
   'data-removed',
   'disk-away',
@@ -166,12 +168,12 @@ function drawFaults(
   const kinds: readonly FaultKind[] = mix.length === 0 ? applicable : mix;
   const beginMs = random.pick([0, 0, 5_000, 20_000]);
   const count = kinds.length === 0 ? 0 : random.integer(3, 18);
-  const isLost = snapshots !== null && random.chance(0.5);
+  const losesCluster = snapshots !== null && random.chance(0.5);
   const selectedKinds = Array.from({ length: count }, (_, at) =>
-    at === 0 && isLost ? random.pick(clusterLossKinds) : random.pick(kinds),
+    at === 0 && losesCluster ? random.pick(clusterLossKinds) : random.pick(kinds),
   );
   const faults = selectedKinds.map((kind, at) => {
-    const fromMs = at === 0 && isLost ? 30_000 : beginMs;
+    const fromMs = at === 0 && losesCluster ? 30_000 : beginMs;
     return drawFault(random, { kind, size, fromMs });
   });
   const others = [
@@ -213,6 +215,7 @@ function shuffledIndexes(random: SeededRandom, size: number): readonly number[] 
 
 interface DrawOptions {
   readonly size: number;
+  /** The kinds of fault that may be drawn. */
   readonly drawn: readonly FaultKind[];
 }
 
@@ -250,11 +253,11 @@ function drawOperatorRequests(
 }
 
 /**
- * Draws a wave: the machines go down one by one, and return in the same order. The first to return
- * lacks what the others wrote without it, and finds only the last one running.
+ * Draws a rolling outage: the machines go down one by one, and return in the same order. The first
+ * to return lacks what the others wrote without it, and finds only the last one running.
  */
 function drawRollingOutage(random: SeededRandom, { size, drawn }: DrawOptions): readonly Fault[] {
-  const ends = lastMachineFaultKinds.filter((kind) => drawn.includes(kind));
+  const lastKinds = lastMachineFaultKinds.filter((kind) => drawn.includes(kind));
   if (size === 1 || !drawn.includes('machine-away') || random.chance(0.7)) return [];
   const startMs = random.integer(20_000, 60_000);
   const stepMs = random.integer(2_000, 8_000);
@@ -262,7 +265,7 @@ function drawRollingOutage(random: SeededRandom, { size, drawn }: DrawOptions): 
   const faults = order.map((index, at): Fault => {
     const isLast = at === size - 1;
     return {
-      kind: isLast ? random.pick(ends) : 'machine-away',
+      kind: isLast ? random.pick(lastKinds) : 'machine-away',
       atMs: startMs + at * stepMs,
       forMs: (isLast ? 2 : size) * stepMs,
       machines: [index],

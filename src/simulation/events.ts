@@ -24,6 +24,7 @@ export type WorldEvent =
     }
   /** The data in the data directory is about to be replaced by restored data. */
   | { readonly kind: 'makingWay'; readonly machine: string; readonly plan: BootstrapPlan }
+  /** The restored data was moved into the data directory. */
   | {
       readonly kind: 'installed';
       readonly machine: string;
@@ -45,4 +46,5 @@ export type WorldEvent =
   | { readonly kind: 'operatorArrived' }
   /** The operator accepted the loss that a command announced. */
   | { readonly kind: 'confirmed'; readonly loss: StatedLoss }
+  /** An operator submitted a restore request on this machine. */
   | { readonly kind: 'ordered'; readonly machine: string; readonly order: OperatorRestoreRequest };

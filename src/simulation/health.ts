@@ -24,7 +24,7 @@ export function expectedMachines(world: World): readonly SimulatedMachine[] {
   return world.machines.filter((machine) => isExpected(world, machine));
 }
 
-/** Returns the voters that a quorum of a cluster consists of, and how many make a quorum. */
+/** Returns the IDs of a cluster's voters, and how many of them make a quorum. */
 export function votersOf({ etcd }: World, clusterId: ClusterId) {
   const members = etcd.clusters().get(clusterId)?.members ?? [];
   const ids = members.filter(({ learner }) => !learner).map(({ id }) => id);

@@ -12,7 +12,7 @@ interface LinkFaults {
   readonly jitterMs: number;
 }
 
-const healthy: LinkFaults = {
+const noFaults: LinkFaults = {
   lossRate: 0,
   duplicateRate: 0,
   latencyMs: 0.5,
@@ -27,7 +27,7 @@ export class Links {
   /** The number of active faults that cut each link, by `from>to`. */
   readonly #cuts = new Map<string, number>();
   readonly #activeFaults = new Set<Partial<LinkFaults>>();
-  #faults: LinkFaults = healthy;
+  #faults: LinkFaults = noFaults;
 
   constructor(random: SeededRandom) {
     this.#random = random;
@@ -62,8 +62,8 @@ export class Links {
   }
 
   #recomputeFaults(): void {
-    const worst = (of: keyof LinkFaults) =>
-      Math.max(healthy[of], ...[...this.#activeFaults].map((fault) => fault[of] ?? 0));
+    const worst = (field: keyof LinkFaults) =>
+      Math.max(noFaults[field], ...[...this.#activeFaults].map((fault) => fault[field] ?? 0));
     this.#faults = {
       lossRate: worst('lossRate'),
       duplicateRate: worst('duplicateRate'),

@@ -65,6 +65,7 @@ export interface Machine {
   readonly disk: EtcdDisk;
   identity: Identity | null;
   certificates: CertificateFiles;
+  /** The stored progress of the migration to TLS, or null if there is none. */
   tlsListing: TlsListing | null;
   ungossipedEtcds: ReadonlyMap<string, UngossipedEtcd>;
   /** True once a marker outside the disk records that the data directory is on its own disk. */
@@ -111,5 +112,5 @@ export interface E2dProcess {
   readonly machine: Machine;
   readonly time: ProcessTime;
   /** Performs I/O for this process. `isEffect` is true if it changes the world. */
-  reach<T>(act: () => Promise<T>, isEffect: boolean): Promise<T>;
+  reach<T>(action: () => Promise<T>, isEffect: boolean): Promise<T>;
 }

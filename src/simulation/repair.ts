@@ -12,6 +12,7 @@ const repairLimitMs = 300_000;
 const stableMs = 20_000;
 const stepMs = 1_000;
 
+/** The result of the simulated operator's attempt to repair a cluster. */
 export interface Repair {
   readonly isHealthy: boolean;
   /** What the operator did, and what e2d refused. */
@@ -24,10 +25,10 @@ export function isOneHealthyCluster(world: World): boolean {
 }
 
 /** S28: lets an operator follow the remedies in status, and checks that the cluster recovers. */
-export async function repair(world: World, note: (line: string) => void): Promise<Repair> {
+export async function repair(world: World, onLogLine: (line: string) => void): Promise<Repair> {
   const { time } = world;
   const violations = waitsWithoutRemedy(world);
-  const operator = new Operator(world, note);
+  const operator = new Operator(world, onLogLine);
   world.happened({ kind: 'operatorArrived' });
   let failure: { readonly cause: unknown } | null = null;
   operator.work().catch((cause: unknown) => {

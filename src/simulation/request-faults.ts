@@ -83,12 +83,12 @@ export const requestFaults: Readonly<Record<RequestFaultKind, Inject>> = {
     world.askedToLeave.add(id);
     const request = { by: 'ann@db1', member: { id, name }, at };
     void tryOnAnyMember(world, (etcd) => storeDepartureRequest(etcd, request, callOptions));
-    const abortUpload = () => {
+    const cancelLeave = () => {
       void tryOnAnyMember(world, (etcd) =>
         storeDepartureRequest(etcd, { ...request, isOff: true }, callOptions),
-      ).then((isDone) => isDone || world.time.setTimeout(abortUpload, retryIntervalMs));
+      ).then((isDone) => isDone || world.time.setTimeout(cancelLeave, retryIntervalMs));
     };
-    return abortUpload;
+    return cancelLeave;
   },
 };
 

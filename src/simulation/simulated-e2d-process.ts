@@ -52,7 +52,7 @@ export class SimulatedE2dProcess implements E2dProcess {
   readonly entries: DriverEntry[] = [];
   #transport: SimulatedTransport | null = null;
 
-  constructor(machine: Machine, stepped: (entry: DriverEntry) => void) {
+  constructor(machine: Machine, onStep: (entry: DriverEntry) => void) {
     this.machine = machine;
     const { world, config, random } = machine;
     this.time = new ProcessTime(world.time, machine.clockRate);
@@ -76,11 +76,12 @@ export class SimulatedE2dProcess implements E2dProcess {
       record: (entry) => {
         this.entries.push(entry);
         if (machine.resultsTwice) this.#duplicateResult(entry);
-        stepped(entry);
+        onStep(entry);
       },
     });
   }
 
+  /** Starts the node. `onEnd` is called once it has exited and released its resources. */
   begin(onEnd: () => void): void {
     const { driver } = this.node;
     driver.start();
@@ -149,10 +150,10 @@ export class SimulatedE2dProcess implements E2dProcess {
     const endpoint = world.etcd.endpoint(address, url);
     return new Proxy(endpoint, {
       get: (target, name: keyof EtcdEndpoint) => {
-        const member = target[name];
-        if (typeof member !== 'function' || name === 'close') return member;
+        const property = target[name];
+        if (typeof property !== 'function' || name === 'close') return property;
         if (name === 'watch') return (options: WatchOptions) => this.#watch(target, options);
-        const call = member.bind(target) as (...args: unknown[]) => Promise<unknown>;
+        const call = property.bind(target) as (...args: unknown[]) => Promise<unknown>;
         return (...args: unknown[]) =>
           this.reach(
             () => this.#callWithFaults(() => call(...args)),

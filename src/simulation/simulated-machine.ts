@@ -104,14 +104,14 @@ export class SimulatedMachine implements Machine {
 
   get config(): NodeConfig {
     const { wrongSize, isNameless, tlsStep, maxRemovalsPerHour } = this;
-    const own = configAt(tlsStep, this.#baseConfig);
-    if (wrongSize === null && !isNameless && maxRemovalsPerHour === null) return own;
-    const name = isNameless ? null : own.name;
+    const base = configAt(tlsStep, this.#baseConfig);
+    if (wrongSize === null && !isNameless && maxRemovalsPerHour === null) return base;
+    const name = isNameless ? null : base.name;
     return {
-      ...own,
+      ...base,
       name,
-      requiredSize: wrongSize ?? own.requiredSize,
-      maxRemovalsPerHour: maxRemovalsPerHour ?? own.maxRemovalsPerHour,
+      requiredSize: wrongSize ?? base.requiredSize,
+      maxRemovalsPerHour: maxRemovalsPerHour ?? base.maxRemovalsPerHour,
     };
   }
 

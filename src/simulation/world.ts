@@ -52,6 +52,7 @@ export class World implements SharedWorld {
   readonly time = new VirtualTime();
   readonly random: SeededRandom;
   readonly links: Links;
+  /** Carries gossip only. The etcd model uses `links` directly. */
   readonly network: GossipNetwork;
   readonly etcd: EtcdModel;
   readonly machines: SimulatedMachine[] = [];
@@ -79,12 +80,12 @@ export class World implements SharedWorld {
   hasCertificates = false;
   /** The CA rotation phase, or null if there is no rotation. */
   rotationPhase: RotationPhase | null = null;
-  readonly #draft: ClusterSettings;
+  readonly #settings: ClusterSettings;
   readonly #watchers: readonly WorldWatcher[];
 
-  constructor(seed: number, draft: ClusterSettings, watchers: readonly WorldWatcher[]) {
+  constructor(seed: number, settings: ClusterSettings, watchers: readonly WorldWatcher[]) {
     this.random = new SeededRandom(seed);
-    this.#draft = draft;
+    this.#settings = settings;
     this.#watchers = watchers;
     this.links = new Links(this.random.fork());
     this.network = new GossipNetwork(this.time, this.links);
@@ -103,7 +104,7 @@ export class World implements SharedWorld {
       },
     );
     this.store =
-      draft.snapshots &&
+      settings.snapshots &&
       new SimulatedStore({
         passed: (delayMs) => this.passed(delayMs),
         onChange: (change) => this.happened(change),
@@ -115,12 +116,12 @@ export class World implements SharedWorld {
   /** Adds a full set of machines with new names and addresses. They only know of one another. */
   addMachines(): readonly SimulatedMachine[] {
     const numbers = Array.from(
-      { length: this.#draft.size },
+      { length: this.#settings.size },
       (_, at) => this.machines.length + at + 1,
     );
     const added = numbers.map(
       (number) =>
-        new SimulatedMachine(this, configOf(this.#draft, number, numbers.map(addressOf)), {
+        new SimulatedMachine(this, configOf(this.#settings, number, numbers.map(addressOf)), {
           random: this.random.fork(),
           watcher: this,
         }),
@@ -283,7 +284,7 @@ const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
 const addressOf = (number: number) => `10.0.0.${number}`;
 
 function configOf(
-  draft: ClusterSettings,
+  settings: ClusterSettings,
   number: number,
   addresses: readonly string[],
 ): NodeConfig {
@@ -310,12 +311,12 @@ function configOf(
     gossipLabel: null,
     kubernetesService: { namespace: 'db', name: 'etcd' },
     bootstrapAddresses: addresses.map((address) => ({ host: address, port: gossipPort })),
-    requiredSize: draft.size,
-    healthCheckIntervalMs: Math.min(60_000, draft.healthCheckTimeoutMs / 5),
-    healthCheckTimeoutMs: draft.healthCheckTimeoutMs,
-    bootstrapTimeoutMs: draft.bootstrapTimeoutMs,
-    learnerTimeoutMs: draft.learnerTimeoutMs,
-    maxRemovalsPerHour: draft.maxRemovalsPerHour,
+    requiredSize: settings.size,
+    healthCheckIntervalMs: Math.min(60_000, settings.healthCheckTimeoutMs / 5),
+    healthCheckTimeoutMs: settings.healthCheckTimeoutMs,
+    bootstrapTimeoutMs: settings.bootstrapTimeoutMs,
+    learnerTimeoutMs: settings.learnerTimeoutMs,
+    maxRemovalsPerHour: settings.maxRemovalsPerHour,
     defragMaxStallMs: 30_000,
     etcd: {
       binDir: null,
@@ -328,8 +329,8 @@ function configOf(
     tls: null,
     caKeyFile: null,
     gossipKeyFile: null,
-    snapshots: draft.snapshots && snapshotConfigOf(draft.snapshots),
-    onExit: draft.onExit,
+    snapshots: settings.snapshots && snapshotConfigOf(settings.snapshots),
+    onExit: settings.onExit,
     observes: false,
     logLevel: 'info',
     logFormat: 'json',
@@ -338,15 +339,15 @@ function configOf(
   };
 }
 
-function snapshotConfigOf(draft: SnapshotSettings): SnapshotConfig {
-  const { intervalMs, restorePolicy, verifyIntervalMs, keepAllMs, keepCount } = draft;
+function snapshotConfigOf(settings: SnapshotSettings): SnapshotConfig {
+  const { intervalMs, restorePolicy, verifyIntervalMs, keepAllMs, keepCount } = settings;
   return {
     url: 'file:///var/backups/etcd',
     compression: false,
     encryptionKeyFile: null,
     readKeyFiles: [],
-    backupDelayMs: draft.changes?.delayMs ?? null,
-    fullIntervalMs: draft.changes?.fullIntervalMs ?? 24 * 3_600_000,
+    backupDelayMs: settings.changes?.delayMs ?? null,
+    fullIntervalMs: settings.changes?.fullIntervalMs ?? 24 * 3_600_000,
     restoreTimeTargetMs: null,
     // Simulated segments have no bytes to merge.
     isCompacting: false,

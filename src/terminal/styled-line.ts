@@ -15,12 +15,12 @@ export function styledLine(parts: readonly StyledPart[], { columns, colour }: Li
   const pieces = parts.map(({ text, sgr }) => ({ letters: [...text], sgr }));
   const isTruncated = pieces.reduce((sum, { letters }) => sum + letters.length, 0) > columns;
   let remaining = Math.max(0, isTruncated ? columns - 1 : columns);
-  const painted = pieces.map(({ letters, sgr }) => {
+  const styledPieces = pieces.map(({ letters, sgr }) => {
     const shown = letters.slice(0, remaining);
     remaining -= shown.length;
     return styled(shown.join(''), sgr, colour);
   });
-  return `${painted.join('')}${isTruncated && columns > 0 ? '…' : ''}`;
+  return `${styledPieces.join('')}${isTruncated && columns > 0 ? '…' : ''}`;
 }
 
 export function styled(text: string, sgr: string, colour: boolean): string {

@@ -8,6 +8,7 @@ import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 const listingSchema = z.object({
   /** This member's peer URLs in the member list. */
   ownPeerUrls: z.array(z.string()),
+  /** The other members. `standing` is how far each one has got in the migration. */
   others: z.array(
     z.object({
       name: z.string(),

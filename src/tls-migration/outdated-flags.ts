@@ -10,9 +10,9 @@ export function outdatedFlags(
   { pid, args }: { readonly pid: number; readonly args: readonly string[] },
   { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
 ): string | null {
-  const listens = isSecure(flagValue(args, 'listen-peer-urls') ?? '');
-  const dials = flagValue(args, 'peer-cert-file') !== null;
-  if (listens === isSecure(urls.peerAdvertise) && dials === (tls !== null)) return null;
+  const listensTls = isSecure(flagValue(args, 'listen-peer-urls') ?? '');
+  const hasPeerCert = flagValue(args, 'peer-cert-file') !== null;
+  if (listensTls === isSecure(urls.peerAdvertise) && hasPeerCert === (tls !== null)) return null;
   return (
     `etcd (process ${pid}) still has the flags of an earlier TLS migration step. Stop e2d with ` +
     '--on-exit=stop-etcd, and start it again'

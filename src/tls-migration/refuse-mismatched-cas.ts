@@ -30,10 +30,10 @@ export async function refuseMismatchedCas(
   const [certificate, caCertificates] = await Promise.all(
     [tls.peer.certFile, tls.peerCaCertFile].map(async (path) => String(await readTlsFile(path))),
   );
-  const own = { certificate: certificate ?? '', authorities: caCertificates ?? '' };
+  const localFiles = { certificate: certificate ?? '', authorities: caCertificates ?? '' };
   const names = others.map(({ name }) => name);
   const mismatched = [...(register?.reports.values() ?? [])]
-    .filter((report) => names.includes(report.node) && !acceptEachOther(own, report))
+    .filter((report) => names.includes(report.node) && !acceptEachOther(localFiles, report))
     .map(({ node }) => node);
   if (mismatched.length === 0) return;
   throw new E2dError(
@@ -48,14 +48,14 @@ export async function refuseMismatchedCas(
   );
 }
 
-interface OwnFiles {
+interface LocalFiles {
   /** PEM, as in the file. */
   readonly certificate: string;
   /** The trusted CA certificates. */
   readonly authorities: string;
 }
 
-function acceptEachOther({ certificate, authorities }: OwnFiles, other: RotationReport): boolean {
+function acceptEachOther({ certificate, authorities }: LocalFiles, other: RotationReport): boolean {
   const peerCertificate = other.certificates.find(({ role }) => role === 'peer')?.certificate ?? '';
   // An unreadable certificate is unknown, which is no reason to refuse.
   if (peerCertificate === '') return true;

@@ -14,7 +14,7 @@ export function tlsProgress({ observation }: Pick<NodeContext, 'observation'>): 
 
 /** Returns what blocks this node's next migration step, or null. */
 export function tlsMigrationBlocker(context: NodeContext): string | null {
-  const own = ownMember(context);
-  const isWaiting = own !== undefined && isListedWithOtherSchemes(own, ownPeerUrls(context));
+  const member = ownMember(context);
+  const isWaiting = member !== undefined && isListedWithOtherSchemes(member, ownPeerUrls(context));
   return isWaiting ? context.outdatedFlags : null;
 }

@@ -117,14 +117,14 @@ function styleOf({ id, state, active, boxes }: Box): Attributes {
   };
 }
 
-interface ArrowPlace {
+interface ArrowContext {
   readonly arrow: Arrow;
   readonly index: number;
   readonly boxes: readonly Box[];
   readonly brief: boolean;
 }
 
-function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
+function writeArrow({ arrow, index, boxes, brief }: ArrowContext): string {
   const { from, to, kind, transitions } = arrow;
   const [start, end] = [pathTo(from, boxes), pathTo(to, boxes)];
   const isBack = isBackEdge(start, end, boxes);
@@ -143,8 +143,8 @@ function writeArrow({ arrow, index, boxes, brief }: ArrowPlace): string {
     ...(label === '' ? {} : { label }),
     ...(transitions.length === 0 ? { weight: 20 } : {}),
     ...(isBack ? { dir: 'back' } : {}),
-    ...edgeOf('ltail', tail, head),
-    ...edgeOf('lhead', head, tail),
+    ...clipAttribute('ltail', tail, head),
+    ...clipAttribute('lhead', head, tail),
   };
   return `${leafOf(tail, 'last')} -> ${leafOf(head, 'first')} [${attributes(values)}]`;
 }
@@ -177,7 +177,7 @@ function briefText({ kind, trigger }: ChartTransition): readonly string[] {
 type Path = readonly Box[];
 
 /** Clips an arrow at the edge of a compound box, unless the arrow stays inside that box. */
-function edgeOf(name: 'ltail' | 'lhead', path: Path, other: Path): Attributes {
+function clipAttribute(name: 'ltail' | 'lhead', path: Path, other: Path): Attributes {
   const box = path.at(-1);
   const isClipped = box !== undefined && box.boxes.length > 0 && !other.includes(box);
   return isClipped ? { [name]: clusterOf(box.id) } : {};

@@ -29,6 +29,7 @@ export function writeLegend(colours: ReadonlySet<StateColour>, width: number): D
 }
 
 interface Entry {
+  /** The SVG markup of the symbol. */
   readonly sign: string;
   readonly meaning: string;
 }

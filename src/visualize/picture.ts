@@ -72,30 +72,30 @@ function anyStateId(stateId: string): string {
   return `${stateId}.*`;
 }
 
-interface Drawing {
+interface DrawContext {
   readonly opened: ReadonlySet<string>;
   /** The ids of the boxes that arrows connect to. */
   readonly used: ReadonlySet<string>;
   readonly active: ReadonlySet<string>;
 }
 
-function drawInside(parent: ChartState, drawing: Drawing): readonly Box[] {
+function drawInside(parent: ChartState, context: DrawContext): readonly Box[] {
   const any = anyStateId(parent.id);
   return [
     ...(parent.initial === null ? [] : [placeholder(`${parent.initial}${INITIAL}`, 'initial', '')]),
-    ...(drawing.used.has(any) ? [placeholder(any, 'any', 'any state')] : []),
-    ...parent.states.map((state) => drawState(state, drawing)),
+    ...(context.used.has(any) ? [placeholder(any, 'any', 'any state')] : []),
+    ...parent.states.map((state) => drawState(state, context)),
   ];
 }
 
-function drawState(state: ChartState, drawing: Drawing): Box {
+function drawState(state: ChartState, context: DrawContext): Box {
   return {
     id: state.id,
     kind: 'state',
     label: state.key,
     state,
-    active: drawing.active.has(state.id),
-    boxes: drawing.opened.has(state.id) ? drawInside(state, drawing) : [],
+    active: context.active.has(state.id),
+    boxes: context.opened.has(state.id) ? drawInside(state, context) : [],
   };
 }
 
@@ -111,11 +111,11 @@ function initialArrows(box: Box): readonly Arrow[] {
   return [{ from: box.id, to, kind: 'always', transitions: [] }];
 }
 
-function drawArrows(chart: Chart, frame: Frame): readonly Arrow[] {
+function drawArrows(chart: Chart, bounds: ViewBounds): readonly Arrow[] {
   const arrows = new Map<string, Arrow>();
   for (const transition of withDescendants(chart.root).flatMap(({ transitions }) => transitions)) {
     for (const target of transition.targets) {
-      const ends = endsOf(transition, target, frame);
+      const ends = endsOf(transition, target, bounds);
       if (ends === null) {
         continue;
       }
@@ -131,7 +131,7 @@ function drawArrows(chart: Chart, frame: Frame): readonly Arrow[] {
   return [...arrows.values()];
 }
 
-interface Frame {
+interface ViewBounds {
   readonly scope: ChartState;
   readonly inside: ReadonlySet<string>;
   readonly opened: ReadonlySet<string>;
@@ -141,25 +141,25 @@ interface Frame {
 function endsOf(
   transition: ChartTransition,
   target: string,
-  frame: Frame,
+  bounds: ViewBounds,
 ): { readonly from: string; readonly to: string } | null {
   const { source } = transition;
-  const isScope = source === frame.scope.id;
+  const isScope = source === bounds.scope.id;
   const isVisible =
-    frame.inside.has(source) || (frame.inside.has(target) && target !== frame.scope.id);
-  const isFrame = isScope && transition.trigger === 'chart.stopped';
-  if (!isVisible || isFrame || (isScope && target === source)) {
+    bounds.inside.has(source) || (bounds.inside.has(target) && target !== bounds.scope.id);
+  const isLifecycleStop = isScope && transition.trigger === 'chart.stopped';
+  if (!isVisible || isLifecycleStop || (isScope && target === source)) {
     return null;
   }
-  const from = boxOf(source, frame);
-  const to = boxOf(target, frame);
+  const from = boxOf(source, bounds);
+  const to = boxOf(target, bounds);
   const isHidden = from === to && (from !== source || to !== target);
   if (isHidden) {
     return null;
   }
   const leadsInward = target.startsWith(`${source}.`);
   const end =
-    isScope && transition.trigger === 'done' ? frame.scope.states.find(isFinal) : undefined;
+    isScope && transition.trigger === 'done' ? bounds.scope.states.find(isFinal) : undefined;
   if (end !== undefined) {
     return { from: end.id, to };
   }
@@ -171,7 +171,7 @@ function isFinal(state: ChartState): boolean {
 }
 
 /** Returns the box that shows a state: its own, or its outermost collapsed ancestor. */
-function boxOf(id: string, { scope, opened }: Frame): string {
+function boxOf(id: string, { scope, opened }: ViewBounds): string {
   const prefix = `${scope.id}.`;
   if (!id.startsWith(prefix)) {
     return id;

@@ -20,7 +20,7 @@ export function subjectsOf(chart: Chart): readonly Subject[] {
   const states = withDescendants(chart.root);
   const parts = states.filter(({ id }) => collapsed.has(id));
   const opened = new Set(states.filter((state) => !parts.includes(state)).map(({ id }) => id));
-  const state = withoutFrame(chart.root);
+  const state = activeStateOf(chart.root);
   const view = parts.length === 0 ? { scope: state.id } : { opened };
   return [
     { name: chart.name, chart, state, description: chart.root.description ?? '', view },
@@ -35,7 +35,7 @@ export function subjectsOf(chart: Chart): readonly Subject[] {
 }
 
 /** Every child chart is `inactive` or `active`. Only the inside of `active` differs. */
-function withoutFrame(root: ChartState): ChartState {
+function activeStateOf(root: ChartState): ChartState {
   const isChild = root.initial === `${root.id}.inactive`;
   const active = root.states.find(({ key, states }) => key === 'active' && states.length > 0);
   return isChild && active !== undefined ? active : root;

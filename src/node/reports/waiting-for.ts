@@ -173,8 +173,8 @@ function etcdBackoffWait(snapshot: NodeSnapshot): WaitReport | null {
 }
 
 function learnerWait(snapshot: NodeSnapshot): WaitReport | null {
-  const isLearner = (['learning', 'waitingToPromote'] as const).some((standing) =>
-    snapshot.matches({ active: { running: { standing } } }),
+  const isLearner = (['learning', 'waitingToPromote'] as const).some((role) =>
+    snapshot.matches({ active: { running: { standing: role } } }),
   );
   if (!isLearner) return null;
   const { learnerLagMaxEntries } = snapshot.context.settings.policy;

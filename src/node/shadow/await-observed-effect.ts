@@ -8,8 +8,8 @@ import { pause } from '../../clock/pause.ts';
 const pollIntervalMs = 1_000;
 
 /**
- * Waits until the world looks as if an effect had run, whoever caused that, so that the chart can
- * continue. `look` returns the effect's output at that point, and undefined before.
+ * Waits until the result of an effect can be observed, whoever caused it, so that the chart can
+ * continue. `check` returns the effect's output at that point, and undefined before.
  */
 export async function awaitObservedEffect<Output>(
   check: (signal: AbortSignal) => Promise<Output | undefined>,

@@ -3,7 +3,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { startPolling } from '../../clock/polling.ts';
 import type { ObservedEtcd } from './observed-etcd.ts';
 
-/** How long the chart gets to pick up an etcd that answers: initially, and at most. */
+/** The time that the chart gets to detect a responding etcd: initially, and at most. */
 const syncTimeout = { firstMs: 10_000, mostMs: 600_000 };
 const pollIntervalMs = 1_000;
 
@@ -13,10 +13,10 @@ const etcdUpState = { active: { running: { etcd: 'up' } } } as const;
  * Returns true if the chart is out of sync with reality: an etcd serves here that the chart still
  * waits for, would never have started, or expects to belong to another cluster.
  */
-export function isOutOfSync(snapshot: NodeSnapshot, neighbour: ObservedEtcd): boolean {
-  if (neighbour.kind !== 'answers' || snapshot.status !== 'active') return false;
+export function isOutOfSync(snapshot: NodeSnapshot, etcd: ObservedEtcd): boolean {
+  if (etcd.kind !== 'answers' || snapshot.status !== 'active') return false;
   const { clusterId } = snapshot.context.identity;
-  const isOtherCluster = clusterId !== null && clusterId !== neighbour.owner.clusterId;
+  const isOtherCluster = clusterId !== null && clusterId !== etcd.owner.clusterId;
   return isOtherCluster || !snapshot.matches(etcdUpState);
 }
 
@@ -44,9 +44,9 @@ export function watchChartSync(
   const timeoutMs = Math.min(syncTimeout.firstMs * 2 ** syncState.failedSyncs, syncTimeout.mostMs);
   let sinceMs: number | null = null;
   const check = async () => {
-    const now = await neighbour();
+    const etcd = await neighbour();
     const nowMs = clock.nowMs();
-    if (isOutOfSync(snapshot(), now)) {
+    if (isOutOfSync(snapshot(), etcd)) {
       sinceMs ??= nowMs;
       if (nowMs - sinceMs < timeoutMs) return pollIntervalMs;
       syncState.failedSyncs += 1;
@@ -54,7 +54,7 @@ export function watchChartSync(
       return syncTimeout.mostMs;
     }
     sinceMs = null;
-    if (now.kind === 'answers') syncState.failedSyncs = 0;
+    if (etcd.kind === 'answers') syncState.failedSyncs = 0;
     return pollIntervalMs;
   };
   return startPolling(check, { clock, firstAfterMs: pollIntervalMs });

@@ -10,6 +10,7 @@ import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
 const locationSchema = z.object({
   dataDir: z.string(),
   mountPoint: z.string().nullable(),
+  /** True if the data dir was on a different file system than this file. */
   isApart: z.boolean(),
   /** False if etcd was serving while its data was not in the data dir. */
   isHere: z.boolean(),
@@ -40,18 +41,18 @@ export class DataLocation {
       ({ code }) => code !== 'ENOENT',
     );
     await mkdir(dirname(this.#path), { recursive: true });
-    const note = { dataDir, ...(await diskOf(dataDir, dirname(this.#path))), isHere };
-    await writeFileAtomically(this.#path, `${JSON.stringify(note)}\n`);
+    const location = { dataDir, ...(await diskOf(dataDir, dirname(this.#path))), isHere };
+    await writeFileAtomically(this.#path, `${JSON.stringify(location)}\n`);
     return isHere ? null : `etcd is running, but its data is not in ${dataDir}`;
   }
 
   /** Returns why an empty data dir does not prove that the data is lost, or null. */
   async findMissingDisk(): Promise<MissingDisk | null> {
     const text = await readSmallFile(this.#path).catch(() => '');
-    const note = locationSchema.safeParse(jsonOrNull(text)).data;
-    if (note === undefined || note.dataDir !== this.#dataDir) return null;
-    if (note.isHere)
-      return findMissingDiskByMarkers(this.#dataDir, [{ mark: note, path: this.#path }]);
+    const location = locationSchema.safeParse(jsonOrNull(text)).data;
+    if (location === undefined || location.dataDir !== this.#dataDir) return null;
+    if (location.isHere)
+      return findMissingDiskByMarkers(this.#dataDir, [{ mark: location, path: this.#path }]);
     const problem = `the data of the etcd that ran here was not in ${this.#dataDir}`;
     return { problem, remedy: dataDirRemedy };
   }

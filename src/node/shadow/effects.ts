@@ -33,12 +33,12 @@ export function createShadowEffects(
   resources: ShadowResources,
   onProposed: OnProposedEffect,
 ): Effects {
-  const idle = Object.keys(effectDescriptions).map((name) => [
+  const pendingForever = Object.keys(effectDescriptions).map((name) => [
     name,
     (_: unknown, signal: AbortSignal) => rejectOnAbort(signal),
   ]);
   return {
-    ...(Object.fromEntries(idle) as Effects),
+    ...(Object.fromEntries(pendingForever) as Effects),
     ...bookkeepingEffects(resources),
     ...gossipEffects(resources),
     ...observedEtcdEffects(resources, onProposed),
@@ -57,7 +57,7 @@ type BookkeepingEffect =
 
 /** Bookkeeping effects, which write only the observer's own state or pretend to succeed. */
 function bookkeepingEffects(resources: ShadowResources): Pick<Effects, BookkeepingEffect> {
-  const { host, own } = resources;
+  const { host, own: localEtcd } = resources;
   return {
     prepare: (_, signal) => prepareShadow(resources, signal),
     writeIdentity: async ({ identity }) => {
@@ -68,7 +68,7 @@ function bookkeepingEffects(resources: ShadowResources): Pick<Effects, Bookkeepi
     moveDataAside: async () => ({ movedTo: null }),
     // With auth enabled, an observing e2d may not be allowed to read the record.
     recordCluster: async ({ record }, signal) =>
-      (await readClusterRecord(own, { signal }).catch(() => null)) ?? record,
+      (await readClusterRecord(localEtcd, { signal }).catch(() => null)) ?? record,
     meetPeers: async ({ identity }) => {
       resources.gossip ??= await resources.meetPeers(identity);
       return null;
@@ -187,12 +187,12 @@ async function localMembership(
   resources: ShadowResources,
   signal: AbortSignal,
 ): Promise<ChangeOutcome | undefined> {
-  const { host, own } = resources;
-  const neighbour = await host.neighbour();
-  if (neighbour.kind !== 'answers') return undefined;
+  const { host, own: localEtcd } = resources;
+  const etcd = await host.neighbour();
+  if (etcd.kind !== 'answers') return undefined;
   resources.etcd = await host.observedProcess();
-  const list = await own.memberList({ signal, linearizable: false }).catch(() => null);
-  return list === null ? undefined : { kind: 'done', ...list, memberId: neighbour.owner.memberId };
+  const list = await localEtcd.memberList({ signal, linearizable: false }).catch(() => null);
+  return list === null ? undefined : { kind: 'done', ...list, memberId: etcd.owner.memberId };
 }
 
 /** Returns the outcome of a membership change, or undefined while it is still pending. */
@@ -229,8 +229,8 @@ function observedSpaceEffects(
   const findFragmented = async (signal: AbortSignal) =>
     (await measureDatabases(resources, signal)).filter(shouldDefragmentAutomatically);
   const isFull = async () => {
-    const neighbour = await host.neighbour();
-    return neighbour.kind === 'answers' && neighbour.isFull;
+    const etcd = await host.neighbour();
+    return etcd.kind === 'answers' && etcd.isFull;
   };
   return {
     freeSpace: (request, signal) => {

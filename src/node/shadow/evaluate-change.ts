@@ -22,9 +22,7 @@ export type Verdict =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   | { readonly kind: 'failed'; readonly fault: ErrorInfo }
-  /**
-   * Nothing was written since the member stopped answering, so it is unknown whether it follows.
-   */
+  /** The member is unresponsive, and only a new write would show whether it still replicates. */
   | { readonly kind: 'undecided' };
 
 type Request = Pick<
@@ -54,8 +52,8 @@ export async function evaluateChange(
     const nodeName = gossip?.name ?? config.host;
     const peers = () => peersOf(resources);
     const deps = { endpoint, endpoints, peers, requiredSize, policy, nodeName, clock, signal };
-    const work = { deps, lock: unlocked, bounds: stepOptionsOf(deps) };
-    const { evidence } = await observe(work, { asksRaft: assumesMemberIsDead(change) });
+    const changeContext = { deps, lock: unlocked, bounds: stepOptionsOf(deps) };
+    const { evidence } = await observe(changeContext, { asksRaft: assumesMemberIsDead(change) });
     const refusal = refuseChange(change, evidence, policy);
     if (refusal === null) return { kind: 'allowed' };
     const { raft, statuses } = evidence;

@@ -42,11 +42,11 @@ export function observedEtcd$(
   const everyMs$ = new BehaviorSubject(probeIntervalMs);
   let rejections = 0;
   /** An etcd that exits also closes the connection, but only once. */
-  const debounceRejections = (seen: ObservedEtcd): ObservedEtcd => {
-    rejections = 'hangsUp' in seen ? rejections + 1 : 0;
+  const debounceRejections = (observed: ObservedEtcd): ObservedEtcd => {
+    rejections = 'hangsUp' in observed ? rejections + 1 : 0;
     const isPersistent = rejections >= persistentRejection.afterProbes;
     everyMs$.next(isPersistent ? persistentRejection.checkEveryMs : probeIntervalMs);
-    return rejections === 0 || isPersistent ? seen : { kind: 'silent' };
+    return rejections === 0 || isPersistent ? observed : { kind: 'silent' };
   };
   return repeatProbe$({ everyMs$, scheduler }, () => abortable$(probe)).pipe(
     map(debounceRejections),

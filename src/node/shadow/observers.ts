@@ -16,22 +16,22 @@ export function createShadowObservers(resources: ShadowResources): Observers {
 /** Detects the exit of the local etcd by its address, because its process may be hidden. */
 function watchObservedEtcd(resources: ShadowResources): Observable<NodeEvent> {
   const { host, clock } = resources;
-  const first: { readonly owner: DataOwner | null; readonly hasEnded: boolean } = {
+  const initial: { readonly owner: DataOwner | null; readonly hasEnded: boolean } = {
     owner: null,
     hasEnded: false,
   };
-  const end$ = host.neighbour$.pipe(
-    scan(({ owner: known }, seen) => {
-      if (seen.kind !== 'answers') return { owner: known, hasEnded: seen.kind === 'gone' };
-      const isOtherMember = known !== null && known.memberId !== seen.owner.memberId;
-      return { owner: known ?? seen.owner, hasEnded: isOtherMember };
-    }, first),
+  const exit$ = host.neighbour$.pipe(
+    scan(({ owner: knownOwner }, etcd) => {
+      if (etcd.kind !== 'answers') return { owner: knownOwner, hasEnded: etcd.kind === 'gone' };
+      const isOtherMember = knownOwner !== null && knownOwner.memberId !== etcd.owner.memberId;
+      return { owner: knownOwner ?? etcd.owner, hasEnded: isOtherMember };
+    }, initial),
     filter(({ hasEnded }) => hasEnded),
     take(1),
     concatMap(({ owner }) => inferExitReason(resources, owner)),
     map((reason): NodeEvent => ({ type: 'etcd.exited', atMs: clock.nowMs(), reason })),
   );
-  return merge(end$, NEVER);
+  return merge(exit$, NEVER);
 }
 
 const requestTimeoutMs = 1_000;

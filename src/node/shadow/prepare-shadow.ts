@@ -13,14 +13,14 @@ export async function prepareShadow(
   signal: AbortSignal,
 ): Promise<Prepared> {
   const { host, config } = resources;
-  const neighbour = await host.neighbour();
-  resources.etcd = neighbour.kind === 'gone' ? null : await host.observedProcess();
+  const etcd = await host.neighbour();
+  resources.etcd = etcd.kind === 'gone' ? null : await host.observedProcess();
   const remembered = await host.readIdentity();
   const { name, urls, requiredSize, dataDir } = config;
-  const started = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
-  const seen = await seenMember(resources, signal);
+  const configured = { name, peerUrl: urls.peerAdvertise, requiredSize, dataDir };
+  const seen = await observedMember(resources, signal);
   const newNodeId = () => randomBytes(6).toString('hex');
-  const identity = shadowIdentity(started, { remembered, seen }, newNodeId);
+  const identity = shadowIdentity(configured, { remembered, seen }, newNodeId);
   await host.writeIdentity(identity);
   if (identity.requiredSize > 1) resources.gossip ??= await resources.meetPeers(identity);
   const { data } = await host.inspectData();
@@ -30,19 +30,19 @@ export async function prepareShadow(
     adoptedPid: resources.etcd?.pid ?? null,
     ...currentGossipState(resources),
     store: 'none',
-    etcdVersion: neighbour.kind === 'answers' ? neighbour.version : 'unknown',
+    etcdVersion: etcd.kind === 'answers' ? etcd.version : 'unknown',
     lastEtcdVersion: null,
   };
 }
 
-async function seenMember(
-  { host, own }: ShadowResources,
+async function observedMember(
+  { host, own: localEtcd }: ShadowResources,
   signal: AbortSignal,
 ): Promise<SeenMember | null> {
   const owner = await host.readOwner();
   if (owner === null) return null;
   // The member's local list is enough, because only the names and their number are used.
   const bounds = { signal, linearizable: false };
-  const { members } = await own.memberList(bounds).catch(() => ({ members: [] }));
+  const { members } = await localEtcd.memberList(bounds).catch(() => ({ members: [] }));
   return { owner, members };
 }

@@ -41,7 +41,7 @@ import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 
 const observeModeMessage = 'e2d is in observe mode (--observe), and changes nothing';
 
-type ShadowParts = Pick<RunParts, 'stop' | 'control'>;
+type ShadowDeps = Pick<RunParts, 'stop' | 'control'>;
 
 /**
  * Runs an observing e2d (`--observe`) until it is asked to stop. It runs a node's chart alongside
@@ -50,7 +50,7 @@ type ShadowParts = Pick<RunParts, 'stop' | 'control'>;
 export async function runShadow(
   config: NodeConfig,
   log: Log,
-  { stop, control }: ShadowParts,
+  { stop, control }: ShadowDeps,
 ): Promise<number> {
   try {
     await refuseActiveStateDir(config);
@@ -86,22 +86,22 @@ async function refuseActiveStateDir({ stateDir }: NodeConfig): Promise<void> {
   });
 }
 
-interface RunContext extends ShadowParts {
+interface RunContext extends ShadowDeps {
   readonly log: Log;
   readonly owned: ResourceStack;
   readonly syncState: SyncState;
 }
 
 /** One run of the chart. A new run starts if the chart gets out of sync with reality. */
-async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
-  const { log, stop, control, owned, syncState } = parts;
+async function runChart(config: NodeConfig, context: RunContext): Promise<void> {
+  const { log, stop, control, owned, syncState } = context;
   let lastThrown: unknown = null;
   const settings = settingsOf(config, randomStartValues());
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const inspection = new Inspection(systemClock);
   const endpoints = await openReadOnlyConnections(config, log, owned);
-  const own = endpoints.at(config.urls.clientAdvertise);
-  const host = new ShadowHost(config, observedEtcd$(own, asyncScheduler));
+  const localEtcd = endpoints.at(config.urls.clientAdvertise);
+  const host = new ShadowHost(config, observedEtcd$(localEtcd, asyncScheduler));
   owned.add(host.follow(log), (one) => one.unsubscribe());
   const gossipKeys = await openGossipKeys(config, log);
   const onProposed = proposedEffectLogger(log, () => node);
@@ -139,7 +139,7 @@ async function runChart(config: NodeConfig, parts: RunContext): Promise<void> {
   owned.add(control, (one) => one.hangUp());
   const methods = methodsOf(node, { inspection, warnings, recording: () => journal.report() });
   await control.serve(config, methods, {
-    checkCondition: (standing) => checkCondition(resources.own, standing),
+    checkCondition: (condition) => checkCondition(resources.own, condition),
     backups: () => null,
   });
   const requestStop = () => driver.send({ type: 'operator.stop.requested' });
@@ -166,8 +166,8 @@ async function openReadOnlyConnections(
   owned: ResourceStack,
 ): Promise<EndpointPool> {
   const { tls, urls } = config;
-  const parts = { caKeyFile: null, urls, clock: systemClock, log };
-  const watch = tls && owned.add(await CertificateWatch.start(tls, parts), (one) => one.stop());
+  const watchDeps = { caKeyFile: null, urls, clock: systemClock, log };
+  const watch = tls && owned.add(await CertificateWatch.start(tls, watchDeps), (one) => one.stop());
   const onError = logAuthRejections({ clock: systemClock, log });
   const tlsOptions = watch === null ? {} : { tls: watch.shown };
   return createReadOnlyPool({ dialled: localDialOverrides(urls), onError, ...tlsOptions });

@@ -33,6 +33,7 @@ export class ShadowHost implements ReadOnlyHost {
   readonly snapshots = null;
   readonly certificates = null;
   readonly ungossipedEtcds: UngossipedEtcdStore;
+  /** The state of the etcd that the other manager runs on this machine. */
   readonly neighbour$: Observable<ObservedEtcd>;
   readonly #config: NodeConfig;
   readonly #dataLocation: DataLocation;
@@ -46,7 +47,7 @@ export class ShadowHost implements ReadOnlyHost {
     this.#dataLocation = new DataLocation(config);
   }
 
-  /** Watches the local etcd, and warns once about each problem that hides it. */
+  /** Watches the local etcd, and warns once about each problem that prevents observing it. */
   follow(log: Pick<Log, 'warn'>): Subscription {
     const check = async (neighbour: ObservedEtcd) => {
       const blocker = await this.#findBlocker(neighbour).catch(textOf);
@@ -73,6 +74,7 @@ export class ShadowHost implements ReadOnlyHost {
     );
   }
 
+  /** Returns the latest state of the other manager's etcd. */
   neighbour(): Promise<ObservedEtcd> {
     return firstValueFrom(this.neighbour$);
   }
@@ -117,7 +119,7 @@ export class ShadowHost implements ReadOnlyHost {
   }
 
   /**
-   * Like the method of `Host`. The peer port is enough, because a hanging etcd answers on no port.
+   * See `Host.processActivity`. Probing the peer port is enough: a hung etcd answers on no port.
    */
   async processActivity(
     etcd: Pick<EtcdProcess, 'pid'> | null,

@@ -15,8 +15,11 @@ export async function checkFetched(
   enforcePreflight((await host.preflight?.(plan, signal)) ?? []);
 }
 
-/** A node may ask for the restart lock every few seconds for hours, for example during a pause. */
-const passIsValidMs = 60_000;
+/**
+ * How long a passed check is reused. A node may ask for the restart lock every few seconds for
+ * hours, for example during a pause.
+ */
+const passCacheMs = 60_000;
 
 /** S27: returns the check that a node makes before it stops its etcd. Null means it passed. */
 export function restartGate({ host, clock }: Pick<NodeResources, 'host' | 'clock'>) {
@@ -30,7 +33,7 @@ export function restartGate({ host, clock }: Pick<NodeResources, 'host' | 'clock
     if (mark === passed.mark && clock.nowMs() < passed.untilMs) return null;
     const [first] = blockersIn(await host.preflight({ steps: [step] }, signal));
     if (first !== undefined) return { kind: 'blocked', mark, cause: findingText(first) };
-    passed = { mark, untilMs: clock.nowMs() + passIsValidMs };
+    passed = { mark, untilMs: clock.nowMs() + passCacheMs };
     return null;
   };
 }

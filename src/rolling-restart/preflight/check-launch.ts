@@ -49,7 +49,7 @@ export async function checkLaunch(
 
 async function checkBinary(
   trial: TestLaunch,
-  { workDir, ran }: PlannedLaunch,
+  { workDir, ran: lastVersion }: PlannedLaunch,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
   const parsing = await parseFlags(trial, signal);
@@ -58,7 +58,7 @@ async function checkBinary(
   const space = await probeDiskSpace({ ...scratchSpace, directory: workDir, operation });
   if (space.length === 0) return startWithFlags(trial, { workDir, signal });
   // A restart needs no new space, and it may be part of the fix for a full disk.
-  return ran === trial.binaries.version ? space.map(asWarning) : space;
+  return lastVersion === trial.binaries.version ? space.map(asWarning) : space;
 }
 
 async function checkData(

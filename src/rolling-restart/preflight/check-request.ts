@@ -10,8 +10,9 @@ import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 
-/** The preflight of a request to the whole cluster, from the CLI or from the control store. */
+/** What the preflight of a cluster-wide request needs, from the CLI or from the control store. */
 export interface RequestParts {
+  /** The member through which the cluster is probed. */
   readonly own: EtcdEndpoint;
   readonly endpoints: EndpointPool;
   readonly signal: AbortSignal;
@@ -20,16 +21,16 @@ export interface RequestParts {
 /** Checks an upgrade, a downgrade, a settings change or a restart. */
 export async function checkRestarts(
   { before, after }: Readonly<Record<'before' | 'after', ClusterDesiredState>>,
-  parts: RequestParts,
+  deps: RequestParts,
   checkNode: (plan: LaunchPlan) => Promise<readonly Finding[]>,
 ): Promise<readonly Finding[]> {
   // The checks on the node can take minutes, so the cluster is checked after them.
   const nodeFindings = await checkNode({ steps: launchSteps(after) });
-  const margin = checkQuorumMargin(await probeCluster(parts, parts.signal));
+  const margin = checkQuorumMargin(await probeCluster(deps, deps.signal));
   const { version } = lastRequestedSettings(after);
   const isNewVersion = version !== undefined && version !== lastRequestedSettings(before).version;
   return [
-    ...(await probeAlarms(parts)),
+    ...(await probeAlarms(deps)),
     ...margin.map(asDelayWarning),
     ...nodeFindings,
     ...(isNewVersion ? checkHazards(version) : []),
@@ -52,13 +53,13 @@ function asDelayWarning(finding: Finding): Finding {
 export async function checkSize(
   size: number,
   { requiredSize }: ClusterDesiredState,
-  parts: RequestParts,
+  deps: RequestParts,
 ): Promise<readonly Finding[]> {
   if (size === requiredSize) return [];
-  const observation = await probeCluster(parts, parts.signal);
-  return [...(await probeAlarms(parts)), ...checkResize(size, observation)];
+  const observation = await probeCluster(deps, deps.signal);
+  return [...(await probeAlarms(deps)), ...checkResize(size, observation)];
 }
 
-async function probeAlarms({ own, signal }: RequestParts): Promise<readonly Finding[]> {
-  return checkAlarms((await own.status({ signal, timeoutMs: 5_000 })).alarms);
+async function probeAlarms({ own: etcd, signal }: RequestParts): Promise<readonly Finding[]> {
+  return checkAlarms((await etcd.status({ signal, timeoutMs: 5_000 })).alarms);
 }

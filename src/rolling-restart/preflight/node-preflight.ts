@@ -10,6 +10,7 @@ import type { EtcdSelector, PreviewedEtcd } from '../../member/etcd-selector.ts'
 import type { LaunchPlan } from '../../runtime/host.ts';
 import { checkLaunch } from './check-launch.ts';
 
+/** The dependencies of `checkPlan`. */
 export interface PreflightParts {
   readonly config: NodeConfig;
   readonly etcd: Pick<EtcdSelector, 'fetch' | 'preview'>;
@@ -18,15 +19,15 @@ export interface PreflightParts {
 /** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
 export async function checkPlan(
   { steps, isCopy = false }: LaunchPlan,
-  parts: PreflightParts,
+  deps: PreflightParts,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
-  const { config } = parts;
+  const { config } = deps;
   const findings: Finding[] = [];
   let ran = await readLastEtcd(config.stateDir);
   for (const step of steps) {
     try {
-      const found = await binariesFor(step, parts, { ran, signal });
+      const found = await binariesFor(step, deps, { ran, signal });
       const { binaries } = found;
       const launch = { binaries, flags: step.flags, mayDowngrade: true, workDir: config.stateDir };
       findings.push(

@@ -26,10 +26,11 @@ const timeoutMs = 2_000;
  */
 const republishAfterChecks = 20;
 
+/** The dependencies of `SimulatedCertificates`. */
 export interface SimulatedCertificatesParts {
   readonly e2dProcess: E2dProcess;
   /** Changes the machine's files. Rejects if the disk write fails. */
-  readonly write: <T>(act: (machine: Machine) => T) => Promise<T>;
+  readonly write: <T>(action: (machine: Machine) => T) => Promise<T>;
 }
 
 const filesAfterWork: Readonly<Record<RotationWork, Partial<CertificateFiles>>> = {
@@ -44,16 +45,16 @@ const filesAfterWork: Readonly<Record<RotationWork, Partial<CertificateFiles>>> 
  * to the old or the new CA.
  */
 export class SimulatedCertificates implements CertificateManager {
-  readonly #parts: SimulatedCertificatesParts;
+  readonly #deps: SimulatedCertificatesParts;
   /** The CA rotation phase last read from etcd, or null if none is known. */
   #phase: RotationPhase | null = null;
 
-  constructor(parts: SimulatedCertificatesParts) {
-    this.#parts = parts;
+  constructor(deps: SimulatedCertificatesParts) {
+    this.#deps = deps;
   }
 
   readings$(): Observable<CertificateReading> {
-    return interval(readingIntervalMs, schedulerOn(this.#parts.e2dProcess.time)).pipe(
+    return interval(readingIntervalMs, schedulerOn(this.#deps.e2dProcess.time)).pipe(
       startWith(0),
       map(() => this.#reading()),
       distinctUntilChanged((a, b) => JSON.stringify(a) === JSON.stringify(b)),
@@ -71,7 +72,7 @@ export class SimulatedCertificates implements CertificateManager {
         const isDue = this.#isRotating && pollsSincePublish >= republishAfterChecks;
         if (JSON.stringify(report) === lastPublished && !isDue) return;
         const bounds = { signal, timeoutMs };
-        await this.#parts.e2dProcess.reach(
+        await this.#deps.e2dProcess.reach(
           () => writeReport(localEndpoint, id, { report, bounds }),
           true,
         );
@@ -80,7 +81,7 @@ export class SimulatedCertificates implements CertificateManager {
       }).catch(() => undefined);
       return this.#isRotating ? pollIntervalMs.busy : pollIntervalMs.idle;
     };
-    return pollUntilAborted(poll, this.#parts.e2dProcess.time, signal);
+    return pollUntilAborted(poll, this.#deps.e2dProcess.time, signal);
   }
 
   /** Does nothing, because certificates outlast any simulation run. */
@@ -91,14 +92,14 @@ export class SimulatedCertificates implements CertificateManager {
       readPhase(localEndpoint, { timeoutMs }),
     );
     if (this.#phase === null || rotationWork(this.#phase, this.#progress()) !== work) return;
-    await this.#parts.write((machine) => {
+    await this.#deps.write((machine) => {
       machine.certificates = { ...machine.certificates, ...filesAfterWork[work] };
     });
   }
 
   /** Like the real manager, refuses unless the current files trust every member's certificate. */
   async examineTrust(members: readonly Member[]): Promise<TrustReport> {
-    const { machine } = this.#parts.e2dProcess;
+    const { machine } = this.#deps.e2dProcess;
     const { trusted } = machine.certificates;
     const untrustedMember = members.find(({ peerUrls }) =>
       peerUrls.some((url) => {
@@ -114,7 +115,7 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   #reading(): CertificateReading {
-    const { trusted, inEtcd } = this.#parts.e2dProcess.machine.certificates;
+    const { trusted, inEtcd } = this.#deps.e2dProcess.machine.certificates;
     const rotation =
       this.#phase !== null && this.#isRotating
         ? { work: rotationWork(this.#phase, this.#progress()) }
@@ -127,14 +128,14 @@ export class SimulatedCertificates implements CertificateManager {
   }
 
   #progress(): RotationProgress {
-    const { certificates, etcd } = this.#parts.e2dProcess.machine;
+    const { certificates, etcd } = this.#deps.e2dProcess.machine;
     const { trusted, issuer, inEtcd } = certificates;
     const isRunning = etcd?.isRunning === true;
     return { files: [trusted], etcd: isRunning ? [inEtcd] : null, certificates: [issuer] };
   }
 
   async #withLocalEndpoint<T>(call: (localEndpoint: EtcdEndpoint) => Promise<T>): Promise<T> {
-    const { e2dProcess } = this.#parts;
+    const { e2dProcess } = this.#deps;
     const { world, address, config } = e2dProcess.machine;
     const localEndpoint = world.etcd.endpoint(address, config.urls.clientAdvertise);
     return e2dProcess.reach(() => call(localEndpoint), false).finally(() => localEndpoint.close());

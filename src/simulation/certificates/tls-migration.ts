@@ -54,7 +54,7 @@ async function advanceMigration(world: World, endpoint: EtcdEndpoint): Promise<b
   if (world.strangers.has(clusterId) || !isHealthyAndReported(world)) return false;
   const progress = new Map(members.map((member) => [member, progressOf(member).standing]));
   const slowestProgress =
-    progressOrder.find((standing) => [...progress.values()].includes(standing)) ?? 'done';
+    progressOrder.find((stage) => [...progress.values()].includes(stage)) ?? 'done';
   const step = nextStep[slowestProgress];
   const machineOfMember = (member: Member) =>
     world.machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));

@@ -5,8 +5,11 @@ import type { Issuer, Trust } from '../../../machines/certificates/progress.ts';
  * them at startup.
  */
 export interface CertificateFiles {
+  /** The CAs in the CA file. */
   trusted: Trust;
+  /** The CA that signed this machine's certificates. */
   issuer: Issuer;
+  /** The CAs that etcd loaded at its last start. */
   inEtcd: Trust;
 }
 

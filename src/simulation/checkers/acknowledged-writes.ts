@@ -27,7 +27,7 @@ export class AcknowledgedWrites implements Checker {
   readonly #origins = new Map<ClusterId, Origin>();
 
   /** The writes in intact snapshots at the time of each automatic restore, by content hash. */
-  readonly #available = new Map<string, ReadonlySet<string>>();
+  readonly #backedUpWrites = new Map<string, ReadonlySet<string>>();
   #store: World['store'] = null;
 
   happened(event: WorldEvent): void {
@@ -35,7 +35,7 @@ export class AcknowledgedWrites implements Checker {
     if (event.kind !== 'chosen' || event.order !== null || store === null) return;
     const listed = intactSnapshots(store).filter(({ id }) => store.isListed(metaKey(id)));
     const writes = listed.flatMap(({ keyspace }) => keyspace.writes);
-    this.#available.set(event.keyspace.sha256, new Set(writes));
+    this.#backedUpWrites.set(event.keyspace.sha256, new Set(writes));
   }
 
   /** Must be called frequently, because a restored cluster may lose its disks again. */
@@ -84,11 +84,11 @@ export class AcknowledgedWrites implements Checker {
         world.isForgotten(write) &&
         kept.has(writeName(write.key, write.value ?? '')),
     )?.atMs;
-    const available = this.#available.get(successor.sha256);
+    const backedUp = this.#backedUpWrites.get(successor.sha256);
     const before = writes.filter((write) =>
       write.atMs <= (undoneAtMs ?? write.atMs)
         ? !isLater(write)
-        : available?.has(writeName(write.key, write.value ?? '')),
+        : backedUp?.has(writeName(write.key, write.value ?? '')),
     );
     this.#reportViolation(world, missingWrites(before, kept));
     const after = writes.filter(isLater);

@@ -52,11 +52,11 @@ export class BackupRetentionChecker implements Checker {
       this.#reportViolation(`${id} is listed but incomplete`);
       return;
     }
-    const own = lineageIn(data.keyspace);
-    if (record.record.lineage !== lineage || own !== lineage) {
+    const dataLineage = lineageIn(data.keyspace);
+    if (record.record.lineage !== lineage || dataLineage !== lineage) {
       this.#reportViolation(
         `${id} was stored under lineage ${record.record.lineage}, but its cluster has lineage ` +
-          `${own}`,
+          `${dataLineage}`,
       );
     }
     if (data.keyspace.sha256 !== record.record.content.sha256) {
@@ -74,29 +74,29 @@ export class BackupRetentionChecker implements Checker {
       return;
     }
     this.#checkAge(id);
-    const own = store.entries
+    const lineageSnapshots = store.entries
       .filter(isE2dEntry)
       .filter((entry) => entry.record.lineage === lineage)
       .sort(byHistory);
-    if (this.#isNewest(id, own))
+    if (this.#isNewest(id, lineageSnapshots))
       this.#reportViolation(`${id}, the newest snapshot of ${lineage}, was pruned`);
-    const verified = own.filter(({ proof }) => proof?.outcome === 'proven');
+    const verified = lineageSnapshots.filter(({ proof }) => proof?.outcome === 'proven');
     if (this.#isNewest(id, verified)) {
       this.#reportViolation(`${id}, the newest restore-tested snapshot of ${lineage}, was pruned`);
     }
   }
 
   /**
-   * Tells whether a snapshot is the newest, in e2d's order or in the true one. e2d numbers the
-   * histories of a lineage itself, so its order alone could hide a wrong number.
+   * Tells whether a snapshot is the newest, in e2d's order or in the true one. e2d's order depends
+   * on ordinals that e2d assigns itself, so it would not reveal a wrong ordinal.
    */
   #isNewest(id: string, sorted: readonly E2dEntry[]): boolean {
-    const own = sorted.find((entry) => entry.id === id);
-    if (own === undefined) return false;
+    const snapshot = sorted.find((entry) => entry.id === id);
+    if (snapshot === undefined) return false;
     const epoch = (entry: E2dEntry) => this.#rollBacksBefore.get(entry.id) ?? 0;
     const isOlder = (other: E2dEntry) =>
-      (epoch(other) - epoch(own) || other.record.revision - own.record.revision) < 0;
-    return sorted[0] === own || sorted.every((other) => other === own || isOlder(other));
+      (epoch(other) - epoch(snapshot) || other.record.revision - snapshot.record.revision) < 0;
+    return sorted[0] === snapshot || sorted.every((other) => other === snapshot || isOlder(other));
   }
 
   /**

@@ -48,10 +48,10 @@ export class ChangeLogChecker implements Checker {
       .flatMap(([, { changes }]) => changes)
       .filter((change) => !writesOf([change]).every((write) => restoredWrites.has(write)));
     if (missingChange === undefined) return;
-    const stored = `without revision ${missingChange.revision}, which is backed up`;
+    const omission = `without revision ${missingChange.revision}, which is backed up`;
     this.#reportViolation(
       'S1',
-      `${machine} automatically chose revision ${keyspace.revision}, ${stored}`,
+      `${machine} automatically chose revision ${keyspace.revision}, ${omission}`,
     );
   }
 

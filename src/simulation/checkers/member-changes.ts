@@ -37,15 +37,15 @@ const evidenceMaxAgeMs = 2_500;
 export class MembershipChecker implements Checker {
   readonly violations: Violation[] = [];
   readonly #world: () => World;
-  readonly #draft: ClusterSettings;
+  readonly #config: ClusterSettings;
   /** All removals, by cluster. A restore resets the count, because it clears e2d's keys (S5). */
   readonly #removals = new Map<ClusterId, readonly Removal[]>();
   /** When each learner was added, by member ID. */
   readonly #addedAtMs = new Map<string, number>();
-  readonly #presence = new ReachabilityTracker();
+  readonly #reachability = new ReachabilityTracker();
 
-  constructor(draft: ClusterSettings, world: () => World) {
-    this.#draft = draft;
+  constructor(settings: ClusterSettings, world: () => World) {
+    this.#config = settings;
     this.#world = world;
   }
 
@@ -102,7 +102,7 @@ export class MembershipChecker implements Checker {
     const { memberId, atMs } = event;
     if (this.#isRequested(event)) return;
     const elapsedMs = atMs - (this.#addedAtMs.get(memberId) ?? Number.NEGATIVE_INFINITY);
-    if (!this.#hasItsData(event) || elapsedMs >= this.#draft.learnerTimeoutMs * tolerance) return;
+    if (!this.#hasItsData(event) || elapsedMs >= this.#config.learnerTimeoutMs * tolerance) return;
     this.#reportViolation(
       'S13',
       event,
@@ -149,8 +149,8 @@ export class MembershipChecker implements Checker {
       // A machine that loses its disk repeatedly counts once, and does not block its replacement.
       .filter((one) => one.memberId !== memberId && (hadData || one.peerUrl !== peerUrl));
     const { size } = new Set(counted.map((one) => (one.hadData ? one.memberId : one.peerUrl)));
-    const raised = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
-    const cap = Math.max(this.#draft.maxRemovalsPerHour, ...raised);
+    const overrides = world.machines.map(({ maxRemovalsPerHour }) => maxRemovalsPerHour ?? 0);
+    const cap = Math.max(this.#config.maxRemovalsPerHour, ...overrides);
     if (size < cap) return;
     this.#reportViolation(
       'S14',
@@ -213,14 +213,14 @@ export class MembershipChecker implements Checker {
     const observed = machines.find(({ config }) => isListedAt(member, config.urls.peerAdvertise));
     const leader = machines.find(({ disk }) => disk.data?.memberId === leaderId);
     if (observed === undefined || leader === undefined) return 0;
-    return this.#presence.awayMs(leader.name, observed.name, atMs, evidenceMaxAgeMs);
+    return this.#reachability.awayMs(leader.name, observed.name, atMs, evidenceMaxAgeMs);
   }
 
   /** Checks that a removed member was down for the whole timeout (S11), or lost its data (S12). */
   #checkDowntime(event: ConfigChangeEvent): void {
     if (!this.#hasItsData(event)) return;
     const awayMs = this.#unreachableMs(event);
-    if (awayMs >= this.#draft.healthCheckTimeoutMs * tolerance) return;
+    if (awayMs >= this.#config.healthCheckTimeoutMs * tolerance) return;
     this.#reportViolation(
       'S11',
       event,
@@ -236,7 +236,7 @@ export class MembershipChecker implements Checker {
 
   /** Must be called frequently. */
   check(world: World): void {
-    this.#presence.check(world);
+    this.#reachability.check(world);
   }
 
   #reportViolation(

@@ -25,7 +25,8 @@ export class MinimalLossChecker implements Checker {
   readonly #world: () => World;
   /** The writes that each restored cluster started with. Its disks may be lost later. */
   readonly #inherited = new Map<ClusterId, ReadonlySet<string>>();
-  #onArrival: Inventory | null = null;
+  /** The inventory from when the operator started the repair. */
+  #beforeRepair: Inventory | null = null;
   #confirmed: (Inventory & { readonly loss: StatedLoss }) | null = null;
 
   constructor(world: () => World) {
@@ -34,7 +35,7 @@ export class MinimalLossChecker implements Checker {
 
   /** True if the operator found no readable disk and no usable backup. */
   get wasNothingLeft(): boolean {
-    return this.#onArrival?.sources.length === 0;
+    return this.#beforeRepair?.sources.length === 0;
   }
 
   check({ machines }: World): void {
@@ -46,7 +47,7 @@ export class MinimalLossChecker implements Checker {
   }
 
   happened(event: WorldEvent): void {
-    if (event.kind === 'operatorArrived') this.#onArrival = this.#takeInventory();
+    if (event.kind === 'operatorArrived') this.#beforeRepair = this.#takeInventory();
     if (event.kind === 'confirmed')
       this.#confirmed = { ...this.#takeInventory(), loss: event.loss };
   }
@@ -72,7 +73,7 @@ export class MinimalLossChecker implements Checker {
   }
 
   #avoidableLoss(served: ReadonlySet<string>): string | null {
-    const { histories = [], sources = [] } = this.#onArrival ?? {};
+    const { histories = [], sources = [] } = this.#beforeRepair ?? {};
     return errorIfAllFail(histories, (history) => {
       const lost = missingFrom(served, history).length;
       const [best] = sources

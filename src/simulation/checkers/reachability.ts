@@ -2,7 +2,7 @@ import { areConnected, isEtcdRunning } from '../health.ts';
 import type { World } from '../world.ts';
 
 /** How long a member can be back without a node noticing, between two member probes. */
-const unnoticedMs = 5_000;
+const unnoticedReturnMs = 5_000;
 
 interface Outage {
   /** When the other machine's etcd became unreachable for the observer. */
@@ -16,7 +16,7 @@ interface Outage {
  * what the nodes believe.
  */
 export class ReachabilityTracker {
-  /** The latest absence of each pair of machines, by `observer>observed`. */
+  /** The latest outage between each pair of machines, by `observer>observed`. */
   readonly #outages = new Map<string, Outage>();
 
   /** Must be called frequently. */
@@ -37,13 +37,13 @@ export class ReachabilityTracker {
       return;
     }
     if (last?.backMs === null) return;
-    const wentUnnoticed = last !== undefined && atMs - last.backMs < unnoticedMs;
+    const wentUnnoticed = last !== undefined && atMs - last.backMs < unnoticedReturnMs;
     this.#outages.set(pair, { sinceMs: wentUnnoticed ? last.sinceMs : atMs, backMs: null });
   }
 
   /**
    * Returns how long the other machine has been unreachable for the observer, in milliseconds, or 0
-   * if it is reachable. An absence that ended within `graceMs` still counts.
+   * if it is reachable. An outage that ended within `graceMs` still counts.
    */
   awayMs(observer: string, observed: string, atMs: number, graceMs: number): number {
     const outage = this.#outages.get(`${observer}>${observed}`);

@@ -68,15 +68,15 @@ export class RestoreChecker implements Checker {
       }
       const { snapshot } = plan.plan;
       if (this.#world().givenUp.has(snapshot?.replaces ?? '')) continue;
-      const found = lastReading(entries);
+      const reading = lastReading(entries);
       const expectedReadings = snapshot === undefined ? ['empty'] : ['snapshot', 'ambiguous'];
-      if (found !== null && expectedReadings.includes(found)) continue;
+      if (reading !== null && expectedReadings.includes(reading)) continue;
       // An operator's choice of snapshot overrides a failed listing.
       if (snapshot !== undefined && this.#requestedKinds.has('approve')) continue;
       const what = snapshot === undefined ? 'to create a new cluster' : `to restore ${snapshot.id}`;
       this.#reportViolation(
         'S1',
-        `${machine.name} agreed ${what}, although the backup store was ${found}`,
+        `${machine.name} agreed ${what}, although the backup store was ${reading}`,
       );
     }
   }

@@ -37,7 +37,7 @@ export class UnrelatedClusterChecker implements Checker {
  * Describes the first change that our e2d made to an unrelated etcd, as a clause for a message.
  * Returns null if there was none.
  */
-function describeModification({ data }: EtcdDisk, ownRecord: string | undefined): string | null {
+function describeModification({ data }: EtcdDisk, itsRecord: string | undefined): string | null {
   const initialConfigIndex = 1;
   for (const { command, index } of data?.log ?? []) {
     if (command.kind === 'config' && index > initialConfigIndex) return 'its members were changed';
@@ -45,7 +45,7 @@ function describeModification({ data }: EtcdDisk, ownRecord: string | undefined)
     const { success, failure = [] } = command.transaction;
     for (const operation of [...success, ...failure]) {
       if (operation.kind !== 'put' || !operation.key.startsWith(volatilePrefix)) continue;
-      if (operation.value !== ownRecord) return `${operation.key} was written into it`;
+      if (operation.value !== itsRecord) return `${operation.key} was written into it`;
     }
   }
   return null;

@@ -42,9 +42,9 @@ export class Caller implements Calls {
     this.nextLeaseId = options.nextLeaseId;
   }
 
-  readonly call = <T>(service: RequestHandler<T>, options: CallOptions = {}): Promise<T> => {
+  readonly call = <T>(handler: RequestHandler<T>, options: CallOptions = {}): Promise<T> => {
     return new Promise((resolve, reject) => {
-      const call = new Call<T>({ ...this.#options, host: this.#host, service, options });
+      const call = new Call<T>({ ...this.#options, host: this.#host, service: handler, options });
       const untypedCall = call as Call<unknown>;
       this.#inFlight.add(untypedCall);
       call.settle = (outcome) => {
@@ -65,11 +65,12 @@ export class Caller implements Calls {
 
 type CallInput<T> = CallerOptions & {
   readonly host: string;
+  /** The member's handler for this call. */
   readonly service: RequestHandler<T>;
   readonly options: CallOptions;
 };
 
-/** One call in flight: to the member, through its service, and back. */
+/** One call in flight: to the member, through its request handler, and back. */
 class Call<T> {
   settle: (outcome: Answer<T> | EtcdError) => void = () => undefined;
   readonly #input: CallInput<T>;
@@ -118,7 +119,7 @@ class Call<T> {
   }
 
   #arrive(): void {
-    const { world, fromHost, host, url, listenerAt, service } = this.#input;
+    const { world, fromHost, host, url, listenerAt, service: handler } = this.#input;
     if (!world.reaches(fromHost, host)) return void this.#armDeadline();
     const listener = listenerAt(url);
     if (listener === null) return void this.#replyRefused();
@@ -128,7 +129,7 @@ class Call<T> {
       const { member, group } = listener;
       // A request that has arrived is processed even if its caller has timed out.
       if (member === null || group === null) return;
-      service(group, member, (answer) => this.#onAnswer(member, answer));
+      handler(group, member, (answer) => this.#onAnswer(member, answer));
     });
   }
 

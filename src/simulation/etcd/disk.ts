@@ -15,6 +15,7 @@ export interface DataDir {
   defragmentedAt?: number;
 }
 
+/** Data that was renamed out of the data directory instead of being deleted. */
 export interface MovedAside {
   readonly reason: string;
   readonly data: DataDir | null;
@@ -36,6 +37,7 @@ interface Volume {
   data: DataDir | null;
   isCorrupt: boolean;
   staged: StagedData | null;
+  /** The data that was moved aside, oldest first. */
   readonly aside: MovedAside[];
   /** Snapshots downloaded for a restore, by hash. */
   readonly fetched: Map<string, Keyspace>;
@@ -138,6 +140,7 @@ export class EtcdDisk {
     this.#visibleVolume.hasLeftovers = value;
   }
 
+  /** Snapshots downloaded for a restore, by hash. */
   get fetched(): Map<string, Keyspace> {
     return this.#visibleVolume.fetched;
   }

@@ -27,7 +27,7 @@ import { watch } from './watch.ts';
 /** The calls of one client to one member: see `Caller`. */
 export interface Calls {
   readonly url: string;
-  call<T>(service: RequestHandler<T>, options?: CallOptions): Promise<T>;
+  call<T>(handler: RequestHandler<T>, options?: CallOptions): Promise<T>;
   nextLeaseId(): LeaseId;
   close(): void;
 }

@@ -161,8 +161,8 @@ export class RaftGroup implements RaftNetwork {
       for (const { id } of from.config.members) {
         const peer = this.peer(from, id);
         const key = `${from.id},${id}`;
-        const up = peer !== null && this.linked(from, peer) && this.linked(peer, from);
-        if (!up) this.#connectedSinceMs.delete(key);
+        const isUp = peer !== null && this.linked(from, peer) && this.linked(peer, from);
+        if (!isUp) this.#connectedSinceMs.delete(key);
         else if (!this.#connectedSinceMs.has(key)) this.#connectedSinceMs.set(key, nowMs);
       }
     }
@@ -176,8 +176,8 @@ export class RaftGroup implements RaftNetwork {
     const nowMs = this.world.clock.nowMs();
     if (member.isVoter && member.lastHeardMs === nowMs) return false;
     for (const peer of this.#members) {
-      const knows = peer !== member && peer.config.removed.has(member.id);
-      if (knows && this.linked(member, peer) && this.linked(peer, member)) return true;
+      const knowsOfRemoval = peer !== member && peer.config.removed.has(member.id);
+      if (knowsOfRemoval && this.linked(member, peer) && this.linked(peer, member)) return true;
     }
     return false;
   }

@@ -19,8 +19,8 @@ import {
 import { leaseNotFound } from './state-machine.ts';
 import { electionTimeoutMs, heartbeatMs } from './timing.ts';
 
-export function memberList(quorum: boolean): RequestHandler<MemberList> {
-  return quorum ? linearizable(toMemberList) : localVoterOnly(toMemberList);
+export function memberList(isLinearizable: boolean): RequestHandler<MemberList> {
+  return isLinearizable ? linearizable(toMemberList) : localVoterOnly(toMemberList);
 }
 
 function toMemberList({ clusterId, config }: RaftMember): MemberList {
@@ -45,6 +45,7 @@ export function statusOf(member: RaftMember): StatusResponse {
   };
 }
 
+/** Returns the commit index and every member's match index. Only the leader knows them. */
 export function progressOfAll({ id, data, leading }: RaftMember): RaftProgress | EtcdError {
   if (leading === null) return notLeader();
   const match: Record<MemberId, number> = { [id]: lastIndex(data) };

@@ -28,6 +28,7 @@ export interface Leadership {
   pendingConfigIndex: number;
   /** When the leader steps down for lack of a quorum. Infinity while it has one. */
   stepDownAtMs: number;
+  /** When each lease expires. */
   readonly leaseEndsMs: Map<LeaseId, number>;
   /** The target of a leadership transfer. No proposal is accepted while this is set. */
   transferTo: MemberId | null;
@@ -62,11 +63,14 @@ export class RaftMember {
   readonly machine = new StateMachine();
   role: 'follower' | 'candidate' | 'leader' = 'follower';
   leaderId: MemberId | null = null;
+  /** The state of its leadership, or null unless it is the leader. */
   leading: Leadership | null = null;
   lastHeardMs = Number.NEGATIVE_INFINITY;
   /** When the member starts an election. Infinity while it hears from its leader. */
   electionAtMs = Number.POSITIVE_INFINITY;
+  /** When it next publishes its name and client URL. Infinity once that has succeeded. */
   publishAtMs = 0;
+  /** The index of the last applied entry. */
   applied = 0;
   isDefragmenting = false;
   /** Called when it stops being the leader. */

@@ -95,12 +95,13 @@ export class SimulatedProcess implements EtcdProcess {
     this.onChange();
   }
 
+  /** Makes the process exit for this reason. Does nothing if it has already exited. */
   end(kind: EtcdExitKind, message: string): void {
     if (!this.#running) return;
     this.#running = false;
     this.#deferred = [];
     this.#queuedCalls = [];
-    for (const ended of [...this.#exitListeners]) ended();
+    for (const listener of [...this.#exitListeners]) listener();
     this.#exitListeners.clear();
     this.onChange();
     this.#resolveExit({ requested: this.#requested, reason: { kind, sentence: message } });
@@ -123,6 +124,7 @@ export class SimulatedProcess implements EtcdProcess {
     else this.#queuedCalls.push(call);
   }
 
+  /** Starts serving clients, beginning with the calls that were queued. */
   serve(): void {
     if (this.#serving || !this.#running) return;
     this.#serving = true;

@@ -45,27 +45,27 @@ interface PlannedMember {
 export function startUp(start: StartUp): void {
   const { process, options, run } = start;
   const { disk, launch, name, peerUrl } = options;
-  const end = (kind: EtcdExitKind, message: string) => process.end(kind, message);
+  const exit = (kind: EtcdExitKind, message: string) => process.end(kind, message);
   if (disk.ioError === 'EIO')
-    return void end('crashed', 'Reading the data directory failed with an I/O error.');
+    return void exit('crashed', 'Reading the data directory failed with an I/O error.');
   if (disk.ioError !== null) {
-    return void end(
+    return void exit(
       'data-dir-permissions',
       `etcd cannot access its data directory (${disk.ioError}).`,
     );
   }
   if (disk.state === 'unreadable') {
-    return void end('corrupt-data', "This member's WAL is damaged, and etcd cannot use it.");
+    return void exit('corrupt-data', "This member's WAL is damaged, and etcd cannot use it.");
   }
-  if (disk.full) return void end('disk-full', 'The disk of the data directory is full.');
+  if (disk.full) return void exit('disk-full', 'The disk of the data directory is full.');
   if (disk.data !== null) return void run(disk.data);
   const planned = parseInitialCluster(launch.initialCluster);
-  const own = planned.find((entry) => entry.name === name);
-  if (!own?.urls.includes(peerUrl)) {
-    return void end('member-mismatch', `The initial cluster does not have ${name} at ${peerUrl}.`);
+  const localMember = planned.find((entry) => entry.name === name);
+  if (!localMember?.urls.includes(peerUrl)) {
+    return void exit('member-mismatch', `The initial cluster does not have ${name} at ${peerUrl}.`);
   }
-  if (launch.clusterState === 'new') bootstrapCluster(start, planned, end);
-  else join(start, planned, end);
+  if (launch.clusterState === 'new') bootstrapCluster(start, planned, exit);
+  else join(start, planned, exit);
 }
 
 type ExitFunction = (kind: EtcdExitKind, message: string) => void;
@@ -77,7 +77,7 @@ type ExitFunction = (kind: EtcdExitKind, message: string) => void;
 function bootstrapCluster(
   { process, options, ...start }: StartUp,
   planned: readonly PlannedMember[],
-  end: ExitFunction,
+  exit: ExitFunction,
 ) {
   const token = options.launch.clusterToken;
   const members = planned
@@ -90,7 +90,7 @@ function bootstrapCluster(
     { urls, silentMs: bootstrapQueryTimeoutMs },
     (peer) => {
       if (peer?.config.member(memberId)?.clientUrls.length) {
-        end('member-mismatch', `Member ${memberId} has already been bootstrapped.`);
+        exit('member-mismatch', `Member ${memberId} has already been bootstrapped.`);
         return;
       }
       const clusterId = clusterIdOf(members.map(({ id }) => id));
@@ -112,12 +112,12 @@ export function foundingMember(name: string, peerUrl: string, token: string): Me
 }
 
 /** Joins an existing cluster, whose members must match the initial cluster exactly. */
-function join(start: StartUp, planned: readonly PlannedMember[], end: ExitFunction): void {
+function join(start: StartUp, planned: readonly PlannedMember[], exit: ExitFunction): void {
   const { options } = start;
   const urls = otherUrls(planned, options.name);
   queryPeers(start, { urls, silentMs: unresponsivePeerTimeoutMs }, (peer) => {
     if (peer === null) {
-      return end(
+      return exit(
         'peers-unreachable',
         'This member cannot reach any member of the cluster it is joining. With TLS, they may ' +
           'be rejecting its certificate: check their etcd.log.',
@@ -128,21 +128,21 @@ function join(start: StartUp, planned: readonly PlannedMember[], end: ExitFuncti
       planned.some(({ urls: plannedUrls }) =>
         plannedUrls.some((url) => member.peerUrls.includes(url)),
       );
-    const own = members.find(({ peerUrls }) => peerUrls.includes(options.peerUrl));
-    if (members.length !== planned.length || !members.every(matches) || own === undefined) {
-      return end(
+    const localMember = members.find(({ peerUrls }) => peerUrls.includes(options.peerUrl));
+    if (members.length !== planned.length || !members.every(matches) || localMember === undefined) {
+      return exit(
         'member-mismatch',
         "The cluster's member list does not match the one that this member was started with.",
       );
     }
     if (options.version !== undefined && isOlder(options.version, peer.version)) {
-      return end('member-mismatch', `etcd is incompatible with the running cluster's version.`);
+      return exit('member-mismatch', `etcd is incompatible with the running cluster's version.`);
     }
     const { clusterId } = peer;
     // The member receives its peer's database, including the peer's last defragmentation.
     const { defragmentedAt = 0 } = peer.data;
     const empty = { term: 0, votedFor: null, log: [], commit: 0, defragmentedAt };
-    start.run({ memberId: own.id, clusterId, ...empty });
+    start.run({ memberId: localMember.id, clusterId, ...empty });
   });
 }
 

@@ -5,7 +5,7 @@ import type { RaftMember } from './member.ts';
 import { local, type RequestHandler } from './requests.ts';
 
 type Call = <T>(
-  service: RequestHandler<T>,
+  handler: RequestHandler<T>,
   options: { signal: AbortSignal; timeoutMs?: number },
 ) => Promise<T>;
 

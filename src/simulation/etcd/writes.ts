@@ -19,6 +19,7 @@ export function writesIn(log: readonly LogEntry[]): ReadonlySet<string> {
   return writes;
 }
 
+/** Returns the string that identifies a write in the sets that checkers compare. */
 export function writeName(key: string, value: string): string {
   return `${key}\n${value}`;
 }

@@ -11,7 +11,7 @@ export function raiseRemovalLimit(machine: SimulatedMachine, limit: number): voi
   machine.stopService(false)();
 }
 
-/** Gossip is not encrypted here, so the other cluster's hosts are cut off instead. */
+/** Simulated gossip is not encrypted, so a new key is modelled by cutting off the other cluster. */
 export function changeGossipKey(
   { machines, links }: World,
   unrelatedHosts: readonly string[],

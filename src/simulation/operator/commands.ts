@@ -57,9 +57,9 @@ export async function runE2d(world: World, machine: SimulatedMachine, args: read
   await watch(world, machine, request);
 }
 
-function invocationOf([word, ...rest]: readonly string[]): Invocation {
-  const command = restoreCommands.find(({ words }) => words[0] === word);
-  if (command === undefined) throw new Error(`"e2d ${word}" is not simulated`);
+function invocationOf([commandName, ...rest]: readonly string[]): Invocation {
+  const command = restoreCommands.find(({ words }) => words[0] === commandName);
+  if (command === undefined) throw new Error(`"e2d ${commandName}" is not simulated`);
   const [first = '', text = 'true'] = rest;
   const given = first.startsWith('--') ? [{ option: first.slice(2), origin: first, text }] : [];
   const args = given.length === 0 ? rest : [];

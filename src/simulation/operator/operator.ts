@@ -26,9 +26,9 @@ export class Operator {
   readonly #offeredAtMs = new Map<string, number>();
   #isStopped = false;
 
-  constructor(world: World, note: (line: string) => void) {
+  constructor(world: World, onLogLine: (line: string) => void) {
     this.#world = world;
-    this.#onLogLine = note;
+    this.#onLogLine = onLogLine;
   }
 
   /** Works until `leave` is called. */

@@ -63,7 +63,7 @@ async function suggestedSteps(
     commandStep(['recover'], risk, { ...context, node }),
   );
   const atLeast = (minRisk: number) => Math.max(risk, minRisk);
-  const ownData = refusal.includes('--source this-node')
+  const localDataSteps = refusal.includes('--source this-node')
     ? [commandStep(['recover', '--source', 'this-node'], atLeast(risks.picked), context)]
     : [];
   // All nodes read the same backup, so a failed restore is not worth repeating on the others first.
@@ -72,7 +72,7 @@ async function suggestedSteps(
   const points = parseRestorePoints(refusal).map((point) =>
     commandStep(withSource(args[0], point), pointRisk, context),
   );
-  if (!(error instanceof RestoreFailed)) return [...otherNodeSteps, ...points, ...ownData];
+  if (!(error instanceof RestoreFailed)) return [...otherNodeSteps, ...points, ...localDataSteps];
   const others = error.otherSources.map((source) =>
     commandStep(['recover', '--source', source], atLeast(risks.picked), context),
   );
@@ -104,10 +104,10 @@ async function actionSteps(
     case 'choose-cluster':
       return [moveStep(nodesOfOtherClusters(context.nodes), world)];
     case 'choose-backup': {
-      const named = parseRestorePoints(node.report.waitingFor?.sentence ?? '');
+      const suggested = parseRestorePoints(node.report.waitingFor?.sentence ?? '');
       const listed = await listedBackups(node);
       return [
-        ...named.map((point) => commandStep(['restore', ...point], risks.suggested, context)),
+        ...suggested.map((point) => commandStep(['restore', ...point], risks.suggested, context)),
         ...listed.map((point) => commandStep(['restore', point], risks.picked, context)),
       ];
     }

@@ -8,7 +8,7 @@ export interface Node {
   readonly report: StatusReport;
 }
 
-/** How much a step can discard. The operator takes the least risky step that any node offers. */
+/** Ranks steps by how much they can discard. The operator takes the least risky of any node. */
 export const risks = {
   none: 0,
   /** Uses the point that a failed restore named, after the operator had chosen that backup. */
@@ -29,7 +29,7 @@ export interface Step {
   /** Identifies the step, and describes it in the output. */
   readonly text: string;
   readonly risk: number;
-  /** Throws `E2dError` if e2d refuses. */
+  /** Performs the step. Throws `E2dError` if e2d refuses. */
   readonly take: () => Promise<void>;
   /** Returns the steps that an error suggests instead. */
   readonly instead?: (error: E2dError) => Promise<readonly Step[]>;

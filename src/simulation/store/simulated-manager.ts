@@ -77,15 +77,15 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     this.#store = store;
     this.#config = config;
     this.#access = new StoreAccess(e2dProcess, store);
-    const parts = { clock: e2dProcess.time, config, onProblem: () => undefined };
+    const deps = { clock: e2dProcess.time, config, onProblem: () => undefined };
     const open = () => e2dProcess.reach(async () => this.#access.view, false);
     const files = new SimulatedSegments(e2dProcess, this.#access);
-    this.#changes = new ContinuousBackup({ ...parts, files, open });
+    this.#changes = new ContinuousBackup({ ...deps, files, open });
     if (!this.#access.hasChanges) return;
     const lineage = async () => e2dProcess.machine.identity?.lineage ?? null;
     const remember = async (record: SnapshotRecord) => this.#recordLastSeen(record);
     // The watch stops with the process, like all its timers.
-    new StoreWatch({ ...parts, lineage, revision: async () => null }, { open, remember }).begin();
+    new StoreWatch({ ...deps, lineage, revision: async () => null }, { open, remember }).begin();
   }
 
   openControl(): Promise<never> {
@@ -124,9 +124,9 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const before = await endpoint.status({ signal });
     const { members: voters } = await endpoint.memberList({ signal });
     const now = { ...positionOf(before), members: voters, encryptionKeyId: null };
-    const current = newestIfCurrent(listed, now);
-    if (current !== null && current.id !== request.replaces)
-      return this.#toTakenSnapshot('skipped', current);
+    const upToDate = newestIfCurrent(listed, now);
+    if (upToDate !== null && upToDate.id !== request.replaces)
+      return this.#toTakenSnapshot('skipped', upToDate);
     const snapshots = { ...this.#access.view, config: this.#config };
     const continuing = { ...request, snapshots, listing: seen, clock: this.#process.time, signal };
     const continuedLog = request.mayContinue && (await findLogToContinue(listed, now, continuing));
@@ -150,11 +150,11 @@ export class SimulatedSnapshotManager implements SnapshotManager {
     const { keyspace } = (await endpoint.snapshot({ signal })) as KeyspaceStream;
     const nowMs = this.#nowMs();
     const { random } = this.#process.machine;
-    const parts = { takenAtMs: nowMs, revision: status.revision, suffix: random.hexadecimal(6) };
+    const idFields = { takenAtMs: nowMs, revision: status.revision, suffix: random.hexadecimal(6) };
     const stored = { sizeBytes: sizeOf(keyspace), sha256: keyspace.sha256 };
     const record: SnapshotRecord = {
       version: 1,
-      id: makeSnapshotId(parts),
+      id: makeSnapshotId(idFields),
       takenAt: utcSeconds(nowMs),
       lineage,
       parent: cluster.parent ?? null,

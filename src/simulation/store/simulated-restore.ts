@@ -35,10 +35,10 @@ interface FetchedSnapshot {
 /** Chooses the snapshot to restore, as the real host does. */
 export async function chooseRestoreSource(
   { order, lineages, foundFit }: SnapshotChoiceRequest,
-  parts: RestoreContext,
+  context: RestoreContext,
 ): Promise<FetchedSnapshot> {
   if (order?.kind === 'rebuild' && order.snapshotId === null) {
-    const { data, state } = parts.e2dProcess.machine.disk;
+    const { data, state } = context.e2dProcess.machine.disk;
     if (data === null || state !== 'readable') {
       throw new E2dError("This node's data cannot be read.", { code: 'E2D_RESTORE_FAILED' });
     }
@@ -47,16 +47,16 @@ export async function chooseRestoreSource(
     const choice = { id: ownDataId(data.memberId), sha256, revision };
     return { choice: { choice, passedOver: [] }, keyspace };
   }
-  const { listing, contents } = await listBackupStore(lineages, parts);
-  const { data: localData, state } = parts.e2dProcess.machine.disk;
+  const { listing, contents } = await listBackupStore(lineages, context);
+  const { data: localData, state } = context.e2dProcess.machine.disk;
   const choice = await chooseFromListing(order, {
     ...listing,
     foundFit,
     ownRevision:
       localData !== null && state === 'readable' ? keyspaceOnDisk(localData).revision : 0,
-    failure: failureOf(parts.e2dProcess),
+    failure: failureOf(context.e2dProcess),
     membersIn: async () => [],
-    refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, parts),
+    refuseWhileAnswering: (members) => refuseWhileMembersAnswer(members, context),
   });
   return { choice, keyspace: contentOf(choice.choice.id, contents) };
 }
@@ -73,24 +73,24 @@ function failureOf(e2dProcess: E2dProcess): RepeatedFailure {
 /** Fetches the newest snapshot that can be opened. Returns null if there is none. */
 export async function fetchAhead(
   lineages: readonly string[],
-  parts: RestoreContext,
+  context: RestoreContext,
 ): Promise<{ readonly id: string; readonly keyspace: Keyspace } | null> {
-  const { listing, contents } = await listBackupStore(lineages, parts);
+  const { listing, contents } = await listBackupStore(lineages, context);
   const id = await findUsableSnapshot(listing);
   return id === null ? null : { id, keyspace: contentOf(id, contents) };
 }
 
 /** Lists the backup store. `contents` collects the opened snapshots by ID. */
-async function listBackupStore(lineages: readonly string[], parts: RestoreContext) {
+async function listBackupStore(lineages: readonly string[], context: RestoreContext) {
   const contents = new Map<string, Keyspace>();
-  const backup = await openBackup(parts);
+  const backup = await openBackup(context);
   const listing: ListingDeps = {
     backup,
-    seeker: accessOf(parts).seeker(lineages),
+    seeker: accessOf(context).seeker(lineages),
     newestSeen: null,
     admit: async (plan) => {
       const { id } = plan.entry;
-      const keyspace = await fetchContent(plan, backup, parts);
+      const keyspace = await fetchContent(plan, backup, context);
       contents.set(id, keyspace);
       return {
         choice: { id, sha256: keyspace.sha256, revision: keyspace.revision },
@@ -101,13 +101,13 @@ async function listBackupStore(lineages: readonly string[], parts: RestoreContex
   return { listing, contents };
 }
 
-export function openBackup(parts: RestoreContext): Promise<BackupReader> {
-  const { view, hasChanges } = accessOf(parts);
-  if (hasChanges) return BackupReader.open(view, parts);
+export function openBackup(context: RestoreContext): Promise<BackupReader> {
+  const { view, hasChanges } = accessOf(context);
+  if (hasChanges) return BackupReader.open(view, context);
   const objects = { ...view.catalogue.store.objects, list: async () => [] };
   return BackupReader.open(
     { ...view, catalogue: { ...view.catalogue, store: { objects } } },
-    parts,
+    context,
   );
 }
 
@@ -120,12 +120,12 @@ function contentOf(id: string, contents: ReadonlyMap<string, Keyspace>): Keyspac
 /** Fetches exactly the content that a plan names. */
 export async function fetchPlanned(
   { snapshot }: BootstrapPlan,
-  parts: RestoreContext,
+  context: RestoreContext,
 ): Promise<Keyspace> {
   if (snapshot === undefined) throw new Error('The plan does not specify a snapshot.');
-  const backup = await openBackup(parts);
+  const backup = await openBackup(context);
   const keyspace = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
-    fetchContent(plan, backup, parts),
+    fetchContent(plan, backup, context),
   );
   if (keyspace.sha256 === snapshot.sha256) return keyspace;
   throw new E2dError(`The content of ${snapshot.id} does not match the plan.`, {
@@ -136,9 +136,9 @@ export async function fetchPlanned(
 async function fetchContent(
   { entry, ranges }: RestorePlan,
   backup: BackupReader,
-  parts: RestoreContext,
+  context: RestoreContext,
 ): Promise<Keyspace> {
-  const read = (key: string) => accessOf(parts).read(key, parts);
+  const read = (key: string) => accessOf(context).read(key, context);
   const body = await read(dataKey(entry.id));
   if (body.kind !== 'data' || body.damage !== null) {
     throw new E2dError(`${entry.id} is damaged.`, { code: 'E2D_SNAPSHOT_CORRUPT' });

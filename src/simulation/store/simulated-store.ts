@@ -17,6 +17,7 @@ import {
 } from './stored-snapshot.ts';
 
 interface StoreOptions {
+  /** Resolves when this much simulated time has passed. */
   readonly passed: (delayMs: number) => Promise<void>;
   /** Called for every change that e2d makes. */
   readonly onChange: (change: StoreChange) => void;
@@ -49,6 +50,7 @@ export class SimulatedStore {
   hasConditionalWrites = true;
   /** The keys of the segments that a fault has removed, truncated or forged. */
   readonly damagedSegments = new Set<string>();
+  /** The extra latency of every call. */
   slowMs = 0;
   /** The fraction of calls that fail. Half fail before the operation, and half after it. */
   failing = 0;
@@ -90,6 +92,7 @@ export class SimulatedStore {
     this.#staleKeys = new Set(this.#objects.keys());
   }
 
+  /** Undoes `freeze`, so that listings are current again. */
   thaw(): void {
     this.#staleEntries = null;
     this.#staleKeys = null;

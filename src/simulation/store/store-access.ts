@@ -50,6 +50,7 @@ export class StoreAccess {
     return this.#process.machine.config.snapshots?.backupDelayMs != null;
   }
 
+  /** Describes this node for the choice of a snapshot to restore. */
   seeker(lineages: readonly string[]): RestoreRequester {
     const lastSeen = this.hasChanges ? this.#process.machine.lastSeen : undefined;
     return { lineages, lastSeen, etcdVersion: simulatedEtcdVersion };

@@ -25,8 +25,9 @@ export interface StoredSegment {
   /** The running hash before these changes. */
   readonly before: string;
   readonly changes: readonly StoredRevision[];
-  /** In true time. */
+  /** When the segment was closed, in true time rather than by a machine's clock. */
   readonly closedAtMs: number;
+  /** True if a fault truncated the segment. */
   readonly isCut: boolean;
   /** Set if no cluster of this world made these changes. */
   readonly isForeign?: true;
@@ -34,6 +35,7 @@ export interface StoredSegment {
 
 export const segmentBytes = 512;
 
+/** The content of an object. `begun` is an upload marker, and `proof` a restore test result. */
 export type StoredBody =
   | StoredSegment
   | { readonly kind: 'begun' | 'meta' | 'coverage' }
