@@ -66,9 +66,6 @@ export function recordRestoreTest(
   return withSnapshotFacts(context, { proof: restoreTest, toProve: null, proofFault: null });
 }
 
-export function recordRestoreTestError(
-  context: BackupContext,
-  error: ErrorInfo,
-): BackupUpdate {
+export function recordRestoreTestError(context: BackupContext, error: ErrorInfo): BackupUpdate {
   return withSnapshotFacts(context, { proofFault: error });
 }

@@ -39,8 +39,7 @@ export function isOutdated(
 export function withNewerDesiredState(identity: Identity, record: ClusterRecord | null): Identity {
   if (record === null || record.lineage !== identity.lineage) return identity;
   if ((record.edition ?? 0) <= (identity.edition ?? 0)) return identity;
-  const { wantedSize, formerSizes, leaving, edition, settings, wantedSettings, ...rest } =
-    identity;
+  const { wantedSize, formerSizes, leaving, edition, settings, wantedSettings, ...rest } = identity;
   return { ...rest, ...desiredStateIn(record) };
 }
 

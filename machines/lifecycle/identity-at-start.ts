@@ -110,13 +110,13 @@ function refuseStart(
     memberId !== null || data.kind === 'none' || isSameAddress(peerUrl, wanted.peerUrl);
   const isPinned = plan !== null || !mayMove;
   // Returns a refusal if the flag's value has changed. It does not throw.
-  const assertMigratable = (flag: string, known: string, given: string) =>
+  const changeRefusal = (flag: string, known: string, given: string) =>
     refuseChange({ flag, known, given, dataDir });
   return (
     refuseOtherRestore(remembered, wanted) ??
-    assertMigratable('--name', remembered.name, wanted.name) ??
+    changeRefusal('--name', remembered.name, wanted.name) ??
     (plan === null ? null : refuseSchemeTooEarly(peerUrl, wanted.peerUrl)) ??
-    (isPinned ? assertMigratable('--peer-addr', peerUrl, wanted.peerUrl) : null) ??
+    (isPinned ? changeRefusal('--peer-addr', peerUrl, wanted.peerUrl) : null) ??
     refuseOtherSize(remembered.requiredSize, wanted.requiredSize)
   );
 }

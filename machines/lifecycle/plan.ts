@@ -100,7 +100,7 @@ function planProblem(
 
 function nextStep(facts: PlanFacts): PlanStep {
   const pinned = facts.identity.plan;
-  if (pinned === null) return stepUnbound(facts);
+  if (pinned === null) return stepWithoutPlan(facts);
   if (pinned.stage !== 'acknowledged') return { kind: 'launch', plan: pinned.plan };
   return pinned.plan.coordinator === facts.identity.nodeId
     ? stepAsCoordinator(facts, pinned.plan)
@@ -108,7 +108,7 @@ function nextStep(facts: PlanFacts): PlanStep {
 }
 
 /** Returns the next step of a node that has not acknowledged a plan. */
-function stepUnbound(facts: PlanFacts): PlanStep {
+function stepWithoutPlan(facts: PlanFacts): PlanStep {
   const { identity, restore } = facts;
   const offered = proposalsNaming(facts).find((peer) => isOrdered(peer) || !isApproved(facts));
   if (offered) return stepForProposal(facts, offered);

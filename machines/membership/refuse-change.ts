@@ -367,8 +367,8 @@ function refuseWithoutReplacement(
 ): Refusal | null {
   const members = evidence.members.filter((one) => one !== member);
   // True if a new member is to take the place of this one.
-  const isSucceeded = !member.learner && members.length < desiredSizeOf(evidence);
-  return isSucceeded ? refuseAddition(peerUrl, { ...evidence, members }) : null;
+  const hasReplacement = !member.learner && members.length < desiredSizeOf(evidence);
+  return hasReplacement ? refuseAddition(peerUrl, { ...evidence, members }) : null;
 }
 
 function refuseBeforeLearnerTimeout(

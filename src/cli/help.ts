@@ -51,7 +51,7 @@ const purpose = 'e2d runs highly available etcd clusters, with one e2d alongside
  * Renders `e2d help`, grouped by purpose. It must fit in 24 lines including the prompt, so a
  * command group gets one line and less common commands are only named.
  */
-export function firstHelp(commands: readonly Command[]): string {
+export function overviewHelp(commands: readonly Command[]): string {
   const lineOf = (name: string) => {
     const group = commands.filter(({ words }) => words[0] === name);
     const [only] = group;

@@ -12,7 +12,7 @@ type CommandFlags = Pick<Invocation, 'command' | 'flags'>;
  * Returns the value of one of the command's own flags, such as `--json`. Falls back to its default,
  * or undefined.
  */
-export function ownFlag(name: string, { command, flags }: CommandFlags): unknown {
+export function commandFlag(name: string, { command, flags }: CommandFlags): unknown {
   const option = command.flags[name];
   const texts = flags.given.filter((given) => given.option === name).map((given) => given.text);
   const joinedBy = option?.kind.joinedBy;
@@ -23,7 +23,7 @@ export function ownFlag(name: string, { command, flags }: CommandFlags): unknown
 
 /** Checks whether one of the command's own switches is set. */
 export function isOn(name: string, invocation: CommandFlags): boolean {
-  return ownFlag(name, invocation) === true;
+  return commandFlag(name, invocation) === true;
 }
 
 /** Distinguishes a node option from a flag that only has the same name, like `pki init --name`. */

@@ -121,10 +121,10 @@ function argumentProblems(
 }
 
 async function showHelp(words: readonly string[], terminal: Terminal): Promise<number> {
-  const { commandHelp, commandsAbout, firstHelp, overview } = await import('./help.ts');
+  const { commandHelp, commandsAbout, overviewHelp, overview } = await import('./help.ts');
   const plain = words.filter((word) => !word.startsWith('-'));
   if (plain.length === 0) {
-    terminal.out(firstHelp(commands));
+    terminal.out(overviewHelp(commands));
     return 0;
   }
   const command = findCommand(plain);

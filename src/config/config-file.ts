@@ -50,7 +50,8 @@ function parseEntry(
     return [];
   }
   if (key !== option) findings.warnings.push(deprecationWarning(origin, option));
-  const mistake = text === '' ? missingValueProblem(option, value) : misleadingTextProblem(option, text);
+  const mistake =
+    text === '' ? missingValueProblem(option, value) : misleadingTextProblem(option, text);
   if (mistake !== null) {
     const effect = `Until then, it is ${text === '' ? 'ignored' : 'used exactly as written'}.`;
     findings.tolerated.push({ option, problem: `${origin} ${mistake}`, effect });

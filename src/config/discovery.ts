@@ -75,7 +75,9 @@ export const kubernetesService: Kind<KubernetesService> = {
 function parseMethod(given: string): DiscoveryMethod | undefined {
   const [, method = '', argument = ''] =
     /^([a-z0-9-]+):?(.*)$/i.exec(legacyNames[given.toLowerCase()] ?? given) ?? [];
-  const known = (Object.keys(methods) as DiscoveryName[]).find((one) => one === method.toLowerCase());
+  const known = (Object.keys(methods) as DiscoveryName[]).find(
+    (one) => one === method.toLowerCase(),
+  );
   return known !== undefined && methods[known].test(argument)
     ? { name: known, argument }
     : undefined;

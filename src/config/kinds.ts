@@ -197,7 +197,9 @@ export const addresses: Kind<readonly Address[]> = {
   parse: (given) => {
     const parsed = commaSeparated(given.replace(/\s/g, ',')).map(parseAddress);
     const withHost = parsed.filter((one) => one !== undefined && one.host !== null);
-    return withHost.length === parsed.length && parsed.length > 0 ? (withHost as Address[]) : undefined;
+    return withHost.length === parsed.length && parsed.length > 0
+      ? (withHost as Address[])
+      : undefined;
   },
   hint: (given) =>
     /=https?:/.test(given)

@@ -87,7 +87,9 @@ export async function examineConfig(
   const earlyWarnings = [...findings.warnings];
   // Rules across options can be checked only once all options are known.
   const isComplete = findings.missing.length === 0;
-  const config = isComplete ? await decideConfig(options, { ...tlsUse, environment, findings }) : null;
+  const config = isComplete
+    ? await decideConfig(options, { ...tlsUse, environment, findings })
+    : null;
   return { ...options, config, findings, earlyWarnings, isComplete };
 }
 

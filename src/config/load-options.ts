@@ -75,7 +75,9 @@ function readFile(
   } catch (error) {
     const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
     if (isDefaultFile && isAbsent) return null;
-    const remedy = isDefaultFile ? '. Run the command as root, or select a node with --data-dir' : '';
+    const remedy = isDefaultFile
+      ? '. Run the command as root, or select a node with --data-dir'
+      : '';
     const list = isDefaultFile ? findings.problems : findings.missing;
     list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
     return null;

@@ -81,14 +81,18 @@ function checkSeedPorts(values: OptionValues, origins: Origins, findings: Mutabl
 export function checkDiscoveryHasSize(
   values: OptionValues,
   origins: Origins,
-  { findings, isKnown: hasData }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
+  {
+    findings,
+    isKnown: hasData,
+  }: { readonly findings: MutableFindings; readonly isKnown: () => boolean },
 ): void {
   if (values['peer-discovery'] === undefined || origins.has('required-cluster-size')) return;
   const problem =
     `${optionLabel('peer-discovery', origins)} is set, but the cluster size is not. Set -n to 3, 5 ` +
     'or 7 on every node, or use -n 1 for a single-node cluster.';
   // An existing node's disk may be mounted late, so a node that looks new waits and does not exit.
-  if (hasData()) findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSizeMessage });
+  if (hasData())
+    findings.tolerated.push({ option: 'peer-discovery', problem, effect: keepsSizeMessage });
   else findings.missing.push(problem);
 }
 

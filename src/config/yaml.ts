@@ -112,7 +112,8 @@ class Expansion {
       const value = this.#value(item.value, depth + 1);
       if (typeof key !== 'string') throw this.#refusal(item.key, 'has a key that is not a name');
       if (key === '<<') merged.push(...this.#merge(item.key, value));
-      else if (entries.has(key)) throw this.#refusal(item.key, `sets ${shownKey(key)} a second time`);
+      else if (entries.has(key))
+        throw this.#refusal(item.key, `sets ${shownKey(key)} a second time`);
       else entries.set(key, { key, line: this.#lineOf(item.key), value });
     }
     for (const entry of merged) if (!entries.has(entry.key)) entries.set(entry.key, entry);

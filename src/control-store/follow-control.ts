@@ -105,17 +105,24 @@ async function setDesiredState(
   const at = clock.wallTime();
   const preflightDeps = { own: localEtcd, endpoints, signal };
   const { record } = await readClusterRequests(localEtcd, bounds);
-  if (memberCount !== undefined) enforcePreflight(await checkSize(memberCount, record, preflightDeps));
+  if (memberCount !== undefined)
+    enforcePreflight(await checkSize(memberCount, record, preflightDeps));
   if (etcdVersion !== undefined) {
     const { cacheDir } = config.etcd;
     const plan = await planVersion(etcdVersion, { etcd: localEtcd, endpoints, cacheDir, bounds });
     // The author of the control file has not seen or confirmed what would be lost.
     if ('why' in plan) throw versionRefused(plan.why);
     const change = { what: `etcd ${plan.to}`, changed: changeToVersion(plan), since: plan.from };
-    const desiredRecord = { ...record, wantedSettings: change.changed(lastRequestedSettings(record)) };
+    const desiredRecord = {
+      ...record,
+      wantedSettings: change.changed(lastRequestedSettings(record)),
+    };
     const checkNode = async (launches: LaunchPlan) => host.preflight?.(launches, signal) ?? [];
-    enforcePreflight(await checkRestarts({ before: record, after: desiredRecord }, preflightDeps, checkNode));
+    enforcePreflight(
+      await checkRestarts({ before: record, after: desiredRecord }, preflightDeps, checkNode),
+    );
     await requestSettings(localEtcd, { by, at, ...change }, bounds);
   }
-  if (memberCount !== undefined) await requestResize(localEtcd, { by, at, size: memberCount }, bounds);
+  if (memberCount !== undefined)
+    await requestResize(localEtcd, { by, at, size: memberCount }, bounds);
 }

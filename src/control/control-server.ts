@@ -40,7 +40,9 @@ export async function serveControl(
   const server = createServer((socket) => {
     connections.add(socket);
     socket.on('close', () => connections.delete(socket));
-    serveJsonRequest(socket, (line) => serveLine(line, { kind: 'local' }, { service, gate: checkAccess }));
+    serveJsonRequest(socket, (line) =>
+      serveLine(line, { kind: 'local' }, { service, gate: checkAccess }),
+    );
   });
   server.maxConnections = maxConnections;
   try {

@@ -22,7 +22,10 @@ const restoreRequestSchema = z
       .exactOptional(),
   })
   .refine(({ kind, etcdVersion }) => (kind === copyKeysKind) === (etcdVersion !== undefined))
-  .transform(({ kind, ...request }) => ({ ...request, kind: kind === copyKeysKind ? 'goBack' : kind }));
+  .transform(({ kind, ...request }) => ({
+    ...request,
+    kind: kind === copyKeysKind ? 'goBack' : kind,
+  }));
 
 const launchStepSchema = z.object({
   flags: z.record(z.string().regex(/^[a-z][a-z0-9-]*$/), z.string()),

@@ -37,7 +37,11 @@ export async function observeVoters(
   { deps, lock, bounds }: LockedWork<ClusterDeps>,
   refuse: (evidence: ClusterEvidence) => Refusal | null,
 ): Promise<MaintenanceView | Extract<DefragBlocker, { readonly kind: 'refused' }>> {
-  const { evidence, found: endpointsById, leader } = await observe({ deps, lock, bounds }, { asksRaft: false });
+  const {
+    evidence,
+    found: endpointsById,
+    leader,
+  } = await observe({ deps, lock, bounds }, { asksRaft: false });
   const refusal = refuse(evidence);
   if (refusal !== null) return { kind: 'refused', refusal };
   const { members, statuses } = evidence;

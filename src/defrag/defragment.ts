@@ -77,7 +77,10 @@ export async function preflightDefragmentation(
 ): Promise<readonly Finding[]> {
   const bounds = stepOptionsOf(deps);
   const { endpoint: localEtcd, endpoints, requiredSize } = deps;
-  const { clusterId, members, statuses } = await probeCluster({ own: localEtcd, endpoints }, bounds.signal);
+  const { clusterId, members, statuses } = await probeCluster(
+    { own: localEtcd, endpoints },
+    bounds.signal,
+  );
   const desiredState = await desiredStateReader(localEtcd, () => deps.clock.nowMs())(bounds);
   const { alarms } = await localEtcd.status(bounds);
   const evidence = {

@@ -55,7 +55,10 @@ interface Scan {
 }
 
 /** Returns the key to continue from, skipping the rest of a prefix that has been sampled enough. */
-async function skipSampledPrefix(from: Buffer, { store: reader, sums, bounds }: Scan): Promise<Buffer> {
+async function skipSampledPrefix(
+  from: Buffer,
+  { store: reader, sums, bounds }: Scan,
+): Promise<Buffer> {
   const { prefix = '', bytes = 0, keys = 0 } = sums.latest ?? {};
   // A key that is not valid UTF-8 does not really have its decoded prefix.
   const isUnderPrefix = from.subarray(0, Buffer.byteLength(prefix)).equals(Buffer.from(prefix));
@@ -63,6 +66,7 @@ async function skipSampledPrefix(from: Buffer, { store: reader, sums, bounds }: 
   // `0` is the character after `/`.
   const end = Buffer.from(`${prefix.slice(0, -1)}0`);
   const remainingKeys = await reader.countKeys({ from, end }, bounds);
-  if (remainingKeys > 0) sums.add(textOf(from), Math.round((bytes / keys) * remainingKeys), remainingKeys);
+  if (remainingKeys > 0)
+    sums.add(textOf(from), Math.round((bytes / keys) * remainingKeys), remainingKeys);
   return end;
 }

@@ -62,7 +62,11 @@ export function byAutoScalingGroup(): FindPeers {
     const [groups, ec2] = [new AutoScalingClient(options), new EC2Client(options)];
     return withAwsClients([groups, ec2], signal, async (timeoutSignal) => {
       const instanceId = await fromMetadata('instance-id');
-      return addressesOf(ec2, [await groupFilter(instanceId, groups, timeoutSignal)], timeoutSignal);
+      return addressesOf(
+        ec2,
+        [await groupFilter(instanceId, groups, timeoutSignal)],
+        timeoutSignal,
+      );
     });
   };
 }
@@ -173,8 +177,10 @@ async function fromMetadata(path: string): Promise<string> {
     /\/$/,
     '',
   );
-  const requestMetadata = (path: string, request: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>) =>
-    send(`${endpoint}/latest/${path}`, { ...request, signal: deadline(metadataTimeoutMs) });
+  const requestMetadata = (
+    path: string,
+    request: Pick<Parameters<typeof send>[1], 'headers' | 'sent'>,
+  ) => send(`${endpoint}/latest/${path}`, { ...request, signal: deadline(metadataTimeoutMs) });
   // If no token arrives, for example because of the hop limit, IMDSv1 may still work.
   const token = await requestMetadata('api/token', {
     headers: { 'x-aws-ec2-metadata-token-ttl-seconds': '60' },

@@ -10,7 +10,7 @@ import { type DiscoveryAccess, finderOf } from './finder.ts';
 const pollDelays = { whileMissingMs: 5_000, afterFailureMs: 60_000, otherwiseMs: 60_000 };
 
 /** The inputs and dependencies of `followDiscovery`. */
-export interface DiscoveryParts {
+export interface DiscoveryDeps {
   readonly methods: readonly DiscoveryMethod[];
   readonly access: DiscoveryAccess;
   /** The gossip port for addresses that have no port. */
@@ -36,7 +36,7 @@ export interface DiscoveryWatch {
  * Polls each source for peers: often while some are missing, and less often afterwards, to find
  * replaced machines. A source that fails keeps its last addresses (S1).
  */
-export function followDiscovery(deps: DiscoveryParts): DiscoveryWatch {
+export function followDiscovery(deps: DiscoveryDeps): DiscoveryWatch {
   const sources = deps.methods.map((method) => new Source(method, deps));
   const watches = sources.map((source) =>
     startPolling(
@@ -71,9 +71,9 @@ class Source {
   #failures = 0;
   #find: FindPeers | null = null;
   readonly #method: DiscoveryMethod;
-  readonly #deps: DiscoveryParts;
+  readonly #deps: DiscoveryDeps;
 
-  constructor(method: DiscoveryMethod, deps: DiscoveryParts) {
+  constructor(method: DiscoveryMethod, deps: DiscoveryDeps) {
     this.#method = method;
     this.pending = `--peer-discovery ${method.name} has not returned a result yet`;
     this.#deps = deps;

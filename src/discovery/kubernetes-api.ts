@@ -43,7 +43,11 @@ export async function kubernetesApi(
     tls,
     signal,
   };
-  const requestOf = <T>(path: string, schema: z.ZodType<T>, methodAndBody?: MethodAndBody): ServiceRequest<T> => ({
+  const requestOf = <T>(
+    path: string,
+    schema: z.ZodType<T>,
+    methodAndBody?: MethodAndBody,
+  ): ServiceRequest<T> => ({
     ...access,
     schema,
     ...(methodAndBody && { sent: methodAndBody }),
@@ -52,7 +56,8 @@ export async function kubernetesApi(
   return {
     namespace,
     ask: (path, schema) => requestJson(`${url}${path}`, requestOf(path, schema)),
-    find: (path, schema, methodAndBody) => requestJsonOrNull(`${url}${path}`, requestOf(path, schema, methodAndBody)),
+    find: (path, schema, methodAndBody) =>
+      requestJsonOrNull(`${url}${path}`, requestOf(path, schema, methodAndBody)),
   };
 }
 
@@ -63,7 +68,8 @@ const maxMessageCharacters = 600;
 /** Names the request and its object, and quotes the message of the server's `Status` response. */
 function describeFailure(path: string, methodAndBody: MethodAndBody, response: unknown): string {
   // The path of a POST is that of the collection.
-  const created = methodAndBody?.method === 'POST' ? namedSchema.safeParse(methodAndBody.body).data : undefined;
+  const created =
+    methodAndBody?.method === 'POST' ? namedSchema.safeParse(methodAndBody.body).data : undefined;
   const name = created === undefined ? '' : ` (${created.metadata.name})`;
   const request = ` for ${methodAndBody?.method ?? 'GET'} ${path.replace(/\?.*/, '')}${name}`;
   const message = statusSchema.safeParse(response).data?.message.replace(/\.$/, '');

@@ -54,7 +54,9 @@ export async function findOwnAddress({
     const isRelevant = one.status === 'rejected' && source !== undefined && hasTwoNetworks(source);
     return isRelevant ? textWithRemedy(one.reason) : [];
   });
-  throw ownAddressUnknownError(reasons[0] ?? `Discovery lists none of ${localAddresses.join(', ')}.`);
+  throw ownAddressUnknownError(
+    reasons[0] ?? `Discovery lists none of ${localAddresses.join(', ')}.`,
+  );
 }
 
 function hasTwoNetworks({ name }: DiscoveryMethod): boolean {

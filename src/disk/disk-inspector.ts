@@ -63,7 +63,8 @@ export function diskInspector(
   async function compareWithMarker(hostCheck: HostCheck): Promise<HostCheck> {
     const { data, stamp: fingerprint } = hostCheck;
     if (data.kind === 'none') {
-      const { reach: highWaterMark = null, store = null } = (await readMachineMarker(location)) ?? {};
+      const { reach: highWaterMark = null, store = null } =
+        (await readMachineMarker(location)) ?? {};
       const rememberedIn = (await markerPathOf(location)) ?? '';
       const backup = store?.newest && { storeUrl: store.url, rememberedIn };
       const annotated = { ...data, ...(backup ? { backup } : {}) };
@@ -83,9 +84,11 @@ export function diskInspector(
     }
     const recorded = (await readMachineMarker(location))?.reach ?? null;
     const withVoters = withAbsentVoters({ ...data, ...listed }, recorded);
-    const annotated = logEnd === null ? withVoters : withHighWaterMark({ ...withVoters, logEnd }, highWaterMark);
+    const annotated =
+      logEnd === null ? withVoters : withHighWaterMark({ ...withVoters, logEnd }, highWaterMark);
     const withOtherMember = withLastMember(annotated, recorded && ownerOf(recorded));
-    if (recorded === null || withOtherMember === annotated) return { ...hostCheck, data: annotated };
+    if (recorded === null || withOtherMember === annotated)
+      return { ...hostCheck, data: annotated };
     const isMarkerOlder =
       removed.includes(recorded.memberId) || (await isMarkerOutdated(recorded, stateDir));
     return { ...hostCheck, data: isMarkerOlder ? annotated : withOtherMember };
@@ -161,7 +164,10 @@ async function readContent(
   const loggedAddresses = isOlderCopy
     ? noAddresses
     : await readLoggedAddresses(walIn(dataDir)).catch(() => noAddresses);
-  const listed = await readListedMembers(dataDir, owner, { reach: highWaterMark, logged: loggedAddresses });
+  const listed = await readListedMembers(dataDir, owner, {
+    reach: highWaterMark,
+    logged: loggedAddresses,
+  });
   const holeIndex = await findHoleIndex(walIn(dataDir)).catch(() => null);
   const usableIndex = holeIndex === null ? (logEnd?.index ?? 0) : holeIndex - 1;
   const isShort = usableIndex < Math.max(highWaterMark?.index ?? 0, applied?.index ?? 0);
@@ -203,7 +209,11 @@ async function readListedMembers(
   const found = await readDatabaseMembers(databaseIn(dataDir)).catch(() => []);
   if (found.length === 0) return {};
   const members = found.map(({ id, name, peerUrls }) => {
-    const member = highWaterMark?.voters?.find((voter) => voter.id === id) ?? { id, name, peerUrls };
+    const member = highWaterMark?.voters?.find((voter) => voter.id === id) ?? {
+      id,
+      name,
+      peerUrls,
+    };
     return { ...member, peerUrls: loggedAddresses.get(id) ?? member.peerUrls };
   });
   const listedAt = members.find(({ id }) => id === owner?.memberId)?.peerUrls[0];

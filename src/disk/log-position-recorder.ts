@@ -43,7 +43,10 @@ export class LogPositionRecorder {
     try {
       const { requiredSize, urls } = this.#config;
       const peerUrl = urls.peerAdvertise;
-      await writeMachineMarker(this.#location, { peerUrl, reach: { requiredSize, ...highWaterMark } });
+      await writeMachineMarker(this.#location, {
+        peerUrl,
+        reach: { requiredSize, ...highWaterMark },
+      });
       this.#lastError = null;
     } catch (error) {
       const message =
@@ -62,7 +65,8 @@ export class LogPositionRecorder {
 
   /** Records which member this machine runs, unless the marker already names it. */
   async rememberMember(owner: DataOwner): Promise<void> {
-    const { reach: highWaterMark = null } = (await readMachineMarker(this.#location).catch(() => null)) ?? {};
+    const { reach: highWaterMark = null } =
+      (await readMachineMarker(this.#location).catch(() => null)) ?? {};
     if (!isSameMember(highWaterMark, owner))
       await this.remember({ ...owner, index: 0 }).catch(() => undefined);
   }

@@ -145,7 +145,9 @@ export async function markerPathOf(location: MarkerLocation): Promise<string | n
   const dataDir = await realPathOf(location.dataDir);
   const foundByName = await markersByName(location, dataDir);
   const isOwnMarker = ({ mark }: FoundMarker) => matchesPort(mark, location.peerUrl);
-  const [ownMarker] = foundByName.filter(isOwnMarker).sort((a, b) => writeCountOf(b) - writeCountOf(a));
+  const [ownMarker] = foundByName
+    .filter(isOwnMarker)
+    .sort((a, b) => writeCountOf(b) - writeCountOf(a));
   if (ownMarker !== undefined) return ownMarker.path;
   const foundByDataDir = (await readAllMarkers(location.env)).filter(
     ({ mark }) => mark.dataDir === dataDir,
@@ -167,7 +169,9 @@ export async function markersOfNode(location: MarkerLocation): Promise<readonly 
     ({ mark }) => mark.dataDir === dataDir,
   );
   const foundByName = await markersByName(location, dataDir);
-  const all = [...new Map([...foundByName, ...foundByDataDir].map((one) => [one.path, one])).values()];
+  const all = [
+    ...new Map([...foundByName, ...foundByDataDir].map((one) => [one.path, one])).values(),
+  ];
   const ownMarkers = all.filter(({ mark }) => matchesPort(mark, location.peerUrl));
   if (ownMarkers.length > 0) return ownMarkers.sort((a, b) => writeCountOf(b) - writeCountOf(a));
   const path = await markerPathOf(location);
@@ -184,7 +188,8 @@ async function markersByName(
   );
   const foundByName: FoundMarker[] = [];
   for (const path of paths) {
-    if (await exists(path)) foundByName.push({ path, mark: parseMarker(await readSmallFile(path)) });
+    if (await exists(path))
+      foundByName.push({ path, mark: parseMarker(await readSmallFile(path)) });
   }
   return foundByName;
 }
@@ -251,7 +256,12 @@ export async function findPreviousDataDir(
   const ownDataDir = await realPathOf(dataDir);
   for (const { mark, path: rememberedIn } of await readAllMarkers(env)) {
     const { dataDir: otherDataDir, reach, peerUrl: previousPeerUrl } = mark;
-    if (previousPeerUrl === null || reach === null || otherDataDir === ownDataDir || !mayBeSameNode(previousPeerUrl, peerUrl))
+    if (
+      previousPeerUrl === null ||
+      reach === null ||
+      otherDataDir === ownDataDir ||
+      !mayBeSameNode(previousPeerUrl, peerUrl)
+    )
       continue;
     if (!(await exists(join(otherDataDir, 'member')))) continue;
     if (previousPeerUrl !== peerUrl && (await isEtcdOn(otherDataDir))) continue;

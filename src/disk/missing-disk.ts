@@ -33,7 +33,10 @@ export async function findMissingDisk(
 ): Promise<MissingDisk | null> {
   const marker = await readMachineMarker(location);
   const markerPath = marker && (await markerPathOf(location));
-  return findMissingDiskByMarkers(path, marker && markerPath ? [{ mark: marker, path: markerPath }] : []);
+  return findMissingDiskByMarkers(
+    path,
+    marker && markerPath ? [{ mark: marker, path: markerPath }] : [],
+  );
 }
 
 /**

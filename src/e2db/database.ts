@@ -149,7 +149,9 @@ export class DatabaseItself<T extends Tables> {
       const { pairs } = await new UnitOfWork(this.#catalogue, false).range(rows, page);
       const last = pairs.at(-1);
       if (last === undefined) return count;
-      const keysToReencrypt = pairs.filter((pair) => rows.needsOldKey(pair)).map((pair) => pair.key);
+      const keysToReencrypt = pairs
+        .filter((pair) => rows.needsOldKey(pair))
+        .map((pair) => pair.key);
       const reencrypted = await inTxnBatches(rows, keysToReencrypt, (batch) =>
         this.#write(async (unit) => {
           for (const stored of await unit.rowsAt(rows, batch)) {

@@ -120,20 +120,30 @@ export function checkToWire(check: Check): ICompare {
 export function operationToWire(operation: Read | Write): IRequestOp {
   if ('put' in operation) {
     const put = { key: toBytes(operation.put), value: Buffer.from(operation.value) };
-    return { request_put: operation.lease === undefined ? put : { ...put, lease: operation.lease } };
+    return {
+      request_put: operation.lease === undefined ? put : { ...put, lease: operation.lease },
+    };
   }
-  if ('touch' in operation) return { request_put: { key: toBytes(operation.touch), ignore_value: true } };
+  if ('touch' in operation)
+    return { request_put: { key: toBytes(operation.touch), ignore_value: true } };
   const end = operation.to === undefined ? {} : { range_end: toBytes(operation.to) };
-  if ('delete' in operation) return { request_delete_range: { key: toBytes(operation.delete), ...end } };
+  if ('delete' in operation)
+    return { request_delete_range: { key: toBytes(operation.delete), ...end } };
   return {
     request_range: {
       key: toBytes(operation.key),
       ...end,
       ...(operation.limit === undefined ? {} : { limit: operation.limit }),
       ...(operation.revision === undefined ? {} : { revision: operation.revision }),
-      ...(operation.changedAfter === undefined ? {} : { min_mod_revision: operation.changedAfter + 1 }),
-      ...(operation.backwards ? { sort_order: 'Descend' as const, sort_target: 'Key' as const } : {}),
-      ...(operation.only === undefined ? {} : { keys_only: true, count_only: operation.only === 'count' }),
+      ...(operation.changedAfter === undefined
+        ? {}
+        : { min_mod_revision: operation.changedAfter + 1 }),
+      ...(operation.backwards
+        ? { sort_order: 'Descend' as const, sort_target: 'Key' as const }
+        : {}),
+      ...(operation.only === undefined
+        ? {}
+        : { keys_only: true, count_only: operation.only === 'count' }),
     },
   };
 }

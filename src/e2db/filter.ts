@@ -106,7 +106,10 @@ export function termsOf(filter: object): {
   if (filter instanceof Combination) {
     if (filter.kind !== 'and') return { terms: [], all: false };
     const subfilters = filter.filters.map(termsOf);
-    return { terms: subfilters.flatMap(({ terms }) => terms), all: subfilters.every(({ all }) => all) };
+    return {
+      terms: subfilters.flatMap(({ terms }) => terms),
+      all: subfilters.every(({ all }) => all),
+    };
   }
   const terms = Object.entries(filter).map(([column, value]) => ({
     column,

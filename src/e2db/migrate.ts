@@ -25,7 +25,7 @@ export async function reconcile(
     for (let attempt = 0; !isDeclared(catalogue, name, table); attempt += 1) {
       const stored = catalogue.schema.tables[name];
       if (stored !== undefined) {
-        assertMigratable(name, table, stored);
+        changeRefusal(name, table, stored);
         await catalogue.waitForMigration(name);
         if (!isDeclared(catalogue, name, table)) await migrate(catalogue, name, table);
       } else await create(catalogue, name, table);
@@ -47,7 +47,7 @@ function isDeclared({ schema }: Catalogue, name: string, table: Table): boolean 
   return stored !== undefined && sameTable(stored, describeTable(table));
 }
 
-function assertMigratable(name: string, { version }: Table, stored: StoredTable): void {
+function changeRefusal(name: string, { version }: Table, stored: StoredTable): void {
   if (stored.version > version) {
     throw new E2dbError(
       'schema',
@@ -90,14 +90,25 @@ async function migrate(catalogue: Catalogue, name: string, table: Table): Promis
       return row;
     };
     try {
-      await copy({ catalogue, from, to, next: convertRow, isOurs: () => ownsMigration(catalogue, name, migratorId) });
+      await copy({
+        catalogue,
+        from,
+        to,
+        next: convertRow,
+        isOurs: () => ownsMigration(catalogue, name, migratorId),
+      });
       // The sequence may not cover the old keys, or the migration may have changed them.
       await new Counter(catalogue, `table/${name}`).advancePast(highestKey);
     } catch (error) {
       if (ownsMigration(catalogue, name, migratorId)) await catalogue.callOff(name);
       throw error;
     }
-    await switchToCopy(catalogue, { name, by: migratorId, stored, next: { ...describeTable(table), folder } });
+    await switchToCopy(catalogue, {
+      name,
+      by: migratorId,
+      stored,
+      next: { ...describeTable(table), folder },
+    });
   } finally {
     await lease.end();
   }

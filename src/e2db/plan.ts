@@ -86,7 +86,9 @@ function candidateFor(
   let fixedColumnCount = 0;
   for (const name of columns) {
     const term = terms.find(({ column, condition: { kind } }) => {
-      return column === name && (kind === 'equal' || (kind === 'oneOf' && keyPrefixes.length === 1));
+      return (
+        column === name && (kind === 'equal' || (kind === 'oneOf' && keyPrefixes.length === 1))
+      );
     });
     if (term === undefined) break;
     usedTerms.add(term);
@@ -98,7 +100,8 @@ function candidateFor(
   }
   const depth = keyPrefixes[0]?.length ?? columns.length;
   const nextColumn = columns[depth];
-  const bounds = nextColumn === undefined ? undefined : boundsOf(rows, nextColumn, terms, usedTerms);
+  const bounds =
+    nextColumn === undefined ? undefined : boundsOf(rows, nextColumn, terms, usedTerms);
   const ranges = keyPrefixes.map((start) => rangeOf(prefix, start, columns.length, bounds));
   const isSorted = order === undefined || isInOrder(rows, columns.slice(fixedColumnCount), order);
   const isUniqueLookup = depth === columns.length && (index === null || index.unique);
@@ -109,7 +112,10 @@ function candidateFor(
     isSorted,
     order,
     isExact: isWholeFilter && terms.every((term) => usedTerms.has(term)),
-    base: ranges.length === 1 ? groupStart(prefix, keyPrefixes[0]?.slice(0, fixedColumnCount) ?? []) : undefined,
+    base:
+      ranges.length === 1
+        ? groupStart(prefix, keyPrefixes[0]?.slice(0, fixedColumnCount) ?? [])
+        : undefined,
     score: score + (bounds === undefined ? 0 : 5) + (order !== undefined && isSorted ? 3 : 0),
   };
 }

@@ -35,14 +35,20 @@ export async function* scan(unit: UnitOfWork, { rows, plan, ...request }: Scan) 
   const isMatch = (row: AnyRow) => isAfter(row) && request.passes(row);
   if (written.size > 0) {
     const pendingRows = await unit.rowsAt(rows, [...written.keys()]);
-    yield pendingRows.filter((stored) => stored !== undefined && isMatch(stored.row)) as StoredRow[];
+    yield pendingRows.filter(
+      (stored) => stored !== undefined && isMatch(stored.row),
+    ) as StoredRow[];
   }
   const rowsNeeded = plan.isExact && written.size === 0 ? request.wanted : undefined;
   const backwards = plan.isSorted && order?.backwards === true;
   const ranges = plan.ranges.map((range) => resumeRange(range, plan, request.after));
   for (const range of backwards ? ranges.toReversed() : ranges) {
     const isLookedUp = plan.index !== null;
-    for await (const pairs of readPages(unit, rows, range, { backwards, wanted: rowsNeeded, isLookedUp })) {
+    for await (const pairs of readPages(unit, rows, range, {
+      backwards,
+      wanted: rowsNeeded,
+      isLookedUp,
+    })) {
       const found = await rowsOf(unit, rows, plan, pairs);
       const allMatch = plan.isExact && request.after === undefined && written.size === 0;
       yield allMatch

@@ -68,7 +68,9 @@ export class TableHandle<C extends Columns> {
   async upsert(row: NewRowOf<C>, lifetime: Life = {}): Promise<RowOf<C>> {
     return this.#write(lifetime, async (unit, lease) => {
       const rows = this.#rows;
-      for (const { row: completeRow, isCounted: hasGeneratedKey } of await this.#fillDefaults([row])) {
+      for (const { row: completeRow, isCounted: hasGeneratedKey } of await this.#fillDefaults([
+        row,
+      ])) {
         const [stored] = await unit.rowsAt(rows, [rows.keyOf(completeRow)]);
         if (stored === undefined) unit.insert(rows, completeRow, lease, hasGeneratedKey);
         else unit.replace(rows, stored, completeRow, lease);
@@ -113,7 +115,8 @@ export class TableHandle<C extends Columns> {
     return inTxnBatches(this.#rows, inputRows, (batch) =>
       this.#write(lifetime, async (unit, lease) => {
         const completeRows = await this.#fillDefaults(batch);
-        for (const { row, isCounted: hasGeneratedKey } of completeRows) unit.insert(this.#rows, row, lease, hasGeneratedKey);
+        for (const { row, isCounted: hasGeneratedKey } of completeRows)
+          unit.insert(this.#rows, row, lease, hasGeneratedKey);
         return completeRows.map(({ row }) => row);
       }),
     );

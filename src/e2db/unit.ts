@@ -131,7 +131,14 @@ export class UnitOfWork {
     const pending = this.#pending.get(key);
     if (pending?.after !== undefined) throw taken(rows, [rows.table.key], row);
     const before = pending?.before ?? 'unread';
-    this.#pending.set(key, { rows, before, after: row, lease, inserted: row, isCounted: hasGeneratedKey });
+    this.#pending.set(key, {
+      rows,
+      before,
+      after: row,
+      lease,
+      inserted: row,
+      isCounted: hasGeneratedKey,
+    });
   }
 
   /** Replaces or deletes a row that was read. It keeps its lease unless a new one is given. */

@@ -82,7 +82,10 @@ interface WriteSet {
   readonly puts: Map<string, Write>;
 }
 
-function put({ key, rows, before, after, old: oldEntries, now: newEntries, ...change }: RowKeyChange, writeSet: WriteSet): void {
+function put(
+  { key, rows, before, after, old: oldEntries, now: newEntries, ...change }: RowKeyChange,
+  writeSet: WriteSet,
+): void {
   if (before === 'unread') writeSet.claims.set(key, () => primaryKeyConflict(rows, change));
   if (after === undefined) return;
   const lease = change.lease === '0' ? undefined : change.lease;

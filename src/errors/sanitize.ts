@@ -3,7 +3,10 @@ const controlCharactersExceptNewline = /(?!\n)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Cf}\u2028\u2029]/gu;
 /** Colours, and the codes that redraw a progress line or table. */
 const e2dEscapeCodes = '\u001b\\[(?:[\\d;]*m|\\d*A|[JK]|\\?7[lh])|[\n\r\t]';
-const controlCharactersExceptOwn = new RegExp(`(${e2dEscapeCodes})|${controlCharacters.source}`, 'gu');
+const controlCharactersExceptOwn = new RegExp(
+  `(${e2dEscapeCodes})|${controlCharacters.source}`,
+  'gu',
+);
 
 /** The pattern for untrusted names: at most 256 characters, and no control characters. */
 export const namePattern = /^\P{Cc}{0,256}$/u;

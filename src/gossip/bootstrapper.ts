@@ -1,7 +1,7 @@
 import { formatAddress, type SocketAddress } from './address.ts';
 import type { AddressResolver } from './address-resolver.ts';
 import { backOffMs } from './back-off.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import { isGone, type MemberRecord, sameAddress } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { PushPullNode } from './messages.ts';
@@ -16,7 +16,7 @@ const JITTER_FRACTION = 0.2;
  */
 const ATTEMPTS_BEFORE_WARNING = 7;
 
-export interface BootstrapperDeps extends CoreParts {
+export interface BootstrapperDeps extends CoreDeps {
   readonly membership: Membership;
   readonly resolver: AddressResolver;
   readonly exchange: StateExchange;

@@ -1,5 +1,5 @@
 import { BroadcastQueue, type PacketSpace } from './broadcast-queue.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import type { MemberRecord } from './member-record.ts';
 import { shuffled } from './random.ts';
 
@@ -9,7 +9,7 @@ import { shuffled } from './random.ts';
  * while there are no updates.
  */
 export class Dissemination {
-  readonly #deps: CoreParts;
+  readonly #deps: CoreDeps;
   readonly #updates: BroadcastQueue;
   readonly #lastSentRound = new Map<string, number>();
   #rounds = 0;
@@ -18,7 +18,7 @@ export class Dissemination {
   #lastRoundMs = Number.NEGATIVE_INFINITY;
   #stopped = false;
 
-  constructor(deps: CoreParts) {
+  constructor(deps: CoreDeps) {
     this.#deps = deps;
     // The immediate round is extra. It does not reduce the number or spacing of the regular rounds.
     const { retransmitMult, gossipNodes } = deps.settings;

@@ -1,9 +1,9 @@
 import { Subject } from 'rxjs';
 import { type SocketAddress, sameBytes } from './address.ts';
-import type { GossipDeps } from './core-parts.ts';
+import type { GossipDeps } from './core-deps.ts';
 import { checkedMeta, type GossipConfig } from './gossip-config.ts';
 import { GossipError } from './gossip-error.ts';
-import { createParts, type NodeParts } from './node-parts.ts';
+import { createDeps, type NodeDeps } from './node-deps.ts';
 import { socketAddressOf } from './packet-port.ts';
 import type { GossipProblem, GossipProblemCode } from './problems.ts';
 import type { GossipEvent, GossipView } from './view.ts';
@@ -30,7 +30,7 @@ class GossipNode {
   readonly #events = new Subject<GossipEvent>();
   readonly #problems = new Subject<GossipProblem>();
   readonly #config: GossipConfig;
-  readonly #components: NodeParts;
+  readonly #components: NodeDeps;
   #phase: 'new' | 'running' | 'leaving' | 'stopped' = 'new';
 
   /** Every membership change, in order, each with the full view. Completes on `stop`. */
@@ -40,7 +40,7 @@ class GossipNode {
 
   constructor(config: GossipConfig, deps: GossipDeps) {
     this.#config = config;
-    this.#components = createParts(config, deps, {
+    this.#components = createDeps(config, deps, {
       onEvent: (event) => this.#handleEvent(event),
       onProblem: (problem) => this.#problems.next(problem),
     });

@@ -1,11 +1,11 @@
 import type { SocketAddress } from './address.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import type { Membership } from './membership.ts';
 import type { PacketMessage, StreamMessage } from './messages.ts';
 import type { Responder } from './responder.ts';
 import type { StateExchange } from './state-exchange.ts';
 
-export interface InboxDeps extends CoreParts {
+export interface InboxDeps extends CoreDeps {
   readonly responder: Responder;
   readonly membership: Membership;
   readonly exchange: StateExchange;

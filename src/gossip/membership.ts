@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress } from './address.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import {
   evaluateAlive,
   evaluateDead,
@@ -18,7 +18,7 @@ import {
 import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
 
-export interface MembershipDeps extends CoreParts {
+export interface MembershipDeps extends CoreDeps {
   readonly probeDirectly: ProbeDirectly;
   /** Spreads an update to the pool. It replaces older updates about the same node. */
   readonly spread: (nodeName: string, update: PacketMessage, onSpread?: () => void) => void;

@@ -1,5 +1,5 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import type { MemberRecord } from './member-record.ts';
 import type { Membership } from './membership.ts';
 import type { IndirectPing, Ping } from './messages.ts';
@@ -7,7 +7,7 @@ import { socketAddressOf } from './packet-port.ts';
 import type { StreamClient } from './stream-client.ts';
 import { NACK_SINCE, protocolMax, TCP_PING_SINCE } from './versions.ts';
 
-export interface ProbeDeps extends CoreParts {
+export interface ProbeDeps extends CoreDeps {
   readonly membership: Membership;
   readonly streams: StreamClient;
 }

@@ -1,5 +1,5 @@
 import { bytesToIp, formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import type { Ack, IndirectPing, MessageSource, Ping } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 
@@ -13,10 +13,10 @@ const MAX_RELAYS = 256;
 
 /** Answers pings to this node, and pings other nodes when a prober asks for it. */
 export class Responder {
-  readonly #deps: CoreParts;
+  readonly #deps: CoreDeps;
   readonly #relays = new Map<number, unknown>();
 
-  constructor(deps: CoreParts) {
+  constructor(deps: CoreDeps) {
     this.#deps = deps;
   }
 

@@ -1,12 +1,12 @@
 import { formatAddress, type SocketAddress } from './address.ts';
-import type { CoreParts } from './core-parts.ts';
+import type { CoreDeps } from './core-deps.ts';
 import { pushPullDelayMs } from './gossip-scaling.ts';
 import type { Membership } from './membership.ts';
 import type { PushPull, PushPullNode } from './messages.ts';
 import { socketAddressOf } from './packet-port.ts';
 import type { StreamClient } from './stream-client.ts';
 
-export interface StateExchangeDeps extends CoreParts {
+export interface StateExchangeDeps extends CoreDeps {
   readonly membership: Membership;
   readonly streams: StreamClient;
 }

@@ -35,7 +35,7 @@ export class StreamServer {
     });
     let answered = false;
     const close = () => {
-      if (!this.#slots.giveBack(slot)) return;
+      if (!this.#slots.freeSlot(slot)) return;
       if (!answered) this.#slots.wasted(slot);
       clock.clearTimeout(timer);
       stream.destroy();

@@ -54,7 +54,7 @@ export class StreamSlots {
   }
 
   /** Frees a slot. Returns false if it was already free. */
-  giveBack(slot: Slot): boolean {
+  freeSlot(slot: Slot): boolean {
     if (!this.#open.delete(slot)) return false;
     this.#heldBytes -= slot.heldBytes;
     return true;

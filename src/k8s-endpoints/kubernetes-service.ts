@@ -210,7 +210,11 @@ async function syncSlices(
       method,
       body: {
         ...type,
-        metadata: { ...metadata, ...stored, annotations: { ...stored?.annotations, ...annotations } },
+        metadata: {
+          ...metadata,
+          ...stored,
+          annotations: { ...stored?.annotations, ...annotations },
+        },
         ...content,
       },
     });

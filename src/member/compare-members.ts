@@ -65,7 +65,8 @@ export async function compareMembers(
       const identity = { name: nameOf(member.id), clientUrl: member.clientUrls[0] ?? null };
       const status: MemberStatus | undefined = statuses[member.id];
       const endpoint = reachable.get(member.id);
-      if (status === undefined || endpoint === undefined) return { ...identity, ...unreachableView };
+      if (status === undefined || endpoint === undefined)
+        return { ...identity, ...unreachableView };
       const callOptions = { timeoutMs, linearizable: false };
       const ownList = await endpoint.memberList(callOptions).catch(() => null);
       const { clusterId, leaderId, version } = status;

@@ -26,7 +26,8 @@ export async function dataVersionFor(
 }
 
 async function effectiveVersion(version: string | null, lastRun: string | null, dataDir: string) {
-  if (version === null || (lastRun !== null && versionConflictWithData(version, lastRun) === null)) return lastRun;
+  if (version === null || (lastRun !== null && versionConflictWithData(version, lastRun) === null))
+    return lastRun;
   return versionOfData(version, { ran: lastRun, inData: await readDataVersion(dataDir) });
 }
 
@@ -54,7 +55,11 @@ export async function checkAndRecordVersion(
   // In a downgrade, `last` is the data's format, such as 3.5.0, and not a version that ran.
   const lastRun = recorded ?? last;
   const fingerprint = lastRun === version ? null : await dataFingerprint(dataDir);
-  await writeLastEtcd(stateDir, version, fingerprint === null ? undefined : { version: lastRun, stamp: fingerprint });
+  await writeLastEtcd(
+    stateDir,
+    version,
+    fingerprint === null ? undefined : { version: lastRun, stamp: fingerprint },
+  );
 }
 
 /** Returns the error for a fallback to a version that can no longer read the data. */

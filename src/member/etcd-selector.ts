@@ -121,7 +121,9 @@ export class EtcdSelector {
     const selected = this.#binaries;
     // A kept copy is used only for as long as the installed binary cannot be.
     const isUnchanged =
-      selected !== null && selected.origin !== 'kept' && (await fileStamp(selected.etcd)) === this.#stamp;
+      selected !== null &&
+      selected.origin !== 'kept' &&
+      (await fileStamp(selected.etcd)) === this.#stamp;
     if (desired !== undefined && !(isUnchanged && this.#desiredVersion === desired)) {
       return this.#findDesired(desired, signal);
     }

@@ -34,7 +34,9 @@ function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
   const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
   const probes$ = resources.ownEveryMs$.pipe(
     distinctUntilChanged(),
-    switchMap((intervalMs) => probeOwn$(localEtcd, { ...probeTiming(resources), intervalMs, now$ })),
+    switchMap((intervalMs) =>
+      probeOwn$(localEtcd, { ...probeTiming(resources), intervalMs, now$ }),
+    ),
     share(),
   );
   // In observe mode nothing waits for e2d, so it only polls and starts no watch.

@@ -62,7 +62,9 @@ export async function keepRecord(
   releaseAbandonedLock(resources, record, signal).catch(() => undefined);
   for (;;) {
     await pause(recordCheckIntervalMs, clock, signal);
-    const renewed = await repairClusterRecord(localEtcd, record, isWrong, { signal }).catch(() => null);
+    const renewed = await repairClusterRecord(localEtcd, record, isWrong, { signal }).catch(
+      () => null,
+    );
     if (renewed !== null) return renewed;
   }
 }

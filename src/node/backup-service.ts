@@ -11,7 +11,7 @@ import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
 import { httpResponse } from './http-text.ts';
 
 /** A node's backup store, and how to take a snapshot into it. */
-export interface BackupParts {
+export interface BackupDeps {
   readonly open: () => Promise<OpenSnapshots>;
   readonly take: (signal: AbortSignal) => Promise<TakenSnapshot>;
   /** Called with the name of the caller that requested a snapshot. */
@@ -31,7 +31,7 @@ const asJson = { type: 'application/json' };
 export function handleBackupRequest(
   line: string,
   socket: Socket,
-  backups: BackupParts | null,
+  backups: BackupDeps | null,
 ): string | StreamedResponse | null {
   const [, method = '', requestPath = ''] = /^(\S+) (\/[^\s?]*)/.exec(line) ?? [];
   if (requestPath !== basePath && !requestPath.startsWith(`${basePath}/`)) return null;
@@ -53,7 +53,7 @@ interface BackupRequest {
   /** Empty if the request names no backup. */
   readonly name: string;
   readonly caller: RemoteCaller;
-  readonly parts: BackupParts;
+  readonly parts: BackupDeps;
   readonly signal: AbortSignal;
 }
 
@@ -83,7 +83,8 @@ async function route({
   parts: backups,
   signal,
 }: BackupRequest): Promise<string | Download> {
-  if (method === 'GET') return name === '' ? listBackups(backups, signal) : download(name, backups, signal);
+  if (method === 'GET')
+    return name === '' ? listBackups(backups, signal) : download(name, backups, signal);
   if (method === 'POST' && name === '') return takeBackup(caller, backups, signal);
   return httpResponse(405, `GET ${basePath}, GET ${basePath}/NAME or POST ${basePath}\n`);
 }
@@ -103,7 +104,7 @@ function callerOf(socket: Socket): RemoteCaller | string {
     : 'backups contain all keys, so they require an operator certificate (O=e2d:operators)';
 }
 
-async function listBackups({ open }: BackupParts, signal: AbortSignal): Promise<string> {
+async function listBackups({ open }: BackupDeps, signal: AbortSignal): Promise<string> {
   const { entries } = await (await open()).catalogue.list({ signal });
   const names = [...backupsIn(entries).keys()];
   return httpResponse(200, JSON.stringify(names.length === 0 ? null : names), asJson);
@@ -111,7 +112,7 @@ async function listBackups({ open }: BackupParts, signal: AbortSignal): Promise<
 
 async function download(
   name: string,
-  { open }: BackupParts,
+  { open }: BackupDeps,
   signal: AbortSignal,
 ): Promise<string | Download> {
   if (!/^snapshot-\d{8}_\d{6}\.db\.gz$/.test(name)) {
@@ -131,7 +132,7 @@ async function download(
 
 async function takeBackup(
   { name }: RemoteCaller,
-  { take: takeNow, open, onRequested }: BackupParts,
+  { take: takeNow, open, onRequested }: BackupDeps,
   signal: AbortSignal,
 ): Promise<string> {
   onRequested(name);

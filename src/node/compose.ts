@@ -23,7 +23,7 @@ import {
 import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
 
 /** The dependencies of a node. The host and the network may be real or simulated. */
-export interface NodeParts<HostType extends ReadOnlyHost = Host>
+export interface NodeDeps<HostType extends ReadOnlyHost = Host>
   extends Pick<
     NodeResources<HostType>,
     | 'config'
@@ -58,7 +58,7 @@ export interface ComposedNode<HostType extends ReadOnlyHost = Host> {
 
 /** Assembles a node: the chart, its input streams, and the resources that its effects use. */
 export function composeNode<HostType extends ReadOnlyHost>(
-  deps: NodeParts<HostType>,
+  deps: NodeDeps<HostType>,
 ): ComposedNode<HostType> {
   const { config, settings, clock, toErrorInfo, record, host } = deps;
   const endpoints = withOwnEtcd(deps.endpoints, {

@@ -19,7 +19,7 @@ import { localDialOverrides } from '../member/local-dial-overrides.ts';
 import { ownVoter } from '../member/own-voter.ts';
 import { readTlsFile } from '../pki/read-tls-file.ts';
 
-export interface ConnectionParts {
+export interface ConnectionDeps {
   readonly log: Log;
   /** Returns the chart's current state. It may be called only after the node is assembled. */
   readonly snapshot: () => NodeSnapshot;
@@ -41,7 +41,7 @@ const withoutTls = { watch: null, certificates: null, distrust: null } as const;
 /** Opens the connections. Rejects with `E2D_TLS_FILE` if a certificate file cannot be read. */
 export async function openConnections(
   config: NodeConfig,
-  { log, snapshot }: ConnectionParts,
+  { log, snapshot }: ConnectionDeps,
 ): Promise<Connections> {
   const deps = { clock: systemClock, log };
   const { tls, caKeyFile } = config;
@@ -67,7 +67,9 @@ export async function openConnections(
   // Over plain HTTP there is no client certificate, so no CN identifies a user.
   const presentsCertificate = isSecure(config.urls.clientAdvertise);
   const serverKey = () => readTlsFile(tls.server.keyFile);
-  const user = presentsCertificate ? { ...deps, shown: clientTls, serverKey, own: localEtcd } : null;
+  const user = presentsCertificate
+    ? { ...deps, shown: clientTls, serverKey, own: localEtcd }
+    : null;
   const certificates = new FileCertificateManager({
     ...deps,
     tls,

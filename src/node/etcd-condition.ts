@@ -17,7 +17,8 @@ export async function checkCondition(
   condition: EtcdCondition,
 ): Promise<boolean> {
   try {
-    if (condition !== 'answers') await localEtcd.get(clusterRecordKey, callOptions).catch(ignoreAuthError);
+    if (condition !== 'answers')
+      await localEtcd.get(clusterRecordKey, callOptions).catch(ignoreAuthError);
     const { memberId, leaderId } = await localEtcd.status(callOptions);
     return condition !== 'leads' || leaderId === memberId;
   } catch {

@@ -13,7 +13,7 @@ import {
 } from '../control/remote-files.ts';
 import { commonTlsOptions as context } from '../control/remote-server.ts';
 import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
-import { type BackupParts, handleBackupRequest } from './backup-service.ts';
+import { type BackupDeps, handleBackupRequest } from './backup-service.ts';
 import type { EtcdCondition } from './etcd-condition.ts';
 import { httpResponse } from './http-text.ts';
 import { healthOf } from './reports/health.ts';
@@ -32,7 +32,7 @@ export interface HttpNode {
   /** Checks the condition with a fresh call to the local etcd. */
   readonly checkCondition: (condition: EtcdCondition) => Promise<boolean>;
   /** Absent, or returns null, if the node has no backup store or cannot run yet. */
-  readonly backups?: () => BackupParts | null;
+  readonly backups?: () => BackupDeps | null;
 }
 
 interface RouteResponse {
@@ -215,7 +215,12 @@ async function secureServer({ files }: HttpTls): Promise<SecureServer> {
   const pemFiles = await readRemoteFiles(files);
   // A client certificate is optional, and gives access to more routes.
   const optional = { requestCert: true, rejectUnauthorized: false };
-  return createSecureServer({ ...context, ...pemFiles, ...optional, handshakeTimeout: limits.idleMs });
+  return createSecureServer({
+    ...context,
+    ...pemFiles,
+    ...optional,
+    handshakeTimeout: limits.idleMs,
+  });
 }
 
 function listen(server: Server, { host, port }: Endpoint): Promise<void> {

@@ -23,7 +23,7 @@ import { throttledLogger } from '../runtime/throttled-logger.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
 import { readTlsListing, writeTlsListing } from '../tls-migration/listing-file.ts';
 
-export interface RealHostParts {
+export interface RealHostDeps {
   readonly clock: Clock;
   readonly log: Log;
   readonly endpoints: EndpointPool;
@@ -34,7 +34,7 @@ export interface RealHostParts {
 export type RealHost = ReturnType<typeof createRealHost>;
 
 /** Assembles the host with real files and a real etcd. The simulation has its own. */
-export function createRealHost(config: NodeConfig, deps: RealHostParts) {
+export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const { clock, log, endpoints, certificates } = deps;
   const { dataDir, stateDir } = config;
   const markerLocation = markerLocationOf(config);
@@ -43,7 +43,13 @@ export function createRealHost(config: NodeConfig, deps: RealHostParts) {
   const selector = new EtcdSelector(config, log);
   const binaries = (signal: AbortSignal, version?: string) => selector.get(signal, version);
   const warn = (message: string) => log.warn(message);
-  const disk = realDiskHost(config, { ...deps, chosen: selector, markerLocation, memory: logPosition, inspectDisk });
+  const disk = realDiskHost(config, {
+    ...deps,
+    chosen: selector,
+    markerLocation,
+    memory: logPosition,
+    inspectDisk,
+  });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
   const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn });

@@ -32,7 +32,7 @@ import type { NodeResources } from '../runtime/resources.ts';
 import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { checkMigrationStep } from '../tls-migration/check-migration-step.ts';
 import { activeNodeActors } from './actors.ts';
-import type { BackupParts } from './backup-service.ts';
+import type { BackupDeps } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
@@ -42,7 +42,7 @@ import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
 import { ProgressSignal } from './progress-signal.ts';
-import { createRealHost, type RealHost, type RealHostParts } from './real-host.ts';
+import { createRealHost, type RealHost, type RealHostDeps } from './real-host.ts';
 import { Inspection } from './reports/inspect.ts';
 import { logSteps } from './reports/log-lines.ts';
 import { statusReport } from './reports/status.ts';
@@ -52,7 +52,7 @@ import {
   openGossipKeys,
   randomStartValues,
   whenAborted,
-} from './run-parts.ts';
+} from './run-deps.ts';
 import { stopLeftoverEtcd } from './stop-leftover-etcd.ts';
 
 /** The signals that stop the process: first cleanly, then immediately. */
@@ -62,7 +62,7 @@ export interface StopSignals {
 }
 
 /** The dependencies of `runNode`. */
-export interface RunParts extends Pick<WaitOptions, 'reload'> {
+export interface RunDeps extends Pick<WaitOptions, 'reload'> {
   readonly stop: StopSignals;
   /** It may already have served requests while the node waited for its configuration. */
   readonly control: NodeControl;
@@ -75,7 +75,7 @@ export interface RunParts extends Pick<WaitOptions, 'reload'> {
 export async function runNode(
   initialConfig: NodeConfig,
   log: Log,
-  { stop, reload, control }: RunParts,
+  { stop, reload, control }: RunDeps,
 ): Promise<number> {
   const { graceful: signal } = stop;
   whenAborted(signal, () => log.info(`Shutting down: ${shutdownMessages[initialConfig.onExit]}`));
@@ -275,7 +275,7 @@ const shutdownMessages = {
   'keep-etcd': 'leaving etcd running, for the next e2d to adopt.',
 };
 
-function openHost(config: NodeConfig, deps: RealHostParts, owned: ResourceStack): RealHost {
+function openHost(config: NodeConfig, deps: RealHostDeps, owned: ResourceStack): RealHost {
   const host = createRealHost(config, deps);
   owned.add(host.snapshots, (one) => one.close());
   owned.add(host.disk.start(deps.clock, deps.log), stopWatch);
@@ -321,7 +321,7 @@ function httpCallbacks(deps: HttpDeps): Pick<HttpNode, 'checkCondition' | 'backu
 }
 
 /** Returns null if there is no backup store, or if operator certificates use a different CA. */
-function backupsOf({ config, driver, host, resources, log }: HttpDeps): BackupParts | null {
+function backupsOf({ config, driver, host, resources, log }: HttpDeps): BackupDeps | null {
   const { remoteControl, tls } = config;
   const { snapshots } = host;
   const usesOtherCa = remoteControl !== null && remoteControl.caCertFile !== tls?.caCertFile;

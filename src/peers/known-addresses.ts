@@ -11,7 +11,7 @@ const maxAddresses = 100;
 const addressesSchema = z.array(z.string().min(1)).max(maxAddresses);
 
 /** Where the addresses are stored, and where problems with that file are logged. */
-export interface KnownAddressesParts {
+export interface KnownAddressesDeps {
   readonly stateDir: string;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -24,7 +24,7 @@ export interface KnownAddressesParts {
 export async function readKnownAddresses({
   stateDir,
   log,
-}: KnownAddressesParts): Promise<readonly string[]> {
+}: KnownAddressesDeps): Promise<readonly string[]> {
   try {
     return addressesSchema.parse(JSON.parse(await readSmallFile(pathIn(stateDir))));
   } catch (error) {
@@ -39,7 +39,7 @@ export async function readKnownAddresses({
 /** Writes the latest addresses to the state dir, until the stream ends. */
 export function persistKnownAddresses(
   addresses$: Observable<readonly string[]>,
-  { stateDir, log }: KnownAddressesParts,
+  { stateDir, log }: KnownAddressesDeps,
 ): Subscription {
   const path = pathIn(stateDir);
   const write = async (addresses: readonly string[]) => {

@@ -4,7 +4,7 @@ import type { Announcement } from '../../machines/node/announcement.ts';
 import { hostPort } from '../config/address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import {
-  type DiscoveryParts,
+  type DiscoveryDeps,
   type DiscoveryWatch,
   followDiscovery,
 } from '../discovery/follow-discovery.ts';
@@ -169,7 +169,7 @@ export class PeerGossip {
   }
 
   /** Also looks for peers at the addresses from discovery, until gossip stops. */
-  discover(options: Omit<DiscoveryParts, 'isComplete' | 'onFound'>, requiredSize: number): void {
+  discover(options: Omit<DiscoveryDeps, 'isComplete' | 'onFound'>, requiredSize: number): void {
     this.#discovery = followDiscovery({
       ...options,
       isComplete: () =>

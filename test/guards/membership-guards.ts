@@ -338,7 +338,7 @@ export const membershipGuards: readonly Guard[] = [
     guard: 'a voter is removed only if its replacement can join',
     prevents: 'A replacement stops halfway, and leaves the cluster one voter short.',
     file,
-    find: 'return isSucceeded ? refuseAddition(peerUrl, { ...evidence, members }) : null;',
+    find: 'return hasReplacement ? refuseAddition(peerUrl, { ...evidence, members }) : null;',
     without: 'return null;',
     caughtBy: caughtBy('is refused if the node could not join afterwards'),
   },

@@ -21,7 +21,7 @@ const prepareGuards: readonly Guard[] = [
     guard: 'a node that peers depend on keeps its peer address',
     prevents: 'The member becomes unreachable, and is replaced at its old address.',
     file: 'machines/lifecycle/identity-at-start.ts',
-    find: "(isPinned ? assertMigratable('--peer-addr', peerUrl, wanted.peerUrl) : null) ??",
+    find: "(isPinned ? changeRefusal('--peer-addr', peerUrl, wanted.peerUrl) : null) ??",
     without: '',
     caughtBy: inPrepare(
       'a node that others count on for a plan is refused at another peer address',

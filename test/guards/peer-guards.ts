@@ -127,7 +127,7 @@ export const peerGuards: readonly Guard[] = [
     guard: 'a node joins no cluster if it cannot tell which one is its own',
     prevents: 'A new machine joins the wrong cluster.',
     file: 'src/etcd/probes/probe-cluster.ts',
-    find: "if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };",
+    find: "if (others.length > 0) return { kind: 'several', clusters: chosen.map(clusterSummaryOf) };",
     without: '',
     caughtBy: inSurvey('S22: where nothing tells them apart, it names them all'),
   },

@@ -106,11 +106,9 @@ export class ChangeFollower {
     this.#requireNoLostSegment();
     // If all events of the newest revision were dropped, the watch sends nothing at all.
     if (!isStalled || !this.#losesDeletions) return;
-    await requireUncompacted(this.#deps.endpoint, this.#lastRevision + 1, signal).catch(
-      (error) => {
-        if (error instanceof CompactedError) throw error;
-      },
-    );
+    await requireUncompacted(this.#deps.endpoint, this.#lastRevision + 1, signal).catch((error) => {
+      if (error instanceof CompactedError) throw error;
+    });
   }
 
   /**

@@ -179,8 +179,7 @@ export class ContinuousBackup {
   #compact(log: ChangeLog, { start, key }: WrittenSegment, objects: ObjectStore): void {
     const onStored = (sizeBytes: number) => this.#usage.note(sizeBytes);
     const deps = { objects, start, key, onStored, onProblem: this.#deps.onProblem };
-    const compaction =
-      this.#compactions.get(log) ?? new BackgroundCompaction(deps, log.stopSignal);
+    const compaction = this.#compactions.get(log) ?? new BackgroundCompaction(deps, log.stopSignal);
     this.#compactions.set(log, compaction);
     void compaction.noteSegment();
   }

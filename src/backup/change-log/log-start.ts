@@ -69,10 +69,7 @@ export async function findLogStart(
   }
   const log = await listChangeLog(objects, record, { keys, signal });
   if (log.breaks.some(({ kind }) => kind === 'forked')) {
-    throw new ChangeLogEndedError(
-      'the backup store has two different histories',
-      log.end.revision,
-    );
+    throw new ChangeLogEndedError('the backup store has two different histories', log.end.revision);
   }
   // Refilling a gap from etcd would leave the later segments looking like another history.
   if (log.breaks.length > 0)

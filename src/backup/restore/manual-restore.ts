@@ -43,7 +43,7 @@ import {
 import { RestoreStaging } from './staging.ts';
 
 /** The dependencies of a manual restore. */
-export interface ManualRestoreParts {
+export interface ManualRestoreDeps {
   readonly config: NodeConfig;
   readonly binaries: EtcdBinaries;
   readonly clock: Clock;
@@ -77,7 +77,7 @@ export interface FetchedRestore {
  * afterwards.
  */
 export async function withManualRestore<T>(
-  deps: ManualRestoreParts,
+  deps: ManualRestoreDeps,
   work: (restore: ManualRestore) => Promise<T>,
 ): Promise<T> {
   const { dataDir, stateDir } = deps.config;
@@ -96,7 +96,7 @@ export async function withManualRestore<T>(
   }
 }
 
-async function openRestore(deps: ManualRestoreParts): Promise<ManualRestore> {
+async function openRestore(deps: ManualRestoreDeps): Promise<ManualRestore> {
   const { dataDir, stateDir } = deps.config;
   const identity = await readIdentity(stateDir);
   await refuseWhileEtcdRuns(deps.config, identity?.name ?? '');
@@ -131,13 +131,13 @@ async function refuseWhileEtcdRuns({ dataDir, stateDir }: NodeConfig, name: stri
 export class ManualRestore {
   /** This node's data and identity before the restore. */
   readonly present: LocalState;
-  readonly #deps: ManualRestoreParts;
+  readonly #deps: ManualRestoreDeps;
   readonly #staging: RestoreStaging;
   /** The members of this node's clusters, according to its data and to the snapshot. */
   #peers: readonly ClusterPeer[];
   #isCommitted = false;
 
-  constructor(deps: ManualRestoreParts, localState: LocalState, peers: readonly ClusterPeer[]) {
+  constructor(deps: ManualRestoreDeps, localState: LocalState, peers: readonly ClusterPeer[]) {
     this.#deps = deps;
     this.present = localState;
     this.#peers = peers;

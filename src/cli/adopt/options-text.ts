@@ -16,7 +16,8 @@ export function withOptions(before: string | null, options: NodeOptions, restart
   visit(source, { Alias: (_, alias) => source.createNode(alias.resolve(source)?.toJS(source)) });
   const isEmpty = !isMap(source.contents);
   const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : source;
-  if (isEmpty) document.commentBefore = source.commentBefore ?? source.comment ?? introduction(restart);
+  if (isEmpty)
+    document.commentBefore = source.commentBefore ?? source.comment ?? introduction(restart);
   for (const [name, value] of Object.entries(options)) document.set(name, value);
   return document.toString({ lineWidth: 0 });
 }

@@ -24,7 +24,7 @@ import { nullIfMissing } from '../../files/missing.ts';
 import { readText } from '../../files/text.ts';
 import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf } from '../own-flags.ts';
 import { type FoundEtcd, findLocalEtcd, readClusterFromData } from './find-etcd.ts';
 import {
   defaultCaKeyPath,
@@ -230,7 +230,7 @@ async function supervisorOf(
   { pid, dataDir }: FoundEtcd,
   signal: AbortSignal,
 ): Promise<Supervisor> {
-  const path = ownFlag('manifest', invocation);
+  const path = commandFlag('manifest', invocation);
   if (typeof path === 'string') return { kind: 'manifest', path: resolve(path) };
   const supervisor = await findSupervisor({ pid, dataDir }, signal);
   if (supervisor.kind !== 'other') return supervisor;

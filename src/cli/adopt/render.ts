@@ -61,7 +61,9 @@ function describeSupervisor({ supervisor }: AdoptionPlan): string {
 function describeCluster({ members, statuses }: ClusterObservation): string {
   const unreachable = members.filter(({ id }) => !statuses[id]).map(memberName);
   const reachability =
-    unreachable.length === 0 ? 'all are reachable' : `${joinWithAnd(unreachable)} cannot be reached`;
+    unreachable.length === 0
+      ? 'all are reachable'
+      : `${joinWithAnd(unreachable)} cannot be reached`;
   return `Its cluster has ${countOf(members.length, 'member')}, and ${reachability}.`;
 }
 

@@ -90,7 +90,9 @@ async function settingsOf(unit: string, signal: AbortSignal): Promise<readonly s
   const properties = await propertyOf(unit, 'ExecStart,Environment,EnvironmentFiles', signal);
   const filePattern =
     /^(\/.+) \(ignore_errors=|(?:--?config-file[= ]|ETCD_CONFIG_FILE=)([^\s;]+)/gm;
-  const paths = [...properties.matchAll(filePattern)].map(([, variables, file = '']) => variables ?? file);
+  const paths = [...properties.matchAll(filePattern)].map(
+    ([, variables, file = '']) => variables ?? file,
+  );
   const files = paths.map((path) => readText(path).catch(() => ''));
   const texts = [properties, ...(await Promise.all(files))];
   return texts.flatMap((text) => text.split(/[\s"'=,;]+/)).map((word) => word.replace(/\/$/, ''));

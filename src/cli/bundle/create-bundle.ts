@@ -8,7 +8,7 @@ import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { countOf, formatSize } from '../output/amounts.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { certificateProblems } from './certificate-flags.ts';
 import { segmentBudget } from './collect-segments.ts';
@@ -24,10 +24,10 @@ import { encodeBundle, refuseExistingPath, writeBundle } from './write-bundle.ts
  */
 export async function createBundle(invocation: Invocation): Promise<number> {
   refuseConflictingFlags(invocation);
-  const path = String(ownFlag('bundle', invocation));
+  const path = String(commandFlag('bundle', invocation));
   const isForced = isOn('force', invocation);
   await refuseExistingPath(path, isForced);
-  const sinceMs = Number(ownFlag('since', invocation));
+  const sinceMs = Number(commandFlag('since', invocation));
   const period = { createdAt: systemClock.wallTime().toISOString(), sinceMs };
   const nodes = await collect(invocation, sinceMs);
   // A signal must not leave the temporary file behind.
@@ -35,7 +35,7 @@ export async function createBundle(invocation: Invocation): Promise<number> {
   const options = { isForced, signal: stop.graceful };
   const bytes = await writeBundle(path, encodeBundle(period, nodes), options).finally(release);
   const { out } = invocation.terminal;
-  if (isOn('json', invocation) || ownFlag('format', invocation) === 'json') {
+  if (isOn('json', invocation) || commandFlag('format', invocation) === 'json') {
     const summary = { file: path, bytes, ...period, nodes: nodes.map(nodeRecord) };
     out(`${JSON.stringify(summary, null, 2)}\n`);
     return 0;
@@ -58,19 +58,19 @@ async function collect(invocation: Invocation, sinceMs: number): Promise<readonl
   const problems = await certificateProblems(invocation, values);
   if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
   const node = await nodeAddressOf(invocation, values, environment);
-  const options = { sinceMs, timeoutMs: Number(ownFlag('timeout', invocation)) };
+  const options = { sinceMs, timeoutMs: Number(commandFlag('timeout', invocation)) };
   const first =
     typeof node === 'string'
       ? await localPart(node, values['etcd-extra-args'] ?? [], options)
       : await remotePart(node, options);
-  const peers = ownFlag('peers', invocation) as ReturnType<typeof addresses.parse>;
+  const peers = commandFlag('peers', invocation) as ReturnType<typeof addresses.parse>;
   const parts = await withPeers(first, { ...options, values, addresses: peers });
   return Promise.all(parts.map((part) => withSegments(part, segmentBudget(parts.length))));
 }
 
 function refuseConflictingFlags(invocation: Invocation): void {
   const { command, flags } = invocation;
-  const format = String(ownFlag('format', invocation));
+  const format = String(commandFlag('format', invocation));
   const isGiven = (name: string) => flags.given.some(({ option }) => option === name);
   const conflicts = [
     ...['watch', 'web'].filter((name) => isOn(name, invocation)),

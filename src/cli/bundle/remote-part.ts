@@ -56,7 +56,11 @@ function isUnknownMethod(error: unknown): boolean {
 
 async function askOverview(node: RemoteNode, sinceMs: number) {
   const sentAtMs = systemClock.wallTime().getTime();
-  const answer = await askNode(node, { method: 'bundle', sinceMs }, { timeoutMs: requestTimeoutMs });
+  const answer = await askNode(
+    node,
+    { method: 'bundle', sinceMs },
+    { timeoutMs: requestTimeoutMs },
+  );
   const roundTripMs = systemClock.wallTime().getTime() - sentAtMs;
   const { receivedAtMs, answeredAtMs, segments, ...overview } = parseAnswer(overviewSchema, answer);
   if (Buffer.byteLength(JSON.stringify(overview)) > maxOverviewBytes) {
@@ -90,7 +94,11 @@ function segmentReader(node: RemoteNode): (name: string) => Promise<Buffer> {
       const message = `the download took more than ${formatDuration(downloadTimeoutMs)}.`;
       throw new E2dError(message, { code: 'E2D_CONTROL_TIMEOUT' });
     }
-    const answer = await askNode(node, { method: 'bundle', segment }, { timeoutMs: requestTimeoutMs });
+    const answer = await askNode(
+      node,
+      { method: 'bundle', segment },
+      { timeoutMs: requestTimeoutMs },
+    );
     const packed = Buffer.from(parseAnswer(segmentSchema, answer).gzip, 'base64');
     return promisify(gunzip)(packed, { maxOutputLength: maxSegmentBytes });
   };

@@ -4,7 +4,7 @@ import { badConfig } from '../../config/bad-config.ts';
 import { openLogs } from '../../journal/open-logs.ts';
 import type { Invocation } from '../command.ts';
 import { type RecordedFile, serveInspection } from '../inspect/web.ts';
-import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
+import { commandFlag, helpOf, refuseBadFlags } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { openBundles } from './open-bundles.ts';
 
@@ -21,7 +21,7 @@ export async function serveReplayPage(invocation: Invocation): Promise<number> {
   return serveInspection({
     ask: () => Promise.reject(new Error('This page shows recorded logs, not a running node.')),
     recorded,
-    port: Number(ownFlag('port', invocation) ?? 0),
+    port: Number(commandFlag('port', invocation) ?? 0),
     terminal,
     signal: stop.graceful,
   }).finally(release);

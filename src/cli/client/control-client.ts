@@ -70,7 +70,11 @@ export async function askNode(
     });
     const payload = token === null ? wireRequest : { token, ...wireRequest };
     const opened = () => createConnection(path);
-    return exchange({ place: target, opened, ready: 'connect', toError: socketError }, payload, options);
+    return exchange(
+      { place: target, opened, ready: 'connect', toError: socketError },
+      payload,
+      options,
+    );
   }
 
   function askRemote(remote: RemoteNode): Promise<string> {

@@ -9,7 +9,7 @@ import type { OptionValues } from '../../config/options.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { readTlsFile } from '../../pki/read-tls-file.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf } from '../own-flags.ts';
 
 /** An e2d on another machine, with the PEM certificates and key needed to connect to it. */
 export interface RemoteNode {
@@ -48,7 +48,7 @@ export async function nodeAddressOf(
   values: OptionValues,
   environment: HostEnvironment,
 ): Promise<NodeAddress> {
-  const endpoint = ownFlag('endpoint', invocation) as ReturnType<typeof address.parse>;
+  const endpoint = commandFlag('endpoint', invocation) as ReturnType<typeof address.parse>;
   if (endpoint === undefined) return resolvePaths(values, environment).stateDir;
   const problems: string[] = [];
   if (endpoint.host === null) problems.push('--endpoint must include a host.');

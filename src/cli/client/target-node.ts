@@ -1,7 +1,7 @@
 import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
 import { loadValues } from '../../config/load-config.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf } from '../own-flags.ts';
 import { type NodeAddress, nodeAddressOf } from './remote-node.ts';
 
 /** The node that a command queries, and the timeout for its answer. */
@@ -20,5 +20,5 @@ export async function resolveTargetNode(invocation: Invocation): Promise<TargetN
   const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   const node = await nodeAddressOf(invocation, values, environment);
-  return { node, timeoutMs: Number(ownFlag('timeout', invocation)), environment };
+  return { node, timeoutMs: Number(commandFlag('timeout', invocation)), environment };
 }

@@ -13,7 +13,11 @@ import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';
 
 /** A pause must expire, in case the operator forgets to resume. */
-const pauseDurationKind = durationWithin(1_000, 86_400_000, 'a duration from 1s to 1d, such as 30m or 2h');
+const pauseDurationKind = durationWithin(
+  1_000,
+  86_400_000,
+  'a duration from 1s to 1d, such as 30m or 2h',
+);
 
 /** Parses `heartbeat-interval=300 quota-backend-bytes=`. An empty value unsets the flag. */
 const etcdFlagsKind: Kind<Readonly<Record<string, string>>> = {

@@ -13,7 +13,7 @@ import {
 } from '../../etcd/membership/pause.ts';
 import type { Invocation } from '../command.ts';
 import { formatAge } from '../output/amounts.ts';
-import { helpOf, ownFlag, refuseBadFlags } from '../own-flags.ts';
+import { commandFlag, helpOf, refuseBadFlags } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { inCluster } from './cluster-session.ts';
 
@@ -47,8 +47,8 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 function pauseFromFlags(invocation: Invocation): Pick<PauseRequest, 'lastsMs' | 'why'> {
-  const lastsMs = ownFlag('for', invocation) as number | undefined;
-  const why = ownFlag('why', invocation) as string | undefined;
+  const lastsMs = commandFlag('for', invocation) as number | undefined;
+  const why = commandFlag('why', invocation) as string | undefined;
   if (lastsMs !== undefined && why !== undefined) return { lastsMs, why };
   const problems = [
     ...(lastsMs === undefined

@@ -107,5 +107,6 @@ async function retryOnFailedMembers(
   if (isChange || refusedBy.length === 0) return changed;
   const { members } = await etcd.memberList(bounds);
   const meant = members.filter((member) => refusedBy.includes(memberName(member)));
-  return (before, edition) => withRestarts(changed(before, edition), { meant, members, number: edition });
+  return (before, edition) =>
+    withRestarts(changed(before, edition), { meant, members, number: edition });
 }

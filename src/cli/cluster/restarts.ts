@@ -142,14 +142,20 @@ function refuseReplaced(flags: EtcdSettings['flags'], current: EtcdSettings['fla
   if (replaced.length === 0) return;
   const describeReplaced = (some: EtcdSettings['flags']) =>
     describeEtcdFlags(Object.fromEntries(replaced.map((flag) => [flag, some[flag] ?? ''])));
-  throw supersededError(`etcd with ${describeReplaced(current)}`, `etcd with ${describeReplaced(flags)}`);
+  throw supersededError(
+    `etcd with ${describeReplaced(current)}`,
+    `etcd with ${describeReplaced(flags)}`,
+  );
 }
 
 function supersededError(current: string, requested: string): E2dError {
-  return new E2dError(`Another request replaced yours: it asks for ${current} instead of ${requested}.`, {
-    code: 'E2D_SUPERSEDED',
-    remedy: 'Run "e2d cluster history" to see who made it.',
-  });
+  return new E2dError(
+    `Another request replaced yours: it asks for ${current} instead of ${requested}.`,
+    {
+      code: 'E2D_SUPERSEDED',
+      remedy: 'Run "e2d cluster history" to see who made it.',
+    },
+  );
 }
 
 export function describeEtcdFlags(flags: EtcdSettings['flags']): string {

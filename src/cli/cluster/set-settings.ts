@@ -55,7 +55,11 @@ function withChanges(flags: Flags, changes: Flags): Flags {
   return sortFlags(Object.fromEntries(all.filter(([, value]) => value !== '')));
 }
 
-function refuseBadSettings(flags: Flags, quotaRefusal: string | null, { command }: Invocation): void {
+function refuseBadSettings(
+  flags: Flags,
+  quotaRefusal: string | null,
+  { command }: Invocation,
+): void {
   const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
   const refusal = refuseSettings(flags) ?? quotaRefusal;
   const problems = [...extraArgumentProblems(args), ...(refusal === null ? [] : [refusal])];

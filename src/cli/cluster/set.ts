@@ -1,6 +1,6 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag, refuseBadFlags, usageError } from '../own-flags.ts';
+import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
 import { inCluster } from './cluster-session.ts';
 import { requestSettingsChange } from './request-settings-change.ts';
 import { flagChange } from './set-settings.ts';
@@ -9,9 +9,9 @@ import { setVersion } from './set-version.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  const size = ownFlag('size', invocation) as number | undefined;
-  const flags = ownFlag('etcd', invocation) as EtcdSettings['flags'] | undefined;
-  const version = ownFlag('etcd-version', invocation) as string | undefined;
+  const size = commandFlag('size', invocation) as number | undefined;
+  const flags = commandFlag('etcd', invocation) as EtcdSettings['flags'] | undefined;
+  const version = commandFlag('etcd-version', invocation) as string | undefined;
   if (size === undefined && flags === undefined && version === undefined) {
     throw usageError(
       'Specify what to change: the number of members (--size 5), an etcd flag on all members ' +

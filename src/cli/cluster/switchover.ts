@@ -15,7 +15,7 @@ import {
 } from '../../etcd/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
 /** What `--json` prints. Members are identified by name. */
@@ -51,7 +51,7 @@ async function switchOver(
     if (!isJson) terminal.out(`${sanitize(message)}\n`);
     else if (report !== undefined) terminal.out(`${JSON.stringify(report, null, 2)}\n`);
   };
-  const target = ownFlag('to', invocation) as string | undefined;
+  const target = commandFlag('to', invocation) as string | undefined;
   const seen = await probeCluster(cluster, signal);
   const decision = decideSwitchover(seen, target ?? null);
   if (decision.kind === 'refused') throw refusedError(decision);
@@ -75,12 +75,15 @@ async function switchOver(
   if (leader === undefined || !isDone) throw failedError({ from, to, leader, outcome });
   const { leaderlessMs } = outcome;
   const name = memberName(leader);
-  print(`Done: ${name} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`, {
-    from,
-    to,
-    leader: name,
-    leaderlessMs,
-  });
+  print(
+    `Done: ${name} is the leader. Observed time without a leader: at most ${leaderlessMs} ms.`,
+    {
+      from,
+      to,
+      leader: name,
+      leaderlessMs,
+    },
+  );
 }
 
 function refusedError({ obstacle, sentence, remedy }: SwitchoverRefusal): E2dError {

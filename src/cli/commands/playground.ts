@@ -18,7 +18,7 @@ import { scriptNames } from '../../playground/story-names.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { isStatusReport } from '../status/report-shape.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 
@@ -29,7 +29,7 @@ type StartPlayground = (onFeed: (line: FeedLine) => void) => Promise<Playground>
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const script = scriptNames.find((name) => name === ownFlag('script', invocation));
+  const script = scriptNames.find((name) => name === commandFlag('script', invocation));
   const { stop, release } = listenForStop();
   // Closing the terminal must not leave a cluster running.
   const hangUpListener = listenForHangUp();
@@ -39,8 +39,8 @@ export async function run(invocation: Invocation): Promise<number> {
     // This also validates the flags before anything else happens.
     const search = await etcdSearch(invocation, signal, { isOfNode: false });
     if (script === 'list') return listScripts(terminal.out);
-    const size = Number(ownFlag('nodes', invocation));
-    const given = ownFlag('keep', invocation);
+    const size = Number(commandFlag('nodes', invocation));
+    const given = commandFlag('keep', invocation);
     const keep = typeof given === 'string' ? resolve(given) : null;
     if (script !== undefined && size < minScriptNodes) throw tooFewNodesError(size);
     if (script !== undefined && keep !== null) throw keepWithScriptError();
@@ -136,7 +136,10 @@ function keepWithScriptError(): E2dError {
   );
 }
 
-function playgroundStarter(etcdBinDir: string, cluster: Pick<PlaygroundOptions, 'size' | 'keep'>): StartPlayground {
+function playgroundStarter(
+  etcdBinDir: string,
+  cluster: Pick<PlaygroundOptions, 'size' | 'keep'>,
+): StartPlayground {
   const main = process.argv[1];
   if (main === undefined) throw new Error('cannot determine the path of the e2d binary');
   return (onFeed) =>

@@ -15,7 +15,7 @@ import { explainDiskError } from '../../errors/disk-errors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Log } from '../../log/create-log.ts';
 import { NodeControl } from '../../node/control.ts';
-import type { RunParts } from '../../node/run.ts';
+import type { RunDeps } from '../../node/run.ts';
 import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
 import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { awaitConfig } from '../await-config.ts';
@@ -94,7 +94,7 @@ async function startSystemdNotifier(control: NodeControl, options: NotifierOptio
   return sendToSystemd(control, { ...options, clock: systemClock });
 }
 
-async function runConfigured(config: NodeConfig, log: Log, deps: RunParts): Promise<number> {
+async function runConfigured(config: NodeConfig, log: Log, deps: RunDeps): Promise<number> {
   log.debug({ config: redactedConfig(config) }, 'Configuration loaded.');
   for (const warning of config.warnings) log.warn(warning);
   try {

@@ -10,11 +10,11 @@ import { shrink } from '../../simulation/shrink.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { isOn, ownFlag, refuseBadFlags } from '../own-flags.ts';
+import { commandFlag, isOn, refuseBadFlags } from '../own-flags.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
-  const seed = ownFlag('seed', invocation) as number | undefined;
+  const seed = commandFlag('seed', invocation) as number | undefined;
   return seed === undefined ? runMany(invocation) : runOne(seed, invocation);
 }
 
@@ -82,14 +82,14 @@ async function shrinkAndReport(failed: ScenarioResult, terminal: Terminal): Prom
 
 async function runMany(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const count = ownFlag('seeds', invocation) as number;
-  const from = ownFlag('from', invocation) as number;
+  const count = commandFlag('seeds', invocation) as number;
+  const from = commandFlag('from', invocation) as number;
   const seeds = Array.from({ length: count }, (_, index) => from + index);
   const summary = new CampaignSummary(seeds.length, terminal);
   const startedMs = performance.now();
   await runCampaign({ seeds, onResult: (result) => summary.add(result) });
   const tookMs = performance.now() - startedMs;
-  const coverageFile = ownFlag('coverage', invocation) as string | undefined;
+  const coverageFile = commandFlag('coverage', invocation) as string | undefined;
   if (coverageFile !== undefined) {
     const command = `npm run simulate -- --seeds ${count} --from ${from} --coverage ${coverageFile}`;
     await writeFile(coverageFile, renderCoveragePage(summary.figures(), command));

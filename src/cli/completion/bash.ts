@@ -27,9 +27,7 @@ function subcommandCases(commands: readonly Command[]): string {
   );
   return [...groups]
     .map((first) => {
-      const names = commands
-        .filter(({ words }) => words[0] === first)
-        .map(({ words }) => words[1]);
+      const names = commands.filter(({ words }) => words[0] === first).map(({ words }) => words[1]);
       return `    '${first}') COMPREPLY=($(compgen -W '${names.join(' ')}' -- "$current")) ;;\n`;
     })
     .join('');

@@ -18,7 +18,7 @@ import { sanitize } from '../../errors/sanitize.ts';
 import { releasedVersions } from '../../etcd/binaries/releases.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, usageError } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from '../snapshot/choose-store.ts';
 import { commandAsText, specAsText } from './proto-text.ts';
@@ -64,7 +64,7 @@ async function selectedStoreUrl(
   invocation: Invocation,
   { values, environment }: Session,
 ): Promise<string> {
-  const given = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
+  const given = commandFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   if (given !== undefined) return String(given);
   const localStatus = await askLocalStatus(resolvePaths(values, environment).stateDir);
   return localStatus?.snapshots?.storeUrl ?? '/backups';
@@ -81,7 +81,7 @@ async function open(storeLocation: string, session: Session, invocation: Invocat
   const mayCreate = invocation.args[0] === 'configure-cluster';
   if (location.kind === 'file' && mayCreate) await makeFileRoot(location.path);
   const values = { ...session.values, ...s3OptionsFromEnv(session.environment.env) };
-  const isNamed = ownFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
+  const isNamed = commandFlag('backup-store', invocation) ?? values['snapshot-backup-url'];
   const given = isNamed || location.kind === 'file' ? url : undefined;
   const storeSession = { ...session, values: { ...values, 'snapshot-backup-url': given } };
   const { config, missing } = await chooseStore(storeSession, invocation);
@@ -115,8 +115,8 @@ async function configureCluster(context: CtlContext): Promise<void> {
   // A stored spec without a version leaves the version to the cluster.
   const newest = { memberCount: 1, etcdVersion: releasedVersions()[0] ?? '' };
   const { memberCount, etcdVersion } = (await storedSpec(context)) ?? newest;
-  const count = ownFlag('member-count', invocation) as number | undefined;
-  const version = ownFlag('etcd-version', invocation) as string | undefined;
+  const count = commandFlag('member-count', invocation) as number | undefined;
+  const version = commandFlag('etcd-version', invocation) as string | undefined;
   const spec = {
     memberCount: count ?? (memberCount || 1),
     etcdVersion: version ?? etcdVersion,
@@ -168,7 +168,7 @@ async function restoreBackup(context: CtlContext): Promise<void> {
       remedy: 'Run "e2d ctl list-backups" to list the backups.',
     });
   }
-  const lineage = (ownFlag('lineage', invocation) as string | undefined) ?? null;
+  const lineage = (commandFlag('lineage', invocation) as string | undefined) ?? null;
   const given = { backup, clusterSpec, lineage, now: systemClock.wallTime() };
   const added = await addCommand(objects, given, bounds);
   print(`added restore-backup command: ${commandAsText(added)}`, context);

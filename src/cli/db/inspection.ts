@@ -6,7 +6,7 @@ import type { Query } from '../../e2db/query.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 
 /** Runs `work` with an inspector for the e2db tables in a node's etcd. */
@@ -65,9 +65,9 @@ export function queryOf(invocation: Invocation, found: InspectedTable): Query<Ro
     .filter(({ option }) => option === 'where')
     .map(({ text }) => parseFilter(text, found));
   const query = found.find(and(...filters));
-  const order = ownFlag('order-by', invocation);
+  const order = commandFlag('order-by', invocation);
   if (order === undefined) return query;
-  const direction = ownFlag('direction', invocation) as 'ascending' | 'descending';
+  const direction = commandFlag('direction', invocation) as 'ascending' | 'descending';
   return query.orderBy(String(order), direction);
 }
 

@@ -1,11 +1,11 @@
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { plainRow, queryOf, tableNamed, withInspector } from './inspection.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
-  const limit = Number(ownFlag('limit', invocation));
+  const limit = Number(commandFlag('limit', invocation));
   return withInspector(invocation, async (inspector) => {
     const found = await tableNamed(invocation, inspector);
     const query = queryOf(invocation, found);

@@ -20,7 +20,12 @@ export async function run(invocation: Invocation): Promise<number> {
   });
 }
 
-function tableJson({ namespace, name, rows, table: { version, key, columns, indexes } }: TableInfo) {
+function tableJson({
+  namespace,
+  name,
+  rows,
+  table: { version, key, columns, indexes },
+}: TableInfo) {
   const described = Object.entries(columns).map(([column, { kind, traits }]) => {
     const { optional = false, encrypted = false } = traits;
     return { name: column, type: kind.name, optional, encrypted };

@@ -4,7 +4,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { type EndpointFormat, renderEndpoints, servingMembers } from './render.ts';
 
@@ -14,7 +14,7 @@ const pollIntervalMs = 1_000;
 export async function run(invocation: Invocation): Promise<number> {
   const { terminal } = invocation;
   const { node, timeoutMs } = await resolveTargetNode(invocation);
-  const format = ownFlag('format', invocation) as EndpointFormat;
+  const format = commandFlag('format', invocation) as EndpointFormat;
   const textOf = (report: StatusReport) => renderEndpoints(servingMembers(report), format);
   let lastOutput = textOf(await askStatus(node, { timeoutMs }));
   if (lastOutput === null) throw noEndpointsError();

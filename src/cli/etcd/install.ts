@@ -2,7 +2,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { installEtcd } from '../../etcd/binaries/install.ts';
 import { progressLines } from '../../etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';
 import { etcdSearch } from './search.ts';
 
@@ -11,7 +11,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const { stop, release } = listenForStop();
   try {
     const search = await etcdSearch(invocation, stop.graceful);
-    const version = ownFlag('version', invocation);
+    const version = commandFlag('version', invocation);
     const binaries = await installEtcd({
       ...search,
       version: typeof version === 'string' ? version : search.version,

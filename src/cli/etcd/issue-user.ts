@@ -10,7 +10,7 @@ import { writeFiles } from '../../pki/certificate-files.ts';
 import { defaultCommonNames } from '../../pki/profiles.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf } from '../own-flags.ts';
 import { readPemFile } from '../pki/session.ts';
 
 export interface UserCertificate extends IssuedPair {
@@ -60,7 +60,7 @@ export async function issueAndPrint(
   const help = helpOf(command);
   const environment = realHostEnvironment();
   const values = await loadValues({ help, flags }, environment);
-  const isFile = ownFlag('output', invocation) === 'file';
+  const isFile = commandFlag('output', invocation) === 'file';
   if (user === '' || (isFile && !fileNamePattern.test(user))) throw badUserError(user);
   if (Object.values(defaultCommonNames).includes(user)) {
     throw badUserError(

@@ -1,6 +1,6 @@
 import { rootUser } from '../../etcd/users/ensure-users.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag, refuseBadFlags } from '../own-flags.ts';
+import { commandFlag, refuseBadFlags } from '../own-flags.ts';
 import { badUserError, issueAndPrint } from './issue-user.ts';
 
 /** Does not check that the user exists, because etcd may be down or the user may be added later. */
@@ -13,5 +13,5 @@ export async function run(invocation: Invocation): Promise<number> {
       'Run "e2d etcd root-issue" to get a root certificate that is valid for two hours.',
     );
   }
-  return issueAndPrint(user, Number(ownFlag('ttl', invocation)), invocation);
+  return issueAndPrint(user, Number(commandFlag('ttl', invocation)), invocation);
 }

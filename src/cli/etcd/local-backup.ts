@@ -2,14 +2,14 @@ import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';
 import { saveIntoFile } from '../snapshot/save.ts';
 import { withOwnEtcd } from './own-cluster.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  const output = String(ownFlag('dir', invocation));
-  const maxBackups = Number(ownFlag('max-backups', invocation));
+  const output = String(commandFlag('dir', invocation));
+  const maxBackups = Number(commandFlag('max-backups', invocation));
   return inSession(invocation, async (session) => {
     const directory = resolve(session.environment.cwd, output);
     await mkdir(directory, { recursive: true, mode: 0o755 }).catch((cause: unknown) => {

@@ -17,7 +17,7 @@ import { askLocalStatus, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 
 /**
@@ -123,7 +123,7 @@ export async function resolveEtcdAccess(
   invocation: Invocation,
   session: Session,
 ): Promise<EtcdAccess> {
-  const isRemote = ownFlag('endpoint', invocation) !== undefined;
+  const isRemote = commandFlag('endpoint', invocation) !== undefined;
   return (isRemote ? remoteEtcdAccess : localEtcdAccess)(invocation, session);
 }
 

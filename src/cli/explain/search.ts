@@ -10,9 +10,7 @@ import type { Topic } from './topics.ts';
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
   const term = word.toLowerCase();
-  const others = topics.filter(
-    ({ kind, id }) => kind !== 'state' && spellings(id).includes(term),
-  );
+  const others = topics.filter(({ kind, id }) => kind !== 'state' && spellings(id).includes(term));
   const states = topics.filter(({ kind }) => kind === 'state');
   const meanings = meaningsOf(
     term,

@@ -6,7 +6,7 @@ import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
 import { versionMismatchError } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 
 const reportSchema = z.object({
   source: z.string().nullable(),
@@ -19,7 +19,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const environment = realHostEnvironment();
   const values = await loadValues({ help: helpOf(command), flags }, environment);
   const { stateDir } = resolvePaths(values, environment);
-  const timeoutMs = Number(ownFlag('timeout', invocation));
+  const timeoutMs = Number(commandFlag('timeout', invocation));
   const socket = controlSocketOf(stateDir);
   const answer = await askNode(socket, { method: 'gossipKeys' }, { timeoutMs });
   const report = reportSchema.safeParse(answer);

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { GossipKey } from '../../peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 
 /**
  * Writes a key to `--output`, and to standard output only on request. Throws `E2D_OUTPUT_FILE`. It
@@ -12,7 +12,7 @@ import { ownFlag } from '../own-flags.ts';
 export async function writeGossipKey(key: GossipKey, invocation: Invocation): Promise<void> {
   const { terminal } = invocation;
   const text = `# gossip key ${key.id}\n${key.bytes.toString('base64')}\n`;
-  const output = String(ownFlag('output', invocation));
+  const output = String(commandFlag('output', invocation));
   if (output === '-') {
     terminal.out(text);
     return;

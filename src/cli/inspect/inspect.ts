@@ -6,7 +6,7 @@ import type { Subject } from '../../visualize/views.ts';
 import { askInspection, askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn, ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, helpOf, isOn, usageError } from '../own-flags.ts';
 import { reportWithNodeFlags } from '../status/node-flags.ts';
 import { listenForHangUp, listenForStop } from '../stop-signals.ts';
 import { withCurrentIds } from './older-report.ts';
@@ -33,11 +33,11 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 function formatOf(invocation: Invocation): unknown {
-  return isOn('json', invocation) ? 'json' : ownFlag('format', invocation);
+  return isOn('json', invocation) ? 'json' : commandFlag('format', invocation);
 }
 
 function chosenChart(invocation: Invocation): Subject | undefined {
-  const name = ownFlag('chart', invocation);
+  const name = commandFlag('chart', invocation);
   if (name === undefined) return undefined;
   if (isOn('web', invocation) || formatOf(invocation) === 'json') {
     const problem = '--chart cannot be used with --web or --format json, which show all charts.';
@@ -49,7 +49,7 @@ function chosenChart(invocation: Invocation): Subject | undefined {
 async function serve(invocation: Invocation, ask: AskInspection): Promise<number> {
   const { serveInspection } = await import('./web.ts');
   const { node, timeoutMs } = await resolveTargetNode(invocation);
-  const port = Number(ownFlag('port', invocation) ?? 0);
+  const port = Number(commandFlag('port', invocation) ?? 0);
   const { stop, release } = listenForStop();
   const { terminal } = invocation;
   return serveInspection({

@@ -85,7 +85,9 @@ function stateSpans(
   columns: number,
 ): readonly (readonly Span[])[] {
   const inChart = active.filter(({ id }) => chartOf(id) === chart);
-  const leaves = inChart.filter(({ id }) => !inChart.some((other) => other.id.startsWith(`${id}.`)));
+  const leaves = inChart.filter(
+    ({ id }) => !inChart.some((other) => other.id.startsWith(`${id}.`)),
+  );
   if (leaves.length === 0) return [[['○ not running', 'dim']]];
   const known = ownCharts().flatMap(({ name, root }) =>
     name === chart ? withDescendants(root) : [],

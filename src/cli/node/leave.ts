@@ -143,10 +143,12 @@ async function waitForRemoval(
   for (;;) {
     // A failure here is retried at the next poll.
     await clearBlocker().catch(() => undefined);
-    const requests = await Promise.any(clients.map((one) => readClusterRequests(one, bounds))).catch(
+    const requests = await Promise.any(
+      clients.map((one) => readClusterRequests(one, bounds)),
+    ).catch(() => null);
+    const found = await Promise.any(clients.map((etcd) => etcd.memberList(bounds))).catch(
       () => null,
     );
-    const found = await Promise.any(clients.map((etcd) => etcd.memberList(bounds))).catch(() => null);
     if (found !== null && !found.members.some(({ id }) => id === member.id)) return;
     // The record was read before the member list, so it must name a member that is still leaving.
     const { leaving = [] } = requests?.record ?? { leaving: [member] };

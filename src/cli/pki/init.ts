@@ -3,7 +3,7 @@ import { checkOutputPaths, filesOf, writeFiles } from '../../pki/certificate-fil
 import type { KeyAlgorithm } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { isOn, ownFlag, refuseBadFlags } from '../own-flags.ts';
+import { commandFlag, isOn, refuseBadFlags } from '../own-flags.ts';
 import { caFiles, reportWrittenCertificates, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -14,9 +14,9 @@ export async function run(invocation: Invocation): Promise<number> {
     forced: commandLineWith('--force', invocation),
   });
   const pair = await createCa({
-    algorithm: ownFlag('algorithm', invocation) as KeyAlgorithm,
+    algorithm: commandFlag('algorithm', invocation) as KeyAlgorithm,
     commonName: textFlag('name', invocation) ?? '',
-    lifetimeMs: Number(ownFlag('lifetime', invocation)),
+    lifetimeMs: Number(commandFlag('lifetime', invocation)),
     now: new Date(),
   });
   await writeFiles(filesOf(pair, { certFile, keyFile }));

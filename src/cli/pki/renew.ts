@@ -8,7 +8,7 @@ import { pkiError } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import {
   findKeyFileFor,
@@ -32,7 +32,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const selected = await selectCertificates(invocation);
   const files = await filesToRenew(invocation, selected);
   const signable = await withCas(files, selected.caKeyFile, invocation);
-  const lifetime = ownFlag('lifetime', invocation);
+  const lifetime = commandFlag('lifetime', invocation);
   const options = {
     now: new Date(),
     ...(typeof lifetime === 'number' && { lifetimeMs: lifetime }),

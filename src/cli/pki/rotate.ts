@@ -218,7 +218,9 @@ async function loadOldCa(
     resolve(environment.cwd, textFlag('new-ca-cert', invocation) ?? ''),
   );
   const newFingerprints = new Set(readCertificates(newPem).map(({ fingerprint }) => fingerprint));
-  const others = readCertificates(pem).filter(({ fingerprint }) => !newFingerprints.has(fingerprint));
+  const others = readCertificates(pem).filter(
+    ({ fingerprint }) => !newFingerprints.has(fingerprint),
+  );
   const certificate = others.map(({ x509 }) => x509.toString()).join('');
   return { certificate, key: await readPemFile(keyFile) };
 }

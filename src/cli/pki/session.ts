@@ -13,7 +13,7 @@ import { pkiError } from '../../pki/failure.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 
 const expiryWarningMs = 365 * 86_400_000;
 
@@ -53,7 +53,7 @@ export async function readPemFile(path: string): Promise<string> {
 }
 
 export function textFlag(name: string, invocation: Invocation): string | undefined {
-  const value = ownFlag(name, invocation);
+  const value = commandFlag(name, invocation);
   return typeof value === 'string' ? value : undefined;
 }
 
@@ -76,7 +76,7 @@ export async function issueAndWrite(
   const ca = await loadCa(caFiles(invocation));
   const algorithm = keyAlgorithms.find((one) => one === textFlag('algorithm', invocation));
   const common = {
-    lifetimeMs: Number(ownFlag('lifetime', invocation)),
+    lifetimeMs: Number(commandFlag('lifetime', invocation)),
     now: new Date(),
     ...(algorithm !== undefined && { algorithm }),
   };
@@ -91,7 +91,7 @@ export async function issueAndWrite(
 }
 
 export function hostsFlag(invocation: Invocation): readonly string[] {
-  const hosts: unknown = ownFlag('hosts', invocation);
+  const hosts: unknown = commandFlag('hosts', invocation);
   return Array.isArray(hosts) ? hosts.map(String) : [];
 }
 

@@ -13,7 +13,7 @@ import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf, withOwnCluster, withOwnEtcd } from '../etcd/own-cluster.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { hasSystemd } from '../systemd/systemctl.ts';
 import { commandOf, type EtcdLaunch, etcdUnit } from './etcd-unit.ts';
@@ -91,14 +91,14 @@ async function planRelease(invocation: Invocation, session: Session): Promise<Re
     );
   }
   const { signal, environment } = session;
-  const manifest = ownFlag('manifest', invocation);
+  const manifest = commandFlag('manifest', invocation);
   const file = configFileOf(invocation, environment);
   return {
     etcd,
     config,
     report: await askLocalStatus(config.stateDir),
     service: await serviceOf(file, signal),
-    unit: hasSystemd() ? String(ownFlag('unit', invocation)) : null,
+    unit: hasSystemd() ? String(commandFlag('unit', invocation)) : null,
     manifest: typeof manifest === 'string' ? resolve(environment.cwd, manifest) : null,
   };
 }

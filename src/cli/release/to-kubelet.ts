@@ -52,8 +52,12 @@ export async function refuseReturn(
   const seen = await probeCluster(cluster, signal);
   const memberVersions = Object.values(seen.statuses).flatMap((status) => status?.version ?? []);
   // etcd-manager's manifest lists several versions, and it picks the matching one.
-  const manifestVersions = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(([, one = '']) => one);
-  const conflicts = manifestVersions.map((one) => versionConflictOfMember(one, version, memberVersions));
+  const manifestVersions = [...text.matchAll(/\betcd:v?(\d+\.\d+\.\d+)/g)].map(
+    ([, one = '']) => one,
+  );
+  const conflicts = manifestVersions.map((one) =>
+    versionConflictOfMember(one, version, memberVersions),
+  );
   const [conflict = null] = conflicts;
   if (conflict !== null && !conflicts.includes(null)) {
     throw refused(

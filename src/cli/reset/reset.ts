@@ -12,7 +12,7 @@ import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import {
   nothingToResetLines,
@@ -39,7 +39,7 @@ export function run(invocation: Invocation): Promise<number> {
     const plan = await planReset(node, session, { holdsLock: false });
     const isNeeded = plan.found.data !== null || plan.found.files.length > 0;
     print(isNeeded ? previewLines(plan) : nothingToResetLines(node, plan.found));
-    if (isNeeded) refuseOtherLineage(ownFlag('lineage', invocation), plan);
+    if (isNeeded) refuseOtherLineage(commandFlag('lineage', invocation), plan);
     const shouldReset = isNeeded && !isOn('dry-run', invocation);
     let movedTo: string | null = null;
     if (shouldReset) {
@@ -101,7 +101,7 @@ function refuseOtherLineage(givenLineage: unknown, plan: ResetPlan): void {
 }
 
 async function confirmReset(plan: ResetPlan, invocation: Invocation, { signal }: Session) {
-  if (isOn('yes', invocation) && ownFlag('lineage', invocation) !== undefined) return;
+  if (isOn('yes', invocation) && commandFlag('lineage', invocation) !== undefined) return;
   const lineage = lineageOf(plan);
   await confirm({
     sentence: 'This node will forget its cluster.',

@@ -3,7 +3,7 @@ import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { confirmLineage, nodeOf, throwIfNodeWouldRefuse } from './submit-request.ts';
 
@@ -13,7 +13,7 @@ import { confirmLineage, nodeOf, throwIfNodeWouldRefuse } from './submit-request
  */
 export async function callOff(invocation: Invocation, session: Session): Promise<number> {
   const address = await nodeOf(invocation, session);
-  const bounds = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
+  const bounds = { timeoutMs: Number(commandFlag('timeout', invocation)), signal: session.signal };
   const { cluster, node } = await askStatus(address, bounds);
   const { lineage } = cluster;
   const request = { kind: 'callOff', snapshotId: null, lineage } as const;

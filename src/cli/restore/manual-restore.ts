@@ -9,7 +9,7 @@ import { nodeConfigOf } from '../etcd/own-cluster.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { locateEtcdFor } from '../snapshot/locate-etcd.ts';
 import { pointInTimeOf } from '../snapshot/point-in-time.ts';
@@ -86,8 +86,8 @@ async function restoreFrom(
 function membersGiven(invocation: Invocation) {
   const pointInTime = pointInTimeOf(invocation);
   return {
-    initialCluster: ownFlag('initial-cluster', invocation) as string | undefined,
-    token: ownFlag('initial-cluster-token', invocation) as string | undefined,
+    initialCluster: commandFlag('initial-cluster', invocation) as string | undefined,
+    token: commandFlag('initial-cluster-token', invocation) as string | undefined,
     generateToken: () => `restored-${randomBytes(5).toString('hex')}`,
     isLatest: pointInTime === null ? invocation.argument === 'latest' : pointInTime.kind === 'time',
   };

@@ -8,7 +8,7 @@ import {
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { chosenSource } from './chosen-source.ts';
 import { damagedDataRevision, lastDamagedRevision } from './damaged-data.ts';
 import type { LatestLineage } from './latest-lineage.ts';
@@ -52,7 +52,12 @@ export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings)
   const reached = Math.max(stored.reached, isLocalLineage ? lastDamagedRevision(report) : 0);
   const clusterId = isLocalLineage ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
   const lineage = latest.lineage ?? 'unknown';
-  const known = { clusterId, lineage, reached, ...(parentLineage && isLocalLineage && { parentLineage }) };
+  const known = {
+    clusterId,
+    lineage,
+    reached,
+    ...(parentLineage && isLocalLineage && { parentLineage }),
+  };
   const ranked = rankSources({ survivors, snapshots, ...known });
   return { report, latest, ...limitSnapshots(ranked), storeProblem: stored.problem, movedAside };
 }
@@ -66,7 +71,7 @@ export function planRecovery(
   const { report } = view;
   const lineage = recoverableLineage(daemonReport);
   terminal.out(renderRecoverySources(view));
-  const named = ownFlag('source', invocation);
+  const named = commandFlag('source', invocation);
   const ownDataCommand = commandLineWith('--source this-node', invocation);
   if (named === undefined) refuseWithoutLineage(stored.latest, ownDataCommand);
   const source = typeof named === 'string' ? named : null;
@@ -82,7 +87,10 @@ export function planRecovery(
       ? damagedDataRevision(daemonReport)
       : ownRevisionIn(view.ranked);
   const revisionField = snapshotId === null ? {} : revisionSeen;
-  return { order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...revisionField }, chosen };
+  return {
+    order: { kind: 'rebuild', snapshotId, lineage, ...successor, ...revisionField },
+    chosen,
+  };
 }
 
 /** Returns the revision of this node's data that the operator was shown. */

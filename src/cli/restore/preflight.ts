@@ -13,7 +13,7 @@ import { restoreSpaceForEntry } from '../../backup/restore/disk-space.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { settledRestoreBlocker } from './settled-restore-blocker.ts';
 import { fetchRestoreBlocker, nodeOf } from './submit-request.ts';
@@ -32,7 +32,7 @@ export async function preflightRestore(
   invocation: Invocation,
   session: Session,
 ): Promise<void> {
-  const options = { timeoutMs: Number(ownFlag('timeout', invocation)), signal: session.signal };
+  const options = { timeoutMs: Number(commandFlag('timeout', invocation)), signal: session.signal };
   const disk = await askRestoreDisk(await nodeOf(invocation, session), options);
   const blockerReason = await settledRestoreBlocker(
     () => fetchRestoreBlocker(order, invocation, session),

@@ -16,7 +16,7 @@ import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { formatRevisionRange } from './receipt.ts';
 
 /** What the preview of `e2d restore` needs to know about the cluster and the snapshot. */
-export interface PreviewParts {
+export interface PreviewInput {
   readonly report: StatusReport;
   readonly entry: SnapshotEntry;
   /** The cluster's current revision, term and index. Null if etcd does not answer. */
@@ -39,7 +39,7 @@ export interface PreviewParts {
  * Returns the revisions that the cluster wrote after the snapshot. Returns null when there are
  * none, or when the two cannot be compared.
  */
-export function discardedRangeOf(preview: PreviewParts): RevisionRange | null {
+export function discardedRangeOf(preview: PreviewInput): RevisionRange | null {
   const { report, position, entry, reached = 0 } = preview;
   if (entry.kind !== 'e2d') return null;
   const { lineage, revision } = entry.record;
@@ -60,7 +60,7 @@ const kubernetesLines = [
 ];
 
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
-export function renderRollback(preview: PreviewParts): string {
+export function renderRollback(preview: PreviewInput): string {
   const { report } = preview;
   return [
     ...sideBySide(preview),
@@ -83,7 +83,7 @@ export function renderRollback(preview: PreviewParts): string {
 }
 
 /** Shows the snapshot that will restore a cluster that has no data. */
-export function renderApproval(preview: PreviewParts): string {
+export function renderApproval(preview: PreviewInput): string {
   const range = discardedRangeOf(preview);
   return [
     ...snapshotLines(preview).split('\n'),
@@ -96,7 +96,7 @@ export function renderApproval(preview: PreviewParts): string {
 }
 
 /** Shows the snapshot that will replace damaged data. */
-export function renderRebuild(preview: PreviewParts): string {
+export function renderRebuild(preview: PreviewInput): string {
   const { report, entry } = preview;
   const { node, etcd, cluster, peers } = report;
   const range = discardedRangeOf(preview);
@@ -130,12 +130,12 @@ export function renderRebuild(preview: PreviewParts): string {
     .join('\n');
 }
 
-function snapshotLines(preview: PreviewParts): string {
+function snapshotLines(preview: PreviewInput): string {
   const facts = snapshotFacts(preview).filter(([, fact]) => fact !== '?');
   return linesOf([['snapshot', preview.entry.id], ...facts]);
 }
 
-function dataAtRiskLines(preview: PreviewParts): readonly string[] {
+function dataAtRiskLines(preview: PreviewInput): readonly string[] {
   const { report, entry } = preview;
   const blocker = peerDataBlocker(report);
   if (blocker !== null) return [`Blocked: ${blocker}.`];
@@ -153,14 +153,14 @@ function dataAtRiskLines(preview: PreviewParts): readonly string[] {
   ];
 }
 
-function keptLine({ entry, changedAtMs }: PreviewParts): string {
+function keptLine({ entry, changedAtMs }: PreviewInput): string {
   const time = changedAtMs === undefined ? entry.takenAt : utcSeconds(changedAtMs);
   return entry.kind === 'e2d'
     ? `Will be kept: the data as of revision ${entry.record.revision} (${time}).`
     : `Will be kept: the data in this snapshot (${time}). Its revision and content are unknown.`;
 }
 
-function sideBySide(preview: PreviewParts): string[] {
+function sideBySide(preview: PreviewInput): string[] {
   const { report, entry, position } = preview;
   const { cluster, members } = report;
   const now: Readonly<Record<string, string>> = {
@@ -185,7 +185,7 @@ function snapshotFacts({
   entry,
   changedAtMs,
   nowMs,
-}: PreviewParts): readonly (readonly [string, string])[] {
+}: PreviewInput): readonly (readonly [string, string])[] {
   const record = entry.kind === 'e2d' ? entry.record : null;
   const restoreTest = entry.kind === 'e2d' ? entry.proof : null;
   const age = (utc: string) => formatAge(nowMs - Date.parse(utc));
@@ -209,11 +209,11 @@ function snapshotFacts({
   ];
 }
 
-function discardedLine(preview: PreviewParts): string {
+function discardedLine(preview: PreviewInput): string {
   return `Will be discarded: ${describeRollbackLoss(preview)}.`;
 }
 
-function describeRollbackLoss(preview: PreviewParts): string {
+function describeRollbackLoss(preview: PreviewInput): string {
   const { report, entry, position } = preview;
   if (preview.isOfPast) {
     return 'ALL writes after this snapshot, which is from before the last restore';

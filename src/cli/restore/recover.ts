@@ -13,7 +13,7 @@ import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { withLocalDataCheck } from './damaged-data.ts';
 import { ownDataEnd } from './local-data-end.ts';
@@ -31,7 +31,7 @@ const pollIntervalMs = 500;
 export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const { dataDir, stateDir } = resolvePaths(session.values, session.environment);
-    const timeoutMs = Number(ownFlag('timeout', invocation));
+    const timeoutMs = Number(commandFlag('timeout', invocation));
     const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
     const daemonReport = await settledReport(ask, invocation, session);
     recoverableLineage(daemonReport);
@@ -87,7 +87,7 @@ async function findRecoverySources(
   session: Session,
 ): Promise<RecoveryFindings> {
   const { signal } = session;
-  const timeoutMs = Number(ownFlag('timeout', invocation));
+  const timeoutMs = Number(commandFlag('timeout', invocation));
   const pool = createEndpointPool(await tlsOf(invocation, session));
   try {
     const { cluster } = report;

@@ -16,7 +16,7 @@ import type { MemberPlan } from './member-plan.ts';
 import { formatRevisionRange } from './receipt.ts';
 
 /** What the preview of an offline restore needs to know about the snapshot and this node. */
-export interface PreviewParts {
+export interface PreviewInput {
   readonly fetched: FetchedRestore;
   readonly restore: Pick<ManualRestore, 'present' | 'leftOut' | 'leftBehind'>;
   readonly memberPlan: MemberPlan;
@@ -26,7 +26,7 @@ export interface PreviewParts {
 }
 
 /** Describes the snapshot that would be restored, and the data that it would replace. */
-export function renderPreview(preview: PreviewParts): string {
+export function renderPreview(preview: PreviewInput): string {
   const { fetched, restore, memberPlan, config, binaries, nowMs } = preview;
   const { id, revision, rows, sizeBytes, takenAt, lineage, etcdVersion, members } = fetched.facts;
   const { changesUpTo, warnings } = fetched;

@@ -8,7 +8,7 @@ import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import { askHoldsKubernetes, askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
@@ -19,7 +19,7 @@ import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { backupSource, preflightRestore } from './preflight.ts';
 import {
   discardedRangeOf,
-  type PreviewParts,
+  type PreviewInput,
   renderApproval,
   renderRebuild,
   renderRollback,
@@ -34,7 +34,7 @@ import {
 } from './restore-point.ts';
 import { confirmLineage, executeRestore, nodeOf } from './submit-request.ts';
 
-interface RestoreTarget extends Omit<PreviewParts, 'nowMs'> {
+interface RestoreTarget extends Omit<PreviewInput, 'nowMs'> {
   readonly mode: RestoreMode;
   /** The snapshot, including the changes to replay. */
   readonly entry: SnapshotEntry;
@@ -109,7 +109,7 @@ function needsLineageConfirmation({ mode, report, entry }: RestoreTarget): boole
 async function findTarget(invocation: Invocation, session: Session): Promise<RestoreTarget> {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
-  const timeoutMs = Number(ownFlag('timeout', invocation));
+  const timeoutMs = Number(commandFlag('timeout', invocation));
   const report = await askStatus(node, { timeoutMs, signal });
   const mode = restoreModeOf(report);
   const askPosition = () => askLogPosition(node, { timeoutMs, signal });

@@ -17,7 +17,7 @@ import {
 import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
 import { printWarnings, type StoreSession, withStore } from '../snapshot/session.ts';
@@ -120,7 +120,7 @@ export async function plannedSources(
     sources.reached,
     refusal ? newestListedRevision(lineage ?? '', backup) : 0,
   );
-  const named = ownFlag('source', invocation);
+  const named = commandFlag('source', invocation);
   if (typeof named !== 'string' || named === 'this-node')
     return { ...sources, reached, ...(refusal && { refusal }) };
   const plan = named === 'latest' ? latest : await planOf(named);

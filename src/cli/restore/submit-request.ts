@@ -14,7 +14,7 @@ import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { followRestore } from './follow.ts';
 import { renderReceipt } from './receipt.ts';
@@ -23,7 +23,7 @@ import { RestoreWatch } from './watch.ts';
 
 /** Not every command that requests a restore has the `--timeout` and `--wait` flags. */
 function timeoutsIn(invocation: Invocation) {
-  const [timeout, wait] = ['timeout', 'wait'].map((name) => ownFlag(name, invocation));
+  const [timeout, wait] = ['timeout', 'wait'].map((name) => commandFlag(name, invocation));
   return {
     timeoutMs: typeof timeout === 'number' ? timeout : 3_000,
     waitMs: typeof wait === 'number' ? wait : 900_000,
@@ -73,7 +73,7 @@ export async function confirmLineage(
   { signal }: Session,
   message = "This replaces the cluster's current data as described above.",
 ): Promise<void> {
-  const named = ownFlag('lineage', invocation);
+  const named = commandFlag('lineage', invocation);
   if (typeof named === 'string') refuseOtherLineage(named, lineage);
   if (isOn('yes', invocation) && named !== undefined) return;
   await confirm({

@@ -14,7 +14,7 @@ import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
 
@@ -61,7 +61,7 @@ export async function withBackupHistory(
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
     const { entries } = backup.listing;
-    const named = ownFlag('lineage', invocation) as string | undefined;
+    const named = commandFlag('lineage', invocation) as string | undefined;
     const lineage =
       named === undefined ? await localLineage(session) : lineageNamed(named, entries);
     const requester = restoreTargetFor(lineage, backup);

@@ -11,7 +11,7 @@ import { sanitize } from '../../errors/sanitize.ts';
 import { askStore } from '../client/ask-store.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
-import { helpOf, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 
 export interface ChosenStore {
@@ -80,7 +80,7 @@ async function storeOfNode(
   status: StatusReport | undefined,
 ): Promise<StoreReport | null> {
   const node = await nodeAddressOf(invocation, values, environment);
-  const timeoutMs = Number(ownFlag('timeout', invocation) ?? defaultTimeoutMs);
+  const timeoutMs = Number(commandFlag('timeout', invocation) ?? defaultTimeoutMs);
   return askStore(node, { timeoutMs, signal }, status).catch((problem) => {
     signal.throwIfAborted();
     if (values['snapshot-backup-url'] !== undefined) return null;

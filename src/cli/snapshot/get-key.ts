@@ -16,7 +16,7 @@ import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
-import { isOn, ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
@@ -27,8 +27,11 @@ import { printWarnings } from './session.ts';
 /** Recovers one key from the backup store. Contacts the cluster only to write it, with `--put`. */
 export async function run(invocation: Invocation): Promise<number> {
   const name = invocation.argument ?? '';
-  const given = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
-  const output = ownFlag('output', invocation) as string | undefined;
+  const given = commandFlag('at', invocation) as
+    | GivenTime
+    | { readonly revision: number }
+    | undefined;
+  const output = commandFlag('output', invocation) as string | undefined;
   const yaml = readYamlFlags(invocation, 'put');
   if (isOn('put', invocation) && isReserved(name)) {
     throw usageError(

@@ -16,7 +16,7 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { isOn, ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { requestOf, warnOfLaterChanges } from '../restore/restore-point.ts';
 import { localLineage, readBackup, restoreTargetFor } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
@@ -26,7 +26,7 @@ import { inStore, printWarnings, type StoreSession } from './session.ts';
 type GetRequest = FetchRequest & RestoreProgressCallbacks;
 
 export async function run(invocation: Invocation): Promise<number> {
-  const output = ownFlag('output', invocation) as string | undefined;
+  const output = commandFlag('output', invocation) as string | undefined;
   if (output === undefined) {
     throw usageError('--output FILE is required.', invocation);
   }

@@ -20,7 +20,7 @@ import { isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
 import { namespaceKey } from '../../kubernetes/storage-key.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { type BackupHistory, queryFor } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
@@ -38,7 +38,7 @@ export async function readKeySource(
   listed: BackupHistory,
   invocation: Invocation,
 ): Promise<KeySource> {
-  const at = ownFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
+  const at = commandFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
   const history = await compareWithCluster(selector, listed, invocation);
   const found = await (at === undefined
     ? readBeforeDeletion(selector, history)
@@ -94,10 +94,10 @@ function compareWithCluster(
       printWarnings([warning], invocation);
       return history;
     }
-    if (ownFlag('at', invocation) !== undefined) return history;
+    if (commandFlag('at', invocation) !== undefined) return history;
     const backup = await awaitBackupOfDeletions(selector, history, {
       etcd,
-      timeoutMs: ownFlag('wait', invocation) as number,
+      timeoutMs: commandFlag('wait', invocation) as number,
       onWait: (revision) =>
         invocation.terminal.err(`Waiting for the backup to reach revision ${revision}.\n`),
     });

@@ -1,7 +1,7 @@
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, usageError } from '../own-flags.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
 
 /** The nodes' clocks may be ahead of this machine's. */
@@ -9,7 +9,7 @@ const clockSkewMs = 5 * 60_000;
 
 /** Returns the time that a flag gives, in milliseconds, or null if the flag is absent. */
 export function timeOf(name: string, invocation: Invocation): number | null {
-  const given = ownFlag(name, invocation) as GivenTime | undefined;
+  const given = commandFlag(name, invocation) as GivenTime | undefined;
   return given === undefined ? null : wallTimeOf(given);
 }
 
@@ -26,7 +26,7 @@ export function toPointInTime(given: GivenTime | { readonly revision: number }):
 
 /** Returns the point in time from `--to-time` or `--to-revision`, or null without either. */
 export function pointInTimeOf(invocation: Invocation): PointInTime | null {
-  const revision = ownFlag('to-revision', invocation) as number | undefined;
+  const revision = commandFlag('to-revision', invocation) as number | undefined;
   const timeMs = timeOf('to-time', invocation);
   if (revision !== undefined && timeMs !== null) {
     throw usageError('Pass --to-revision or --to-time, not both.', invocation);

@@ -6,7 +6,7 @@ import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { table } from '../output/table.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { inStore, printWarnings } from './session.ts';
 
@@ -42,7 +42,7 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 async function selectedLineage(invocation: Invocation, session: Session): Promise<string> {
-  const named = ownFlag('lineage', invocation) as string | undefined;
+  const named = commandFlag('lineage', invocation) as string | undefined;
   if (named !== undefined) return named;
   return withOwnEtcd(invocation, session, async (etcd) => {
     const record = await readClusterRecord(etcd, { signal: session.signal });

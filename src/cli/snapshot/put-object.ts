@@ -7,7 +7,7 @@ import { sanitize } from '../../errors/sanitize.ts';
 import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import type { BackupHistory } from './backup-history.ts';
 import { withRawKeys } from './live-keys.ts';
 import { printWarnings } from './session.ts';
@@ -23,9 +23,9 @@ export async function valueToPut(name: string, last: Buffer, context: Context): 
   const inspected = await inspectValue(last);
   const isEncrypted = inspected.encryptionKey !== undefined;
   if (inspected.object === undefined && !isEncrypted) return last;
-  const kubernetesPrefix = ownFlag('kubernetes-prefix', invocation) as string;
+  const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
   const selector = selectorOf({ names: [name], kubernetesPrefix });
-  const hasPoint = ownFlag('at', invocation) !== undefined;
+  const hasPoint = commandFlag('at', invocation) !== undefined;
   const isMarked = isMarkedForDeletion(inspected);
   // For an encrypted value, this throws unless the value cannot have been marked.
   const before =

@@ -2,7 +2,7 @@ import { type Selector, selectorOf } from '../../backup/restore-keys/selector.ts
 import { textOf } from '../../errors/e2d-error.ts';
 import { readText, readTextStream } from '../../files/text.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag, refuseBadFlags, usageError } from '../own-flags.ts';
+import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
 
 /** Enough for the names of a million Kubernetes objects. */
 const maxListBytes = 128 * 1024 * 1024;
@@ -18,12 +18,12 @@ export async function readSelector(
     if (invocation.flags.given.filter(({ option }) => option === flag).length > 1)
       throw usageError(`Pass --${flag} only once. Run one command for each value.`, invocation);
   }
-  const listOf = (flag: string) => (ownFlag(flag, invocation) as string[] | undefined) ?? [];
+  const listOf = (flag: string) => (commandFlag(flag, invocation) as string[] | undefined) ?? [];
   const names = [...given, ...listOf('key'), ...(await readKeyList(invocation))];
   const prefixes = listOf('prefix');
-  const namespace = (ownFlag('namespace', invocation) as string | undefined) ?? null;
+  const namespace = (commandFlag('namespace', invocation) as string | undefined) ?? null;
   if (names.length === 0 && prefixes.length === 0 && namespace === null) return null;
-  const kubernetesPrefix = ownFlag('kubernetes-prefix', invocation) as string;
+  const kubernetesPrefix = commandFlag('kubernetes-prefix', invocation) as string;
   return selectorOf({ names, prefixes, namespace, kubernetesPrefix });
 }
 
@@ -33,7 +33,7 @@ export async function readFilter(invocation: Invocation): Promise<Selector> {
 }
 
 async function readKeyList(invocation: Invocation): Promise<readonly string[]> {
-  const path = ownFlag('keys-from', invocation) as string | undefined;
+  const path = commandFlag('keys-from', invocation) as string | undefined;
   if (path === undefined) return [];
   const source = path === '-' ? 'standard input' : path;
   const reading =

@@ -19,7 +19,7 @@ import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { helpOf, isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, helpOf, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { backupName, rotateBackups } from './backup-files.ts';
 import { withStore } from './session.ts';
@@ -48,9 +48,9 @@ interface SaveContext {
 }
 
 function saveOptionsOf(invocation: Invocation): SaveOptions {
-  const to = ownFlag('to', invocation) as string | undefined;
-  const output = ownFlag('output', invocation) as string | undefined;
-  const maxBackups = ownFlag('max-backups', invocation) as number | undefined;
+  const to = commandFlag('to', invocation) as string | undefined;
+  const output = commandFlag('output', invocation) as string | undefined;
+  const maxBackups = commandFlag('max-backups', invocation) as number | undefined;
   const problems = [
     to !== undefined && output !== undefined ? ['Pass --to or --output, not both.'] : [],
     maxBackups !== undefined && output === undefined

@@ -13,7 +13,7 @@ import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
-import { isOn, ownFlag, usageError } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { readBackup, restoreTargetFor } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
 import { inStore, type StoreSession } from './session.ts';
@@ -126,7 +126,7 @@ async function withRestoreTests(
   work: Work,
 ): Promise<readonly Verdict[]> {
   const binaries = await locateEtcdFor(invocation, signal);
-  const given = ownFlag('work-dir', invocation) as string | undefined;
+  const given = commandFlag('work-dir', invocation) as string | undefined;
   const parent = given === undefined ? tmpdir() : resolve(environment.cwd, given);
   await mkdir(parent, { recursive: true, mode: 0o700 });
   const directory = await mkdtemp(join(parent, 'e2d-proof-'));

@@ -7,7 +7,7 @@ import { askStatus } from '../client/ask-reports.ts';
 import { isTransientControlError } from '../client/control-client.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
-import { ownFlag } from '../own-flags.ts';
+import { commandFlag } from '../own-flags.ts';
 import { presentError } from '../present-error.ts';
 
 /** Prints the metrics. If e2d is down, it prints `e2d_up 0` instead of failing. */
@@ -19,7 +19,7 @@ export async function run(invocation: Invocation): Promise<number> {
     terminal.err(presentError(problem, { verbose: false }));
     return problem.code === 'E2D_NOT_READY' ? metricsWhileWaiting() : metricsText(null);
   });
-  const output = ownFlag('output', invocation);
+  const output = commandFlag('output', invocation);
   if (typeof output === 'string') await write(resolve(environment.cwd, output), text);
   else terminal.out(text);
   return 0;

@@ -4,7 +4,7 @@ import { defaultConfigFile, nodeSelectorOptions } from '../../config/choose-conf
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import type { Terminal } from '../output/terminal.ts';
-import { isOn, ownFlag } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 
 type Caller = Pick<Invocation, 'commands' | 'flags'>;
 
@@ -21,7 +21,7 @@ export function terminalWithNodeFlags(
   const isHumanReadable =
     invocation.command.printsData !== true &&
     !isOn('json', invocation) &&
-    ownFlag('format', invocation) === defaultFormat;
+    commandFlag('format', invocation) === defaultFormat;
   return {
     ...terminal,
     out: (text, kind) =>

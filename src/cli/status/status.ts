@@ -43,7 +43,9 @@ export async function run(invocation: Invocation): Promise<number> {
 
 async function compare(invocation: Invocation): Promise<number> {
   const { node, timeoutMs } = await resolveTargetNode(invocation);
-  const comparison = await askMembers(node, { timeoutMs: Math.max(timeoutMs, comparisonTimeoutMs) });
+  const comparison = await askMembers(node, {
+    timeoutMs: Math.max(timeoutMs, comparisonTimeoutMs),
+  });
   const isJson = isOn('json', invocation);
   const render = isOn('check', invocation) ? renderVerdict : renderComparison;
   const text = isJson ? JSON.stringify(comparison, null, 2) : render(comparison);

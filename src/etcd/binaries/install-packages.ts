@@ -153,7 +153,10 @@ interface Unpacking extends Pick<Installation, 'env' | 'signal'> {
 }
 
 /** Returns a directory that contains only the binaries. */
-async function unpack(apt: PrivateApt, { dir, offer: candidate, env, signal }: Unpacking): Promise<string> {
+async function unpack(
+  apt: PrivateApt,
+  { dir, offer: candidate, env, signal }: Unpacking,
+): Promise<string> {
   const archives = join(dir, 'packages');
   const [root, binariesDir] = [join(dir, 'root'), join(dir, 'programs')];
   for (const directory of [archives, root, binariesDir]) await mkdir(directory);

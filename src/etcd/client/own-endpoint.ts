@@ -71,8 +71,11 @@ function checkedEndpoint(localEtcd: OwnEtcd, open: () => EtcdEndpoint): EtcdEndp
   const checked = endpointMethods.map((name) => [
     name,
     async (...args: readonly unknown[]) => {
-      const lastResponder = selfIdentifyingReads.has(name) ? (open().lastResponder?.() ?? null) : null;
-      const isCheckedAfter = lastResponder !== null && isOwner(lastResponder, await localEtcd.owner());
+      const lastResponder = selfIdentifyingReads.has(name)
+        ? (open().lastResponder?.() ?? null)
+        : null;
+      const isCheckedAfter =
+        lastResponder !== null && isOwner(lastResponder, await localEtcd.owner());
       if (!isCheckedAfter) await check();
       const endpoint = open();
       const response: Promise<unknown> = Reflect.apply(endpoint[name], endpoint, args);

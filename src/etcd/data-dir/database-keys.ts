@@ -28,7 +28,10 @@ export function readKeyAt(
  */
 export function readKeysAt(
   path: string,
-  { revision, markOf: fingerprintOf }: { readonly revision: number; markOf(value: Buffer, key: string): string },
+  {
+    revision,
+    markOf: fingerprintOf,
+  }: { readonly revision: number; markOf(value: Buffer, key: string): string },
 ): Promise<Map<string, string>> {
   return withBoltTree(path, async (tree, root) => {
     const found = new Map<string, string | null>();

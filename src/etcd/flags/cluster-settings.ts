@@ -14,7 +14,10 @@ const quotaFlag = 'quota-backend-bytes';
  * precedence. The exception is a higher local quota: a full database cannot store a settings
  * request, so this is the only way to raise its quota.
  */
-export function withClusterSettings(local: ExtraEtcdOptions, shared: EtcdSettings['flags'] = {}): ExtraEtcdOptions {
+export function withClusterSettings(
+  local: ExtraEtcdOptions,
+  shared: EtcdSettings['flags'] = {},
+): ExtraEtcdOptions {
   const ownQuota = quotaIn(local.extraArgs);
   const isHigher = ownQuota > Number(shared[quotaFlag] ?? Number.POSITIVE_INFINITY);
   const effective = Object.entries(shared).filter(([flag]) => flag !== quotaFlag || !isHigher);

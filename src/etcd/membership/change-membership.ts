@@ -142,7 +142,9 @@ async function recentDiskLosses(
   if (last === undefined) return {};
   const remainingSeconds = await deps.endpoint.timeToLive(last.leaseId, bounds);
   const sinceMs = (hourSeconds - (remainingSeconds ?? 0)) * 1_000;
-  return { recentDiskLosses: { memberIds: earlierLosses.map(({ memberId }) => memberId), sinceMs } };
+  return {
+    recentDiskLosses: { memberIds: earlierLosses.map(({ memberId }) => memberId), sinceMs },
+  };
 }
 
 interface Observed {
@@ -160,9 +162,14 @@ export async function observe(
 ): Promise<Observed> {
   const list = await deps.endpoint.memberList(bounds);
   const statusOptions = { signal: bounds.signal, timeoutMs: statusTimeoutMs };
-  const { statuses, found: endpointsById } = await queryMembers(list, deps.endpoints, statusOptions);
+  const { statuses, found: endpointsById } = await queryMembers(
+    list,
+    deps.endpoints,
+    statusOptions,
+  );
   const leader = endpointsById.get(leaderStatus(statuses)?.memberId ?? '');
-  const raft = samplesRaftProgress && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
+  const raft =
+    samplesRaftProgress && leader ? await sampleRaftProgress(leader, { deps, lock, bounds }) : null;
   const peers = deps.peers();
   const size = sizeOfCluster({ clusterId: list.clusterId, record: lock.size }, peers);
   const evidence = {

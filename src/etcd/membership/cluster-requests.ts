@@ -138,7 +138,10 @@ export function requestSettings(
   return updateRecord(endpoint, callOptions, ({ record, orders: requests }) => {
     const { settings: currentSettings = { flags: {} } } = record;
     // A member that cannot run the new version must know which version to fall back to.
-    const settings = lowestVersion === undefined ? currentSettings : { ...currentSettings, version: lowestVersion };
+    const settings =
+      lowestVersion === undefined
+        ? currentSettings
+        : { ...currentSettings, version: lowestVersion };
     const { wantedSettings = settings } = record;
     const desired = applyChange(wantedSettings, editionAfter(record, '0'));
     const request = {
@@ -209,18 +212,22 @@ export async function storeDepartureRequest(
   // Once a member whose node may rejoin has left, its entry is no longer needed.
   const hasLeft = ({ id, mayReturn }: LeavingMember) =>
     mayReturn === true && !members.some((one) => one.id === id);
-  return updateRecord(endpoint, callOptions, ({ record: { leaving = [], ...record }, orders: requests }) => {
-    refuseStalePreview({ record, orders: requests }, previewed);
-    const others = leaving.filter((one) => one.id !== member.id && !hasLeft(one));
-    const nextLeaving = isWithdrawal ? others : [...others, member].slice(-maxLeaving);
-    const what = isWithdrawal
-      ? `${member.name} may join again`
-      : `${member.name} is to ${member.mayReturn ? 'be replaced' : 'leave'}`;
-    return {
-      record: nextLeaving.length === 0 ? record : { ...record, leaving: nextLeaving },
-      orders: [...requests, { by, at: at.toISOString(), what }],
-    };
-  });
+  return updateRecord(
+    endpoint,
+    callOptions,
+    ({ record: { leaving = [], ...record }, orders: requests }) => {
+      refuseStalePreview({ record, orders: requests }, previewed);
+      const others = leaving.filter((one) => one.id !== member.id && !hasLeft(one));
+      const nextLeaving = isWithdrawal ? others : [...others, member].slice(-maxLeaving);
+      const what = isWithdrawal
+        ? `${member.name} may join again`
+        : `${member.name} is to ${member.mayReturn ? 'be replaced' : 'leave'}`;
+      return {
+        record: nextLeaving.length === 0 ? record : { ...record, leaving: nextLeaving },
+        orders: [...requests, { by, at: at.toISOString(), what }],
+      };
+    },
+  );
 }
 
 export interface DepartureRequest extends BaseRequest {

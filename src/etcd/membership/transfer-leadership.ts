@@ -27,7 +27,10 @@ export async function transferOwnLeadership(
   const callOptions = { signal, timeoutMs: 1_000 };
   const { memberId, leaderId } = await localEtcd.status(callOptions);
   if (leaderId !== memberId) return { moved: false };
-  const { clusterId, members } = await localEtcd.memberList({ ...callOptions, linearizable: false });
+  const { clusterId, members } = await localEtcd.memberList({
+    ...callOptions,
+    linearizable: false,
+  });
   const others = votersOf(members).filter(({ id }) => id !== memberId);
   const { statuses, found: endpointsById } = await queryMembers(
     { clusterId, members: others },
@@ -91,8 +94,17 @@ const pollIntervalMs = 5;
  * new one has taken over.
  */
 export async function handOver(
-  { seen: { clusterId, members, statuses: before, found: endpointsById }, from, to }: LeadershipTransfer,
-  { own: localEtcd, endpoints, clock, signal }: EtcdCluster & { clock: Timers; signal: AbortSignal },
+  {
+    seen: { clusterId, members, statuses: before, found: endpointsById },
+    from,
+    to,
+  }: LeadershipTransfer,
+  {
+    own: localEtcd,
+    endpoints,
+    clock,
+    signal,
+  }: EtcdCluster & { clock: Timers; signal: AbortSignal },
 ): Promise<LeadershipTransferResult> {
   // A member that was already unreachable would delay every poll.
   const polled = { clusterId, members: votersOf(members).filter(({ id }) => id in before) };

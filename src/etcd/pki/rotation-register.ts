@@ -100,11 +100,19 @@ export async function changeRotation(
   change: RotationChange,
   bounds: CallOptions,
 ): Promise<boolean> {
-  const { revision, rotation, reissued, clearReissued = false, forget: formerMembers = [] } = change;
+  const {
+    revision,
+    rotation,
+    reissued,
+    clearReissued = false,
+    forget: formerMembers = [],
+  } = change;
   const success: readonly Operation[] = [
     ...(rotation === undefined ? [] : [put(rotationKey, JSON.stringify(rotation))]),
     ...(clearReissued ? [{ kind: 'delete', key: reissuedPrefix, end: reissuedEnd } as const] : []),
-    ...[...(reissued ?? [])].map(([replacedFingerprint, pem]) => put(`${reissuedPrefix}${replacedFingerprint}`, pem)),
+    ...[...(reissued ?? [])].map(([replacedFingerprint, pem]) =>
+      put(`${reissuedPrefix}${replacedFingerprint}`, pem),
+    ),
     ...formerMembers.map((id) => ({ kind: 'delete', key: `${pkiNodesPrefix}${id}` }) as const),
   ];
   const conditions = [{ key: rotationKey, modRevision: revision }];

@@ -44,7 +44,7 @@ export interface ClusterProbeTarget {
 }
 
 /** The dependencies of a cluster probe. */
-export interface ClusterProbeParts {
+export interface ClusterProbeDeps {
   readonly endpoints: EndpointPool;
   /** Identifies the cluster to look for. */
   readonly seeker: ClusterQuery;
@@ -57,7 +57,7 @@ export interface ClusterProbeParts {
  */
 export async function surveyCluster(
   targets: readonly ClusterProbeTarget[],
-  { endpoints, seeker }: ClusterProbeParts,
+  { endpoints, seeker }: ClusterProbeDeps,
   callOptions: CallOptions,
 ): Promise<ClusterAnswer> {
   const distrusted: string[] = [];
@@ -93,7 +93,7 @@ export async function surveyCluster(
       ...(found === null ? {} : { heir: found }),
     };
   }
-  if (others.length > 0) return { kind: 'several', clusters: chosen.map(sketchOf) };
+  if (others.length > 0) return { kind: 'several', clusters: chosen.map(clusterSummaryOf) };
   // An endpoint that refuses this node does not count as unreachable.
   const servingTargets = targets.filter(
     ({ clientUrl, serves }) => serves && ![...distrusted, ...refused].includes(clientUrl),
@@ -109,7 +109,7 @@ export async function surveyCluster(
 }
 
 /** Summarizes a cluster for the report that several were found. */
-function sketchOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
+function clusterSummaryOf({ clusterId, members, record }: SeenCluster): ClusterSummary {
   const names = members.map(memberName);
   return { clusterId, requiredSize: record?.requiredSize ?? null, names };
 }
@@ -128,7 +128,7 @@ function distinct(clusters: readonly SeenCluster[]): readonly SeenCluster[] {
  */
 async function findSuccessorCluster(
   targets: readonly ClusterProbeTarget[],
-  { endpoints, seeker: clusterQuery }: ClusterProbeParts,
+  { endpoints, seeker: clusterQuery }: ClusterProbeDeps,
   callOptions: CallOptions,
 ): Promise<ReplacementCluster | null> {
   if (clusterQuery.clusterId === null) return null;
@@ -189,7 +189,7 @@ export function probeClusters$(options: ClusterProbeOptions): Observable<Cluster
 
 /** Returns a function that runs one probe over a pool of endpoints, for `probeClusters$`. */
 export function probeClustersOnce$(
-  deps: ClusterProbeParts,
+  deps: ClusterProbeDeps,
   timeoutMs: number,
 ): (targets: readonly ClusterProbeTarget[]) => Observable<ClusterAnswer> {
   return (targets) =>

@@ -78,10 +78,15 @@ export function probeMembers$(options: MembersProbeOptions): Observable<MembersP
       memberList =
         'members' in members
           ? members
-          : await endpoint.memberList({ ...callOptions, linearizable: false }).catch(() => memberList);
+          : await endpoint
+              .memberList({ ...callOptions, linearizable: false })
+              .catch(() => memberList);
       const results =
-        memberList === undefined ? noResults : await queryMembers(memberList, endpoints, callOptions);
-      const progress = memberList === undefined ? null : await progressOf(memberList, results, callOptions);
+        memberList === undefined
+          ? noResults
+          : await queryMembers(memberList, endpoints, callOptions);
+      const progress =
+        memberList === undefined ? null : await progressOf(memberList, results, callOptions);
       const { statuses, faults: errors } = results;
       const queried = memberList?.members ?? [];
       return { atMs: now(), members, asked: queried, statuses, faults: errors, progress };

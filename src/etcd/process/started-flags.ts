@@ -51,7 +51,10 @@ export function startedFlags(
 
 const scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String);
 const scalarOrList = z.union([scalar, z.array(scalar).transform((values) => values.join())]);
-const fileSchema = z.record(z.string(), z.union([scalarOrList, z.record(z.string(), scalarOrList), z.null()]));
+const fileSchema = z.record(
+  z.string(),
+  z.union([scalarOrList, z.record(z.string(), scalarOrList), z.null()]),
+);
 const sections = { 'client-transport-security': '', 'peer-transport-security': 'peer-' } as const;
 
 /** Converts an etcd config file to flags. Throws if it is invalid. */

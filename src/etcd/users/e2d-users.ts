@@ -12,7 +12,11 @@ const nameSchema = z.string().regex(namePattern);
  * An entry is only a claim, because any etcd user with access to this key can write it. `proof` is
  * the signature from `signClaim`.
  */
-const entrySchema = z.object({ user: nameSchema, node: nameSchema, proof: z.string().max(2048).optional() });
+const entrySchema = z.object({
+  user: nameSchema,
+  node: nameSchema,
+  proof: z.string().max(2048).optional(),
+});
 const memberIdPattern = /^[0-9a-f]{1,16}$/;
 
 /** The etcd user of a member's e2d, which is the CN of its client certificate. */

@@ -176,7 +176,10 @@ function observationGauges(report: StatusReport): readonly Gauge[] {
   ];
 }
 
-function databaseGauges({ etcd: { alarms, room: usage }, diskSpace }: StatusReport): readonly Gauge[] {
+function databaseGauges({
+  etcd: { alarms, room: usage },
+  diskSpace,
+}: StatusReport): readonly Gauge[] {
   return [
     {
       name: 'e2d_etcd_alarm',
@@ -201,7 +204,10 @@ function databaseGauges({ etcd: { alarms, room: usage }, diskSpace }: StatusRepo
 function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge[] {
   const { crashes, accessDenied = null } = etcd;
   const local = memberMetrics.find(({ memberId }) => memberId === etcd.memberId);
-  const meansMs = { wal_fsync: local?.walFsync.meanMs, backend_commit: local?.backendCommit.meanMs };
+  const meansMs = {
+    wal_fsync: local?.walFsync.meanMs,
+    backend_commit: local?.backendCommit.meanMs,
+  };
   return [
     gauge('e2d_etcd_slow_disk', 'Whether the disk is too slow.', local && Number(local.slowDisk)),
     {

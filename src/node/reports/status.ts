@@ -236,7 +236,9 @@ function searchWarnings(
   if (search === null || hasTag('serving') || hasPeerContact) return [];
   const { own: address, silent: unreachable, hasNoOtherSeeds } = search;
   if (unreachable.length > 0) {
-    return [`no peer responds at ${joinWithAnd(unreachable)}. This node's gossip address is ${address}`];
+    return [
+      `no peer responds at ${joinWithAnd(unreachable)}. This node's gossip address is ${address}`,
+    ];
   }
   return hasNoOtherSeeds && context.peers.length === 0
     ? [`no peers are configured or discovered, only this node (${address})`]
@@ -272,7 +274,9 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
   const isRequested =
     context.identity.wantedSettings !== undefined || versionToCopyFor(context) !== null;
   const refused =
-    etcdHasOutdatedCas(context) && lockResult?.kind === 'refused' ? [lockResult.refusal.sentence] : [];
+    etcdHasOutdatedCas(context) && lockResult?.kind === 'refused'
+      ? [lockResult.refusal.sentence]
+      : [];
   return [
     ...refused.map((message) => `etcd needs a restart to load the changed CAs, but ${message}`),
     ...(fault === null || (fault.work === 'order' && !isRequested)

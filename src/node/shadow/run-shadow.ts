@@ -24,14 +24,14 @@ import { failureOf } from '../failure.ts';
 import { settingsOf } from '../node-settings.ts';
 import { Inspection } from '../reports/inspect.ts';
 import { statusReport } from '../reports/status.ts';
-import type { RunParts } from '../run.ts';
+import type { RunDeps } from '../run.ts';
 import {
   eventLogWarnings,
   openEventLog,
   openGossipKeys,
   randomStartValues,
   whenAborted,
-} from '../run-parts.ts';
+} from '../run-deps.ts';
 import { type SyncState, watchChartSync } from './chart-sync.ts';
 import { createShadowEffects, type OnProposedEffect } from './effects.ts';
 import { withEtcdNotStarted } from './etcd-not-started.ts';
@@ -41,7 +41,7 @@ import { activeMarkerPath, ShadowHost } from './shadow-host.ts';
 
 const observeModeMessage = 'e2d is in observe mode (--observe), and changes nothing';
 
-type ShadowDeps = Pick<RunParts, 'stop' | 'control'>;
+type ShadowDeps = Pick<RunDeps, 'stop' | 'control'>;
 
 /**
  * Runs an observing e2d (`--observe`) until it is asked to stop. It runs a node's chart alongside

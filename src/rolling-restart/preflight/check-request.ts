@@ -11,7 +11,7 @@ import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
 import type { LaunchPlan } from '../../runtime/host.ts';
 
 /** What the preflight of a cluster-wide request needs, from the CLI or from the control store. */
-export interface RequestParts {
+export interface RequestDeps {
   /** The member through which the cluster is probed. */
   readonly own: EtcdEndpoint;
   readonly endpoints: EndpointPool;
@@ -21,7 +21,7 @@ export interface RequestParts {
 /** Checks an upgrade, a downgrade, a settings change or a restart. */
 export async function checkRestarts(
   { before, after }: Readonly<Record<'before' | 'after', ClusterDesiredState>>,
-  deps: RequestParts,
+  deps: RequestDeps,
   checkNode: (plan: LaunchPlan) => Promise<readonly Finding[]>,
 ): Promise<readonly Finding[]> {
   // The checks on the node can take minutes, so the cluster is checked after them.
@@ -53,13 +53,13 @@ function asDelayWarning(finding: Finding): Finding {
 export async function checkSize(
   size: number,
   { requiredSize }: ClusterDesiredState,
-  deps: RequestParts,
+  deps: RequestDeps,
 ): Promise<readonly Finding[]> {
   if (size === requiredSize) return [];
   const observation = await probeCluster(deps, deps.signal);
   return [...(await probeAlarms(deps)), ...checkResize(size, observation)];
 }
 
-async function probeAlarms({ own: etcd, signal }: RequestParts): Promise<readonly Finding[]> {
+async function probeAlarms({ own: etcd, signal }: RequestDeps): Promise<readonly Finding[]> {
   return checkAlarms((await etcd.status({ signal, timeoutMs: 5_000 })).alarms);
 }

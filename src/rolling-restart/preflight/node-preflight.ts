@@ -11,7 +11,7 @@ import type { LaunchPlan } from '../../runtime/host.ts';
 import { checkLaunch } from './check-launch.ts';
 
 /** The dependencies of `checkPlan`. */
-export interface PreflightParts {
+export interface PreflightDeps {
   readonly config: NodeConfig;
   readonly etcd: Pick<EtcdSelector, 'fetch' | 'preview'>;
 }
@@ -19,7 +19,7 @@ export interface PreflightParts {
 /** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
 export async function checkPlan(
   { steps, isCopy = false }: LaunchPlan,
-  deps: PreflightParts,
+  deps: PreflightDeps,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
   const { config } = deps;
@@ -47,7 +47,7 @@ export async function checkPlan(
 /** Finds or installs the binaries of a step, without choosing them for the next launch. */
 async function binariesFor(
   { version }: LaunchStep,
-  { config, etcd }: PreflightParts,
+  { config, etcd }: PreflightDeps,
   { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
 ): Promise<PreviewedEtcd> {
   if (version === undefined) return etcd.preview(signal);

@@ -27,7 +27,7 @@ const timeoutMs = 2_000;
 const republishAfterChecks = 20;
 
 /** The dependencies of `SimulatedCertificates`. */
-export interface SimulatedCertificatesParts {
+export interface SimulatedCertificatesDeps {
   readonly e2dProcess: E2dProcess;
   /** Changes the machine's files. Rejects if the disk write fails. */
   readonly write: <T>(action: (machine: Machine) => T) => Promise<T>;
@@ -45,11 +45,11 @@ const filesAfterWork: Readonly<Record<RotationWork, Partial<CertificateFiles>>> 
  * to the old or the new CA.
  */
 export class SimulatedCertificates implements CertificateManager {
-  readonly #deps: SimulatedCertificatesParts;
+  readonly #deps: SimulatedCertificatesDeps;
   /** The CA rotation phase last read from etcd, or null if none is known. */
   #phase: RotationPhase | null = null;
 
-  constructor(deps: SimulatedCertificatesParts) {
+  constructor(deps: SimulatedCertificatesDeps) {
     this.#deps = deps;
   }
 

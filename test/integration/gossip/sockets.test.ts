@@ -4,7 +4,7 @@ import { systemClock } from '../../../src/clock/clock.ts';
 import type { SocketAddress } from '../../../src/gossip/address.ts';
 import { createGossip, type Gossip } from '../../../src/gossip/gossip.ts';
 import type { GossipConfig } from '../../../src/gossip/gossip-config.ts';
-import type { GossipDeps } from '../../../src/gossip/node-parts.ts';
+import type { GossipDeps } from '../../../src/gossip/node-deps.ts';
 import { Problems } from '../../../src/gossip/problems.ts';
 import { type GossipSettings, LAN_SETTINGS } from '../../../src/gossip/settings.ts';
 import { SocketTransport } from '../../../src/gossip/socket-transport.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { commands } from '../../../src/cli/commands.ts';
 import { commonFlags } from '../../../src/cli/common-flags.ts';
-import { commandHelp, commandsAbout, firstHelp, groupsOf } from '../../../src/cli/help.ts';
+import { commandHelp, commandsAbout, groupsOf, overviewHelp } from '../../../src/cli/help.ts';
 import { options } from '../../../src/config/options.ts';
 
 test('the example flag for variables and config keys belongs to the command', () => {
@@ -15,11 +15,11 @@ test('the example flag for variables and config keys belongs to the command', ()
 });
 
 test('the top-level help fits on one screen and lists every command', () => {
-  const lines = firstHelp(commands).split('\n');
+  const lines = overviewHelp(commands).split('\n');
   // The empty last line is for the shell prompt.
   expect(lines.length).toBeLessThanOrEqual(24);
   expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(80);
-  const [, ...topics] = firstHelp(commands).split(/"e2d help (?=[a-z]+"\))/);
+  const [, ...topics] = overviewHelp(commands).split(/"e2d help (?=[a-z]+"\))/);
   const all = topics.flatMap((topic) => {
     const about = commandsAbout(topic.split('"')[0] ?? '', commands);
     for (const { words } of about) expect(topic).toMatch(new RegExp(`^  .*\\b${words[0]}\\b`, 'm'));

@@ -143,7 +143,7 @@ describe('streams', () => {
         heldBytes: 0,
         open: true,
         close: () => {
-          if (slots.giveBack(slot)) slots.wasted(slot);
+          if (slots.freeSlot(slot)) slots.wasted(slot);
           slot.open = false;
         },
       };

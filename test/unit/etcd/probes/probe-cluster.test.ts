@@ -4,7 +4,7 @@ import type { ClusterAnswer } from '../../../../machines/facts.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import {
-  type ClusterProbeParts,
+  type ClusterProbeDeps,
   type ClusterProbeTarget,
   probeClusters$,
   surveyCluster,
@@ -19,7 +19,7 @@ function at(...clientUrls: readonly string[]): readonly ClusterProbeTarget[] {
 }
 
 /** Survey inputs for a new node of a three-member cluster that can reach these endpoints. */
-function depsWith(...endpoints: readonly EtcdEndpoint[]): ClusterProbeParts {
+function depsWith(...endpoints: readonly EtcdEndpoint[]): ClusterProbeDeps {
   return { endpoints: scriptedPool(...endpoints), seeker: identity('a') };
 }
 

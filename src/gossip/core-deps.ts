@@ -34,10 +34,10 @@ export interface NodeOutputs {
 }
 
 /** The shared dependencies of a gossip node's components, such as the clock and member table. */
-export type CoreParts = Readonly<ReturnType<typeof createCoreParts>>;
+export type CoreDeps = Readonly<ReturnType<typeof createCoreDeps>>;
 
 /** Creates the shared dependencies. `answers` tracks the pings that await an ack. */
-export function createCoreParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
+export function createCoreDeps(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
   const settings = checkedSettings(config);
   const clock = deps.clock ?? systemClock;
   const random = deps.random ?? systemRandom;

@@ -1,6 +1,6 @@
 import { AddressResolver, systemResolveHost } from './address-resolver.ts';
 import { Bootstrapper } from './bootstrapper.ts';
-import { createCoreParts, type GossipDeps, type NodeOutputs } from './core-parts.ts';
+import { createCoreDeps, type GossipDeps, type NodeOutputs } from './core-deps.ts';
 import { Dissemination } from './dissemination.ts';
 import { FailureDetector } from './failure-detector.ts';
 import type { GossipConfig } from './gossip-config.ts';
@@ -13,14 +13,14 @@ import { StreamClient } from './stream-client.ts';
 import { StreamServer } from './stream-server.ts';
 import { encodeMessage } from './wire/message-encode.ts';
 
-export type NodeParts = ReturnType<typeof createParts>;
+export type NodeDeps = ReturnType<typeof createDeps>;
 
 /**
  * Creates and connects the components of one node without starting them. Throws like
  * `checkedSettings`.
  */
-export function createParts(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
-  const core = createCoreParts(config, deps, outputs);
+export function createDeps(config: GossipConfig, deps: GossipDeps, outputs: NodeOutputs) {
+  const core = createCoreDeps(config, deps, outputs);
   const { packets, problems } = core;
   const dissemination = new Dissemination(core);
   packets.setUpdateSource((space) => dissemination.takeFor(space));
