@@ -40,6 +40,7 @@ const chart = chartSetup({
     defragmentationPause: defragmentationPauseMs,
     // The pause grows, because each attempt compacts more history.
     spaceRetry: (context) => backoffMs(context.failedSpaceAttempts, [3_000, 600_000], context),
+    /** Waits for late gossip before a restore that blocked writes counts as abandoned. */
     defragHearsay: gossipDelayMs,
   },
 });
@@ -52,8 +53,8 @@ const whenWritesBlocked = {
 
 /**
  * etcd rejects all writes once its database reaches the quota, and keeps rejecting them after space
- * is freed. Freeing space therefore cannot depend on a write, such as taking the lock or settling
- * the node. Defragmentation returns free space to the disks long before that point.
+ * is freed. Freeing space therefore cannot depend on a write, such as taking the lock or recording
+ * this node's identity. Defragmentation returns free space to the disks long before that point.
  */
 const active = chart.createStateConfig({
   description:

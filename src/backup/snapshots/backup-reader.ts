@@ -182,11 +182,11 @@ export class BackupReader {
       // the segment names.
       const isFromStart = from.first === log.start.revision + 1;
       const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
-      const mark = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';
+      const endDigest = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';
       const readOptions = { signal: this.#signal, from, to: range.last, ...(hash && { hash }) };
       const chain = { ...log, ...range.chain, merged: isOriginalsOnly ? [] : log.merged };
       for await (const change of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
-        onDigest?.(range, hash?.digest ?? mark);
+        onDigest?.(range, hash?.digest ?? endDigest);
         if (change.revision >= range.first) yield change;
       }
     }
