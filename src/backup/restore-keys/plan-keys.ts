@@ -53,7 +53,8 @@ export async function refuseNewConflicts(
   options: RestoreOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const values = new Map(keys.map(({ key, stored }) => [key, stored]));
+  // A skipped key stays skipped, so the checks must see its live value, not its stored one.
+  const values = new Map(keys.filter(isWritten).map(({ key, stored }) => [key, stored]));
   const groups = await planKeys(values, cluster, options, signal);
   const verdicts = new Map(groups.flat().map(({ key, verdict }) => [key, verdict]));
   for (const planned of keys.filter(isWritten)) {

@@ -76,7 +76,7 @@ async function restore(context: Restore): Promise<number> {
     );
   }
   if (refused.length === 0) return 0;
-  // --force also overrides other conflicts, so it is suggested only if there are none.
+  // --force also overrides other conflicts, so it is suggested only if no other was found.
   const needsForce = refused.every(
     ({ verdict }) => 'reason' in verdict && verdict.reason === 'encryption-key-unknown',
   );
@@ -146,5 +146,9 @@ function pinnedCommand(
   { invocation }: Restore,
   flags: readonly string[] = [],
 ): string {
-  return commandLineWith([...pinFlags, ...flags].join(' '), invocation).trimEnd();
+  // --force can uncover more conflicts, so the operator must see its preview before any write.
+  const isKept = ({ option }: { option: string }) => option !== 'yes' || !flags.includes('--force');
+  const given = invocation.flags.given.filter(isKept);
+  const pinned = { ...invocation, flags: { ...invocation.flags, given } };
+  return commandLineWith([...pinFlags, ...flags].join(' '), pinned).trimEnd();
 }

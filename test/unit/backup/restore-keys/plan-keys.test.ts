@@ -177,6 +177,14 @@ describe('a conflict is refused unless forced', () => {
     expect(forced.find(key)).toMatchObject({ verdict: { action: 'create' }, warnings: [message] });
   });
 
+  test('such as a namespace that is deleted during the confirmation', async () => {
+    const live = { 'namespaces/shop': {} };
+    const { cluster, outcome, recheck } = await plan({ 'secrets/shop/a': {} }, live);
+    cluster.values.clear();
+    await recheck();
+    expect(outcome('secrets/shop/a')).toBe('namespace-missing');
+  });
+
   test('but a Service does not conflict with itself or with a headless one', async () => {
     const headless = { spec: { clusterIP: 'None' } };
     const { outcome } = await plan(

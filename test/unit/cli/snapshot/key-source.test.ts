@@ -139,7 +139,9 @@ test('the remedies for an encrypted namespace do not restore it empty or fail ag
   const { err } = await restore();
   expect(err).toContain('before the first of those writes');
   expect(err).not.toContain('--at 12');
-  expect((await restore('--at', '11')).err).toMatch(/EncryptionConfiguration.* --at 11 --force$/m);
+  const { err: refusal } = await restore('--at', '11');
+  expect(refusal).toMatch(/EncryptionConfiguration.* --at 11 --force$/m);
+  expect(refusal).not.toContain('--yes');
 });
 
 test('S26: waits for the latest deletion even if it included the cluster record', async () => {
