@@ -28,9 +28,11 @@ function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): 
   const rest = 'any writes after that snapshot are only in the data that was moved aside';
   if (freshSnapshot !== null)
     return [`the discarded data is saved in snapshot ${freshSnapshot}`, rest];
+  if (kind === 'rebuild')
+    return ['no safety snapshot was taken, because the cluster had no quorum'];
   return kind === 'goBack'
     ? [`the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`, rest]
-    : ['no safety snapshot was taken, because the cluster had no quorum'];
+    : ['no safety snapshot was taken'];
 }
 
 /**

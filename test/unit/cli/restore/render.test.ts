@@ -346,7 +346,7 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   expect(text).toContain('receipt      /state/receipts/l1.json on m1\n');
   const bare = { ...receipt, leftBehind: null, freshSnapshot: null, movedAside: [] };
   expect(renderReceipt({ ...bare, kind: 'approve' }, 'x')).toMatch(
-    /any later writes \(number unknown\)\n.*no safety snapshot was taken/,
+    /any later writes \(number unknown\)\n.*no safety snapshot was taken\n/,
   );
   expect(renderReceipt(bare, 'x')).toContain("in the old lineage's newest snapshot");
   const foreign = { ...bare, source: { ...bare.source, lineage: 'l7' } };
