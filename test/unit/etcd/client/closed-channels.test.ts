@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http2';
+import type { AddressInfo } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Connection } from '../../../../src/etcd/client/connection.ts';
@@ -17,7 +18,8 @@ test('a call that times out while the process is stalled leaves no socket open',
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
-  const connection = new Connection(`http://127.0.0.1:${server.address().port}`, {});
+  const { port } = server.address() as AddressInfo;
+  const connection = new Connection(`http://127.0.0.1:${port}`, {});
 
   const stalledCall = connection.local(async ({ maintenance }, options) => {
     // The stall makes the call's timers fire before gRPC has resolved the address.
