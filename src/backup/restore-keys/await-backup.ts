@@ -50,6 +50,7 @@ export async function awaitBackupOfDeletions(
     }
     await pause(pollMs, systemClock, signal);
     backup = await BackupReader.open(snapshots, { signal });
+    backup.progress = context.backup.progress;
     stored = await storedRevision();
   }
   return backup;

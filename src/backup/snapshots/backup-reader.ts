@@ -49,8 +49,15 @@ export interface ChangesOptions {
   readonly isOriginalsOnly?: boolean;
 }
 
+export interface ReadProgress {
+  show(doneRevisions: number, totalRevisions: number): void;
+  end(): void;
+}
+
 /** Reads the backup store for the restore planner, and reads the changes that a plan names. */
 export class BackupReader {
+  /** Shows how far `selectedChanges` has read. */
+  progress: ReadProgress | undefined;
   readonly #store: StoreView;
   readonly #signal: AbortSignal;
   #listing: Listing;
@@ -212,9 +219,16 @@ export class BackupReader {
   ): AsyncGenerator<StoredRevision> {
     const isSelected = matcherOf(selection);
     const filter = selection.prefixes.includes('') ? undefined : { ...hints, matches: isSelected };
-    for await (const change of this.changes(ranges, { filter })) {
-      const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
-      if (events.length > 0) yield { ...change, events };
+    const start = (ranges[0]?.first ?? 1) - 1;
+    const total = (ranges.at(-1)?.last ?? 0) - start;
+    try {
+      for await (const change of this.changes(ranges, { filter })) {
+        this.progress?.show(change.revision - start, total);
+        const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
+        if (events.length > 0) yield { ...change, events };
+      }
+    } finally {
+      this.progress?.end();
     }
   }
 

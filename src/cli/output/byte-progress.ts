@@ -13,9 +13,9 @@ export interface TaskProgress {
 
 export interface ByteProgress {
   show(progress: TaskProgress): void;
-  readonly showReplay: (progress: ReplayProgress) => void;
+  readonly showReplay: (progress: ReplayProgress, task?: string) => void;
   /** Clears the progress line on a terminal, so that the next output starts on an empty line. */
-  end(): void;
+  readonly end: () => void;
 }
 
 const maxBarCells = 30;
@@ -60,9 +60,9 @@ export function byteProgress(
       const hasSize = totalBytes !== null || doneBytes > 0;
       draw(what, doneBytes, totalBytes, hasSize ? formatSize(totalBytes ?? doneBytes) : 'started');
     },
-    showReplay({ done, total }) {
+    showReplay({ done, total }, task = 'Replaying') {
       if (!terminal.errIsTerminal && total < plainMinRevisions) return;
-      draw('Replaying', done, total, countOf(total, 'revision'));
+      draw(task, done, total, countOf(total, 'revision'));
     },
     end() {
       if (terminal.errIsTerminal && lastKey !== '') terminal.err(clearLine, 'styled');

@@ -14,6 +14,7 @@ import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
+import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
@@ -60,6 +61,8 @@ export async function withBackupHistory(
 ): Promise<number> {
   return inStore(invocation, async (session) => {
     const backup = await readBackup(session, invocation);
+    const { showReplay, end } = byteProgress(invocation.terminal);
+    backup.progress = { show: (done, total) => showReplay({ done, total }, 'Reading'), end };
     const { entries } = backup.listing;
     const named = commandFlag('lineage', invocation) as string | undefined;
     const lineage =

@@ -23,6 +23,8 @@ export async function run(invocation: Invocation): Promise<number> {
   const isJson = isOn('json', invocation);
   const render = isJson ? asJson : asLines;
   return withBackupHistory(invocation, async (backupHistory) => {
+    // A progress line would mix with the changes, which are printed as they are read.
+    backupHistory.backup.progress = undefined;
     const since =
       timeMs === null ? ({ kind: 'latest' } as const) : ({ kind: 'time', timeMs } as const);
     let isEmpty = true;

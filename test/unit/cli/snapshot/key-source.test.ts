@@ -3,6 +3,7 @@ import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { withSnapshotFile } from '../../../../src/backup/snapshots/keys-at.ts';
 import { withOwnEtcd } from '../../../../src/cli/etcd/own-cluster.ts';
 import { confirm } from '../../../../src/cli/output/confirm.ts';
+import { runCli } from '../../../../src/cli/run-cli.ts';
 import { withRawKeys } from '../../../../src/cli/snapshot/live-keys.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import type { RawKeys } from '../../../../src/etcd/client/raw-keys.ts';
@@ -179,4 +180,19 @@ test('get-key --put suggests a command that writes the same version', async () =
   const { call } = await commandsFor([first, { 1: putOf(key, 'k8s:enc:aescbc:v1:old:data') }]);
   const { err } = await call('get-key', key, '--put', '--at', '11');
   expect(err).toMatch(/restore-keys \S+\/db --at 11 --snapshot-backup-url \S+ --force$/m);
+});
+
+test.each([
+  [['restore-keys', '/app/a', '--dry-run'], true],
+  [['log'], false],
+])('on a terminal, %j shows its progress: %s', async (args, hasProgress) => {
+  const store = await storeOf([first, { 1: putOf('/c', ''), 2: del('/app/a') }]);
+  onTestFinished(() => rm(store, { recursive: true }));
+  const written: string[] = [];
+  const write = (text: string) => void written.push(text);
+  const terminal = { out: write, err: write, errIsTerminal: true };
+  const storeFlags = ['--snapshot-backup-url', `file://${store}`];
+  expect(await runCli(['snapshot', ...args, ...storeFlags], terminal)).toBe(0);
+  expect(written.join().includes('Reading: 50% of 2 revisions')).toBe(hasProgress);
+  expect(written.at(-1)).toContain('/app/a');
 });
