@@ -7,6 +7,7 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { EtcdError, isEtcdAuthError } from '../etcd/client/etcd-error.ts';
 import { registerE2dUser } from '../etcd/users/e2d-users.ts';
 import type { Log } from '../log/create-log.ts';
+import { subjectFieldsOf } from '../pki/subject.ts';
 import type { OwnMember } from '../runtime/host.ts';
 
 /**
@@ -15,8 +16,8 @@ import type { OwnMember } from '../runtime/host.ts';
  */
 export function userOf(certificate: Buffer | undefined): string {
   try {
-    const { subject } = new X509Certificate(certificate ?? '').toLegacyObject();
-    return typeof subject.CN === 'string' ? subject.CN : '';
+    const { CN: name } = subjectFieldsOf(new X509Certificate(certificate ?? ''));
+    return typeof name === 'string' ? name : '';
   } catch {
     return '';
   }

@@ -3,6 +3,7 @@ import { isIPv6 } from 'node:net';
 import { E2dError } from '../errors/e2d-error.ts';
 import { maxCertificatesPerFile } from './pem.ts';
 import { usageOids } from './profiles.ts';
+import { subjectFieldsOf } from './subject.ts';
 
 /** The parsed, unverified content of a certificate. */
 export interface Certificate {
@@ -83,7 +84,7 @@ function badCertificateError(message: string, cause?: unknown): E2dError {
 }
 
 function describeCertificate(x509: X509Certificate): Certificate {
-  const subject: Readonly<Record<string, unknown>> = { ...x509.toLegacyObject().subject };
+  const subject = subjectFieldsOf(x509);
   const extended = x509.keyUsage as readonly string[] | undefined;
   const allowsUsage = (id: string) =>
     extended === undefined || extended.includes(id) || extended.includes(anyUsageOid);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { parseDurationMs } from '../../../src/config/durations.ts';
 import { createCa } from '../../../src/pki/authority.ts';
+import { subjectFieldsOf } from '../../../src/pki/subject.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'e2d-issue-'));
@@ -43,7 +44,7 @@ describe('a certificate is issued', () => {
     expect(Object.keys(printed)).toEqual(['certificate', 'private_key', 'ca_certificate']);
     expect(printed['ca_certificate']).toBe(readFileSync(join(directory, 'ca.crt'), 'utf8'));
     expect(printed['private_key']).toMatch(/^-----BEGIN (EC )?PRIVATE KEY-----/);
-    expect(certificate.toLegacyObject().subject.CN).toBe('shop');
+    expect(subjectFieldsOf(certificate).CN).toBe('shop');
     expect(certificate.keyUsage).toEqual(['1.3.6.1.5.5.7.3.2']);
     expect(certificate.subjectAltName).toBeUndefined();
   });
@@ -94,7 +95,7 @@ describe('a certificate is issued', () => {
 
   test('for root, valid for two hours', async () => {
     const { lifeMs, certificate } = await issued('root-issue');
-    expect(certificate.toLegacyObject().subject.CN).toBe('root');
+    expect(subjectFieldsOf(certificate).CN).toBe('root');
     expect(Math.abs(lifeMs - 2 * hourMs)).toBeLessThan(10 * 60_000);
   });
 
