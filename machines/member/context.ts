@@ -6,7 +6,7 @@ interface Private {
   readonly steadySinceMs: number | null;
   /** Since when this learner's log has been caught up while its etcd does not serve. */
   readonly muteSinceMs: number | null;
-  /** Since when the cluster has served without the coordinator of the plan that binds this node. */
+  /** Since when the cluster has served without the node that proposed our pending rollback. */
   readonly orphanedSinceMs: number | null;
   /** True once an unresponsive learner was restarted, which happens at most once per admission. */
   readonly wasRoused: boolean;
