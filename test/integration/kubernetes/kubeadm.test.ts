@@ -84,7 +84,9 @@ test.skipIf(!hasKubernetes || bootBlocker() !== null)(
     expect(await readyMembers(machine)).toBe(members);
     await machine.run(`test ! -e ${manifestPath}; ${etcdctl} put /registry/during 2`);
     expect(await machine.run('e2d status --wait')).toContain('healthy');
-    const running = await machine.run("tr '\\0' '\\n' < /proc/$(pgrep --exact etcd)/cmdline");
+    // The name alone would also match "etcd --version" or a test instance.
+    const pid = await machine.run("pgrep -f '^[^ ]*etcd .*--data-dir=/var/lib/etcd( |$)'");
+    const running = await machine.run(`tr '\\0' '\\n' < /proc/${pid.trim()}/cmdline`);
     // e2d writes its own form of the listen addresses and the member list, and adds feature gates.
     const kept = command
       .slice(1)
