@@ -3,13 +3,15 @@ import type { Invocation } from '../command.ts';
 
 /**
  * Returns the current command line with extra flags, for the operator to copy. Secrets are replaced
- * with `...`.
+ * with `...`. The options in `without` are left out.
  */
 export function commandLineWith(
   extraFlags: string,
   { command, flags, args }: Pick<Invocation, 'command' | 'flags' | 'args'>,
+  without: readonly string[] = [],
 ): string {
   const given = flags.given
+    .filter(({ option }) => !without.includes(option))
     .filter(({ option }) => !extraFlags.split(' ').includes(`--${option}`))
     .map(({ option, text }) => {
       const { kind, secret } = command.flags[option] ?? {};

@@ -67,10 +67,6 @@ export async function valueToPut(name: string, last: Buffer, context: Context): 
 
 /** Keeps the flags, because `restore-keys` could write another version without `--at`. */
 function forcedCommand({ command, flags, args }: Invocation): string {
-  const given = flags.given.filter(({ option }) => !['put', 'output'].includes(option));
-  return commandLineWith('--force', {
-    command: { ...command, words: ['snapshot', 'restore-keys'] },
-    flags: { ...flags, given },
-    args,
-  });
+  const restoreKeys = { ...command, words: ['snapshot', 'restore-keys'] };
+  return commandLineWith('--force', { command: restoreKeys, flags, args }, ['put', 'output']);
 }

@@ -147,8 +147,6 @@ function pinnedCommand(
   flags: readonly string[] = [],
 ): string {
   // --force can uncover more conflicts, so the operator must see its preview before any write.
-  const isKept = ({ option }: { option: string }) => option !== 'yes' || !flags.includes('--force');
-  const given = invocation.flags.given.filter(isKept);
-  const pinned = { ...invocation, flags: { ...invocation.flags, given } };
-  return commandLineWith([...pinFlags, ...flags].join(' '), pinned).trimEnd();
+  const without = flags.includes('--force') ? ['yes'] : [];
+  return commandLineWith([...pinFlags, ...flags].join(' '), invocation, without).trimEnd();
 }
