@@ -32,9 +32,6 @@ const shortTimeouts = ['--health-check-timeout', '6s', '--health-check-interval'
 /** A flag that keeps the leader in place when the machine stalls for a few seconds. */
 export const stableLeader = '--etcd-extra-args=--election-timeout=5000';
 
-/** With `stableLeader`, a write gap below this means that no leader was lost. */
-export const noElectionMs = 4_500;
-
 /** A cluster of real e2d and etcd processes on this machine, with one address per node. */
 export class TestCluster {
   readonly nodes: TestNode[] = [];

@@ -1,24 +1,21 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';
 import { waitUntil } from './wait-until.ts';
 
 export interface Acknowledged {
   readonly sequence: number;
   readonly revision: number;
-  readonly atMs: number;
-  /** How long this process had been stalled in total by then. It cannot write during a stall. */
-  readonly stalledMs: number;
 }
 
-const writeTimeoutMs = 1_000;
-/** The pace of a new writer, and of retries. A test that measures short gaps keeps this pace. */
-export const fullPaceMs = 50;
+const writeTimeoutMs = 750;
+const minAttempts = 4;
+/** The pace of a new writer, and of retries. */
+const fullPaceMs = 50;
 /** At full pace, a writer costs half as much CPU as its cluster, so a long-lived one slows down. */
 const slowPaceMs = 250;
 /** The pace while a test is waiting for writes. */
 const awaitedIntervalMs = 5;
-/** A timer that is later than this shows that the test's own process was not running. */
-const tickMs = 100;
 
 /**
  * A client that writes keys sequentially to any endpoint that accepts them, and records every
@@ -26,15 +23,17 @@ const tickMs = 100;
  */
 export class ContinuousWriter {
   readonly acknowledged: Acknowledged[] = [];
+  /**
+   * The errors of each request that failed although it was retried on every endpoint. One failed
+   * attempt is normal: a member may be stopping, and raft drops writes during a leadership transfer.
+   */
+  readonly failedRequests: string[][] = [];
   readonly #gateways: EtcdGateway[];
   readonly #intervalMs: number | undefined;
   readonly #prefix: string;
   #sequence = 0;
   #awaitedCount = 0;
   #running = true;
-  #stalledMs = 0;
-  #tickedAtMs = performance.now();
-  readonly #ticker = setInterval(() => this.#tick(), tickMs).unref();
   readonly #loop: Promise<void>;
 
   /** Each writer of a cluster needs its own prefix. */
@@ -56,22 +55,8 @@ export class ContinuousWriter {
     });
   }
 
-  /** The longest time that the writer waited between two acknowledgements, from `fromMs` on. */
-  longestGapMs(fromMs = 0): number {
-    let longest = 0;
-    for (const [index, write] of this.acknowledged.entries()) {
-      const before = this.acknowledged[index - 1];
-      if (before !== undefined && write.atMs >= fromMs) {
-        const stalledMs = write.stalledMs - before.stalledMs;
-        longest = Math.max(longest, write.atMs - before.atMs - stalledMs);
-      }
-    }
-    return longest;
-  }
-
   async stop(): Promise<void> {
     this.#running = false;
-    clearInterval(this.#ticker);
     await this.#loop;
     for (const gateway of this.#gateways) gateway.close();
   }
@@ -100,6 +85,8 @@ export class ContinuousWriter {
 
   async #write(): Promise<void> {
     const startedMs = performance.now();
+    const attempts = Math.max(minAttempts, this.#gateways.length + 1);
+    let errors: string[] = [];
     let preferred = 0;
     while (this.#running) {
       const gateway = this.#gateways[preferred % this.#gateways.length];
@@ -108,24 +95,20 @@ export class ContinuousWriter {
       const sequence = this.#sequence;
       let pauseMs = this.#intervalMs ?? fullPaceMs;
       try {
-        const revision = await gateway.put(this.#keyOf(sequence), String(sequence), writeTimeoutMs);
-        this.#tick();
-        const [atMs, stalledMs] = [this.#tickedAtMs, this.#stalledMs];
-        this.acknowledged.push({ sequence, revision, atMs, stalledMs });
+        const timeoutMs = underLoad(writeTimeoutMs);
+        const revision = await gateway.put(this.#keyOf(sequence), String(sequence), timeoutMs);
+        this.acknowledged.push({ sequence, revision });
+        errors = [];
+        const ageMs = performance.now() - startedMs;
         if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedIntervalMs;
-        else
-          pauseMs = this.#intervalMs ?? Math.min(fullPaceMs + (atMs - startedMs) / 100, slowPaceMs);
-      } catch {
+        else pauseMs = this.#intervalMs ?? Math.min(fullPaceMs + ageMs / 100, slowPaceMs);
+      } catch (error) {
+        errors.push(String(error));
+        if (errors.length === attempts) this.failedRequests.push(errors.splice(0));
         preferred += 1;
       }
       await pause(pauseMs);
     }
-  }
-
-  #tick(): void {
-    const nowMs = performance.now();
-    this.#stalledMs += Math.max(0, nowMs - this.#tickedAtMs - 2 * tickMs);
-    this.#tickedAtMs = nowMs;
   }
 
   #keyOf(sequence: number): string {

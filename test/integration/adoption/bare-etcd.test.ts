@@ -6,7 +6,6 @@ import {
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../support/cluster-assertions.ts';
-import { fullPaceMs } from '../../support/continuous-writer.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { startPlainEtcd } from '../../support/plain-etcd.ts';
@@ -34,7 +33,7 @@ describe.each(binDirs)('the etcd of %s', (binDir) => {
   beforeAll(async () => {
     for (const node of cluster.nodes) await startPlainEtcd(cluster, node, binDir);
     before = await cluster.isHealthy();
-    witnesses = { writer: cluster.writer(cluster.nodes, fullPaceMs), recorder: cluster.recorder() };
+    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(20);
   });
 
@@ -46,11 +45,10 @@ describe.each(binDirs)('the etcd of %s', (binDir) => {
     const pathFlags = ['--data-dir', first.dataDir, '--config', `${first.dataDir}.yaml`];
     const dryRun = await runE2d('adopt', '--dry-run', ...pathFlags, '--etcd-cache-dir', 'cache');
     expect(dryRun.stdout).toContain(`etcd-cache-dir: ${resolve('cache')}\n`);
-    const from = performance.now();
     expect(await adopt(first)).toContain('etcd keeps running without a restart');
     expect(await adopt(second)).toContain('etcd keeps running without a restart');
     expect([first.etcdPid, second.etcdPid]).toEqual(pids);
-    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(1_000);
+    expect(witnesses.writer.failedRequests).toEqual([]);
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
   });
 

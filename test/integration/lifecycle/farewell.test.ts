@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -25,11 +26,11 @@ test('S25: a node with --on-exit leave removes its member without disrupting wri
   const leavingNode = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== leavingNode);
   const [peer = leavingNode] = others;
-  const from = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   expect(await leavingNode.stop()).toMatchObject({ code: 0 });
   expect(await memberIds(peer)).toHaveLength(2);
   await cluster.isHealthy(others);
-  expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
+  await expectNoDisruption({ leadership: 'transferred' });
   // The node still has its old data. No operator removed it, so it rejoins as a new member.
   leavingNode.start();
   await cluster.isHealthy();

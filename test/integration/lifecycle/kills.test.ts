@@ -1,10 +1,11 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../support/cluster-assertions.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -37,15 +38,14 @@ describe('three nodes survive killed processes', () => {
 
   test('kill -9 of every e2d does not interrupt clients, and the new ones adopt the running etcds', async () => {
     const etcdPids = cluster.nodes.map((node) => node.etcdPid);
-    const from = performance.now();
+    const expectNoDisruption = await watchForDisruption(cluster, witnesses.writer);
     await Promise.all(cluster.nodes.map((node) => node.killE2d()));
     await witnesses.writer.hasWritten(50);
     cluster.start();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    const view = await expectUnchanged();
+    await expectUnchanged();
     expect(cluster.nodes.map((node) => node.etcdPid)).toEqual(etcdPids);
-    expect(view.raftTerm).toBe(before.raftTerm);
-    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(noElectionMs);
+    await expectNoDisruption({ leadership: 'kept' });
   });
 
   test.each(['follower', 'leader'])(
@@ -99,11 +99,11 @@ describe('three nodes survive killed processes', () => {
 
   test('a graceful stop of the leader transfers leadership, stops etcd and exits with 0', async () => {
     const leader = await cluster.leader();
-    const from = performance.now();
+    const expectNoDisruption = await watchForDisruption(cluster, witnesses.writer);
     expect(await leader.stop()).toEqual({ code: 0, signal: null });
     expect(leader.etcdPids).toEqual([]);
     await witnesses.writer.hasWritten(50);
-    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(noElectionMs);
+    await expectNoDisruption({ leadership: 'transferred' });
     expect(await cluster.leader()).not.toBe(leader);
     leader.start();
     await expectUnchanged();

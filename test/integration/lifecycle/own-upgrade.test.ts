@@ -3,8 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
-import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { buildFirstRelease, hasFirstReleaseCommit, laterE2d } from '../../support/other-e2d.ts';
 import { type TestNode, testedE2d } from '../../support/test-node.ts';
 
@@ -43,15 +44,15 @@ async function requestSize(node: TestNode, size: number): Promise<void> {
 async function replaceAll(cluster: TestCluster, program: Program): Promise<void> {
   const writer = cluster.writer();
   await writer.hasWritten(20);
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   for (const node of cluster.nodes) {
     await replaceE2d(node, program);
     await cluster.isHealthy();
   }
-  await writer.hasWritten(20);
+  await expectNoDisruption({ leadership: 'kept' });
   await writer.stop();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
   await expectEqualData(cluster.nodes);
-  expect(writer.longestGapMs()).toBeLessThan(noElectionMs);
 }
 
 test('S16: e2d can be downgraded and upgraded again, and keeps the later version’s fields', async () => {

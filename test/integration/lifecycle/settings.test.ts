@@ -1,17 +1,18 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { TestCluster } from '../../support/cluster.ts';
-import { type ContinuousWriter, fullPaceMs } from '../../support/continuous-writer.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
+import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { runE2d } from '../../support/test-node.ts';
 
 let cluster: TestCluster;
 let writer: ContinuousWriter;
 
 beforeAll(async () => {
-  cluster = new TestCluster({ size: 3 });
+  cluster = new TestCluster({ size: 3, flags: [stableLeader] });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  writer = cluster.writer(cluster.nodes, fullPaceMs);
+  writer = cluster.writer();
   await writer.hasWritten(20);
 });
 
@@ -29,7 +30,7 @@ async function commandLines(): Promise<readonly string[]> {
 }
 
 test('S25: requested settings are applied to one etcd at a time while a client writes', async () => {
-  const from = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   const result = await runOnFirstNode(
     'cluster',
     'set',
@@ -42,7 +43,7 @@ test('S25: requested settings are applied to one etcd at a time while a client w
   for (const line of await commandLines()) expect(line).toContain('--max-txn-ops=200\0');
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
-  expect(writer.longestGapMs(from)).toBeLessThan(2_000);
+  await expectNoDisruption({ leadership: 'transferred' });
   const { stdout } = await runOnFirstNode('cluster', 'show');
   expect(stdout).toContain('Desired etcd settings: max-txn-ops=200.\n');
   expect(stdout).toMatch(/etcd with max-txn-ops=200; completed /);

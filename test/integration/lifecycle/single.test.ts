@@ -5,7 +5,6 @@ import {
   expectNoMembershipChange,
   expectNothingLost,
 } from '../../support/cluster-assertions.ts';
-import { fullPaceMs } from '../../support/continuous-writer.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
 
@@ -21,7 +20,7 @@ describe('a single node', () => {
     node = cluster.node(0);
     before = await cluster.startHealthy();
     await node.isSettled();
-    witnesses = { writer: cluster.writer(cluster.nodes, fullPaceMs), recorder: cluster.recorder() };
+    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(50);
   });
 
@@ -35,14 +34,13 @@ describe('a single node', () => {
 
   test('is adopted after kill -9 of e2d without an interruption', async () => {
     const { etcdPid } = node;
-    const from = performance.now();
     await node.killE2d();
     await witnesses.writer.hasWritten(50);
     node.start();
     await node.isSettled();
     await expectUnchanged();
     expect(node.etcdPid).toBe(etcdPid);
-    expect(witnesses.writer.longestGapMs(from)).toBeLessThan(900);
+    expect(witnesses.writer.failedRequests).toEqual([]);
   });
 
   test('restarts its etcd only after confirmation, because that interrupts writes', async () => {

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { noElectionMs, stableLeader, TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -70,7 +71,7 @@ test('S25: a single node grows and shrinks to each requested size while a client
 test('S25: a leader that is asked to leave transfers leadership, and can be allowed to return', async () => {
   await resizeTo(3);
   const leavingNode = await cluster.leader();
-  const from = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   const left = await runE2d('node', 'leave', '--yes', '--wait', '--data-dir', leavingNode.dataDir);
   expect(left, left.stderr).toMatchObject({ code: 0 });
   await waitUntil(async () => (await memberNodes()).length === 3, {
@@ -81,7 +82,7 @@ test('S25: a leader that is asked to leave transfers leadership, and can be allo
   const members = await memberNodes();
   expect(members).not.toContain(leavingNode);
   await cluster.isHealthy(members);
-  expect(writer.longestGapMs(from)).toBeLessThan(noElectionMs);
+  await expectNoDisruption({ leadership: 'transferred' });
   await leavingNode.hasLogged(/his node was asked to leave the cluster/, 20_000);
   const returned = await members[0]?.run('node', 'return', leavingNode.name ?? '');
   expect(returned, returned?.stderr).toMatchObject({ code: 0 });

@@ -5,8 +5,9 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { installToCache, withWorkDir } from '../../../src/etcd/binaries/install-to-cache.ts';
 import { readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
-import { TestCluster } from '../../support/cluster.ts';
-import { type ContinuousWriter, fullPaceMs } from '../../support/continuous-writer.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
+import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { runE2d } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -52,11 +53,11 @@ beforeAll(async () => {
     `${passesPreflight}\necho "this machine is too old" >&2; exit 3`,
   );
   vi.stubEnv('E2D_ETCD_BIN_DIR', '');
-  const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', version];
+  const flags = ['--etcd-cache-dir', cacheDir, '--etcd-version', version, stableLeader];
   cluster = new TestCluster({ size: 3, flags });
   await cluster.startHealthy();
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-  writer = cluster.writer(cluster.nodes, fullPaceMs);
+  writer = cluster.writer();
   await writer.hasWritten(20);
 });
 
@@ -81,7 +82,7 @@ test('S23: an upgrade to a broken version stops at the first member, and the clu
 });
 
 test('S23: members are upgraded one at a time while a client writes', async () => {
-  const from = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   const { dataDir } = cluster.node(0);
   const result = await runE2d(
     'cluster',
@@ -108,6 +109,6 @@ test('S23: members are upgraded one at a time while a client writes', async () =
   );
   await cluster.isHealthy();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
-  expect(writer.longestGapMs(from)).toBeLessThan(2_000);
+  await expectNoDisruption({ leadership: 'transferred' });
   expect(stdout).toContain(`etcd ${brokenVersion}; cancelled or replaced`);
 });

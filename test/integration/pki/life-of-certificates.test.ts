@@ -3,7 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
 /** Renewal begins ten seconds before expiry, which is longer than a busy machine stalls. */
@@ -19,7 +20,7 @@ function certificatesOf({ directory, nodes }: TestCluster): X509Certificate[] {
 }
 
 test('a cluster outlives its first certificates, and starts trusting another CA', async () => {
-  const cluster = new TestCluster({ size: 3, tls: { lifeMs } });
+  const cluster = new TestCluster({ size: 3, tls: { lifeMs }, flags: [stableLeader] });
   onTestFinished(() => cluster.destroy());
   await cluster.startHealthy();
   const startMs = Date.now();
@@ -50,7 +51,7 @@ test('a cluster outlives its first certificates, and starts trusting another CA'
   await writer.hasWritten(20);
 
   const before = cluster.nodes.map(({ etcdPid }) => etcdPid);
-  const fromMs = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
   const other = new CertificateAuthority('another');
   cluster.tls!.file('ca.crt', `${cluster.tls!.authority.certificate}${other.certificate}`);
   await waitUntil(() => cluster.nodes.every(({ etcdPid }, at) => etcdPid !== before[at]), {
@@ -60,7 +61,7 @@ test('a cluster outlives its first certificates, and starts trusting another CA'
   });
   await cluster.isHealthy();
   await writer.hasWritten(20);
-  expect(writer.longestGapMs(fromMs)).toBeLessThan(5_000);
+  await expectNoDisruption({ leadership: 'transferred' });
   await writer.stop();
   for (const node of cluster.nodes) await writer.assertAllAcknowledged(node.gateway);
 });

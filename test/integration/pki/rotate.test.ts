@@ -5,7 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { readCertificates } from '../../../src/pki/read-certificates.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { registerTlsEndpoint } from '../../support/client-access.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -15,7 +16,7 @@ const validity = { to: new Date(Date.now() + 90 * 86_400_000) };
 async function prepareRotation() {
   const next = new CertificateAuthority('next-ca', validity);
   const tls = { ownFiles: true, alsoTrusted: next.certificate };
-  const cluster = new TestCluster({ size: 3, tls });
+  const cluster = new TestCluster({ size: 3, tls, flags: [stableLeader] });
   onTestFinished(() => cluster.destroy());
   const files = cluster.tls;
   if (files === null) throw new Error('the cluster has no certificates');
@@ -66,7 +67,7 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   const before = await cluster.startHealthy();
   const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
   const writer = cluster.writer();
-  const fromMs = performance.now();
+  const expectNoDisruption = await watchForDisruption(cluster, writer);
 
   let first = rotate();
   await waitUntil(
@@ -89,25 +90,24 @@ test('a cluster rotates its CA under writes, although the command is killed midw
   for (const role of ['server', 'peer', 'client']) {
     for (const [leaf] of certificatesIn(role)) expect(leaf?.issuer).toBe('CN=next-ca');
   }
-  await writer.hasWritten(20);
+  await expectNoDisruption({ leadership: 'transferred' });
   await writer.stop();
-  expect(writer.longestGapMs(fromMs)).toBeLessThan(5_000);
   await writer.assertAllAcknowledged(cluster.node(1).gateway);
   renewClients();
   const newWriter = cluster.writer();
   await newWriter.hasWritten(20);
+  const expectNoLaterDisruption = await watchForDisruption(cluster, newWriter);
 
   const third = rotate('--drop-old');
   expect({ exit: await third.ended, said: third.said.text }).toEqual({
     exit: 0,
     said: expect.stringContaining('done, only the new CA is trusted'),
   });
-  await newWriter.hasWritten(20);
+  await expectNoLaterDisruption({ leadership: 'transferred' });
   for (const cas of certificatesIn('ca')) {
     expect(cas.map(({ subject }) => subject)).toEqual(['CN=next-ca']);
   }
   await newWriter.stop();
-  expect(newWriter.longestGapMs()).toBeLessThan(5_000);
   for (const { endpoint } of cluster.nodes) {
     const gateway = new EtcdGateway(endpoint);
     onTestFinished(() => gateway.close());

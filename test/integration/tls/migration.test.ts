@@ -3,18 +3,16 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Member } from '../../../machines/facts.ts';
 import { registerTlsEndpoint } from '../../support/client-access.ts';
-import { TestCluster } from '../../support/cluster.ts';
+import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { ClusterTls } from '../../support/cluster-tls.ts';
 import { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { watchForDisruption } from '../../support/disruption.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
-/** The time for an election, plus the time that a write may wait for a member that just stopped. */
-const electionMs = 4_000;
-
-const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s'];
+const flags = ['--health-check-timeout', '60s', '--health-check-interval', '1s', stableLeader];
 
 test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async () => {
   const cluster = new TestCluster({ size: 3, flags });
@@ -25,6 +23,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   await Promise.all(cluster.nodes.map((node) => node.isSettled()));
   const recorder = cluster.recorder();
   const plainWriter = cluster.writer();
+  const expectNoDisruption = await watchForDisruption(cluster, plainWriter);
   const [first] = cluster.nodes;
   if (first === undefined) throw new Error('the cluster has no nodes');
 
@@ -71,9 +70,11 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     await waitForTls(new EtcdGateway(node.endpoint));
   }
   await waitForWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
-  await plainWriter.hasWritten(5);
+  await expectNoDisruption({ leadership: 'transferred' });
   await plainWriter.stop();
 
+  await tlsWriter.hasWritten(5);
+  const expectNoTlsDisruption = await watchForDisruption(cluster, tlsWriter);
   for (const node of cluster.nodes) {
     await restartAt(node);
     await waitUntil(
@@ -96,13 +97,12 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
   expect((await first.report()).warnings.join()).not.toMatch(/TLS migration/);
   await expect(first.gateway.status()).rejects.toThrow();
 
-  await tlsWriter.hasWritten(5);
+  await expectNoTlsDisruption({ leadership: 'transferred' });
   for (const gateway of tlsGateways()) {
     expect(await plainWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
     expect(await tlsWriter.assertAllAcknowledged(gateway)).toBeGreaterThan(100);
   }
   await expectEqualData(tlsGateways().map((gateway) => ({ gateway })));
-  expect(Math.max(plainWriter.longestGapMs(), tlsWriter.longestGapMs())).toBeLessThan(electionMs);
   expect([...recorder.clusterIds]).toEqual([before.clusterId]);
   expect([...recorder.memberIds].sort()).toEqual(before.members.map(({ id }) => id).sort());
 });
@@ -110,7 +110,7 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
 /** This test uses etcd's JSON gateway, also over TLS. */
 function gatewayFlags({ client: { certificate, key } }: ClusterTls): readonly string[] {
   const own = `--client-cert-file=${certificate} --client-key-file=${key}`;
-  return ['--etcd-extra-args', `--enable-grpc-gateway=true ${own}`];
+  return [`${stableLeader} --enable-grpc-gateway=true ${own}`];
 }
 
 function peerSchemes(member: Member | undefined): string {
