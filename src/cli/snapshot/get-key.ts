@@ -16,7 +16,7 @@ import { readKeyAt } from '../../etcd/data-dir/database-keys.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { formatSize } from '../output/amounts.ts';
-import { commandFlag, isOn, usageError } from '../own-flags.ts';
+import { commandFlag, isOn } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';
 import { toPointInTime } from './point-in-time.ts';
 import type { GivenTime } from './point-in-time-flags.ts';
@@ -33,12 +33,6 @@ export async function run(invocation: Invocation): Promise<number> {
     | undefined;
   const output = commandFlag('output', invocation) as string | undefined;
   const yaml = readYamlFlags(invocation, 'put');
-  if (isOn('put', invocation) && isReserved(name)) {
-    throw usageError(
-      `--put cannot write ${sanitize(name)}: e2d never restores its own keys.`,
-      invocation,
-    );
-  }
   return withBackupHistory(invocation, async (session) => {
     const at = given === undefined ? null : toPointInTime(given);
     const key = Buffer.from(name);
@@ -171,6 +165,10 @@ async function restoreKey(
   value: Buffer,
   { invocation, ...session }: KeyQueryContext,
 ) {
+  if (isReserved(name)) {
+    const warning = `${sanitize(name)} is one of e2d's own keys. e2d may act on it, change it or delete it.`;
+    printWarnings([warning], invocation);
+  }
   const { succeeded, revision } = await withOwnEtcd(invocation, session, (etcd) =>
     etcd.transact(
       {

@@ -168,11 +168,18 @@ test('warns if the deletion is from before a rollback', async () => {
   expect((await preview()).err).toContain('from before the cluster was restored');
 });
 
-test('S5: get-key --put does not write the keys of e2d', async () => {
-  const { call } = await commandsFor([first, { 1: putOf('/_e2d/restore', 'request') }]);
-  const { exit, err } = await call('get-key', '/_e2d/restore', '--put');
-  expect({ exit, err }).toEqual({ exit: 2, err: expect.stringContaining('its own keys') });
-  expect((await call('get-key', '/_e2d/restore')).out).toBe('request\n');
+test('get-key --put writes a key of e2d with a warning', async () => {
+  const key = '/_e2d/snapshot';
+  const transact = vi.fn(async (_: object) => ({ succeeded: true, revision: '12' }));
+  const etcd = { transact } as unknown as EtcdEndpoint;
+  vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work(etcd));
+  const { call } = await commandsFor([first, { 1: putOf(key, 'marker') }]);
+  const { exit, err } = await call('get-key', key, '--put');
+  expect({ exit, err }).toEqual({ exit: 0, err: expect.stringMatching(/Warning: .* own keys/) });
+  expect(transact.mock.lastCall?.[0]).toEqual({
+    conditions: [{ key, createRevision: '0' }],
+    success: [{ kind: 'put', key, value: Buffer.from('marker') }],
+  });
 });
 
 test('get-key --put suggests a command that writes the same version', async () => {
