@@ -35,7 +35,7 @@ export async function loadNodeConfig(
 ): Promise<NodeConfig> {
   const config = await loadConfig(flags, environment, loadOptions);
   if (config.requiredSize === 1) return config;
-  const values = await loadValues({ help: 'e2d run --help', flags }, environment);
+  const values = await loadValues({ help: 'e2d run --help', flags, isStart: true }, environment);
   const seeds = (values['bootstrap-addrs'] ?? []).map(({ host }) => host);
   const hasWildcardListener = listenerNames.some((role) =>
     isUnspecified(values[role].host ?? '0.0.0.0'),

@@ -91,7 +91,7 @@ export async function resolve(
     findings.missing.push(`Cannot resolve the host "${host}" of ${origin} (${textOf(error)}).`);
     return undefined;
   }
-  if (isLoopback(ip) && !isLoopback(host) && values['required-cluster-size'] > 1) {
+  if (isLoopback(ip) && !isLoopback(host) && mayHaveRemotePeers(host, values)) {
     // This happens with a wrong /etc/hosts, or while the machine has no other address yet.
     findings.missing.push(
       `The host "${host}" of ${origin} resolves to the loopback address ${ip}, which other ` +
@@ -100,6 +100,15 @@ export async function resolve(
     return undefined;
   }
   return { advertised: host, ip };
+}
+
+/** A cluster runs on one machine if its seeds are loopback addresses, or several ports of `host`. */
+function mayHaveRemotePeers(host: string, values: OptionValues): boolean {
+  if (values['required-cluster-size'] === 1) return false;
+  const seeds = values['bootstrap-addrs'];
+  if (seeds === undefined || values['peer-discovery'] !== undefined) return true;
+  const hasSeveralPorts = new Set(seeds.map(({ port }) => port)).size > 1;
+  return !seedHosts(values).every((seed) => isLoopback(seed) || (seed === host && hasSeveralPorts));
 }
 
 /**

@@ -149,8 +149,8 @@ export function durationOrOff(minMs: number, isOff = offWords): Kind<number> {
   };
 }
 
-/** Older configurations may also use a zero duration to mean off. */
-export const offOrZero = /^(off|false|no|0 ?[a-z]*)$/i;
+/** Older configurations may also use a zero duration, such as `0h0m0s`, to mean off. */
+export const offOrZero = /^(off|false|no|0 ?[a-z]*|\+?((0+(\.0*)?|\.0+)[a-zµ]+)+)$/i;
 
 /** An age in milliseconds. No timer waits for it, so it may be years. */
 export const age = durationWithin(

@@ -34,8 +34,8 @@ export interface CommandLine extends Findings {
 }
 
 export interface LoadOptions extends TlsUse {
-  /** Whether a `ToleratedProblem` is only a warning. By default it is, if the node has data. */
-  readonly tolerates?: (paths: Paths) => boolean | Promise<boolean>;
+  /** Makes each `ToleratedProblem` an error, for a configuration that e2d is about to write. */
+  readonly isStrict?: boolean;
 }
 
 /**
@@ -46,21 +46,13 @@ export interface LoadOptions extends TlsUse {
 export async function loadConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  { tolerates = (paths) => hasNodeData(paths, environment), ...tlsUse }: LoadOptions = {},
+  { isStrict = false, ...tlsUse }: LoadOptions = {},
 ): Promise<NodeConfig> {
-  const { config, values, findings, earlyWarnings } = await examineConfig(
-    commandLine,
-    environment,
-    tlsUse,
-  );
+  const { config, findings, earlyWarnings } = await examineConfig(commandLine, environment, tlsUse);
   const { tolerated, missing } = findings;
-  // While a file or address is missing, the data disk may be unmounted too.
-  const isTolerated =
-    tolerated.length === 0 ||
-    missing.length > 0 ||
-    (await tolerates(resolvePaths(values, environment)));
-  const refused = isTolerated ? [] : tolerated.map(({ problem }) => problem);
-  const problems = [...findings.problems, ...refused];
+  // A tolerated problem may explain a fatal one, so the error lists both.
+  const refused = isStrict || findings.problems.length > 0 ? tolerated : [];
+  const problems = [...refused.map(({ problem }) => problem), ...findings.problems];
   throwOnConfigProblems({ problems, missing, warnings: earlyWarnings }, help);
   if (config === null) throw new Error('no listen address was found, but no problem was reported');
   return { ...config, warnings: [...tolerated.map(toleratedWarning), ...config.warnings] };
@@ -154,6 +146,8 @@ export interface ValuesRequest {
    * False for a command that concerns no node. The machine's default config file is then ignored.
    */
   readonly isOfNode?: boolean;
+  /** True while a node starts, which tolerates more than other commands do. */
+  readonly isStart?: boolean;
   /** Commands tolerate these problems, because an operator needs them while a member runs. */
   readonly onTolerated?: (problem: ToleratedProblem) => void;
 }
@@ -164,11 +158,14 @@ export interface ValuesRequest {
  * @throws E2dError `E2D_BAD_CONFIG` or `E2D_NOT_READY`
  */
 export async function loadValues(
-  { help, flags, isOfNode = true, onTolerated }: ValuesRequest,
+  { help, flags, isOfNode = true, isStart = false, onTolerated }: ValuesRequest,
   environment: HostEnvironment,
 ): Promise<OptionValues> {
   const findings = createFindings(flags);
   const { values } = await loadOptions(flags.given, environment, { findings, isOfNode });
+  for (const { problem, stopsCommands } of findings.tolerated) {
+    if (stopsCommands && !isStart) findings.problems.push(problem);
+  }
   throwOnConfigProblems(findings, help);
   for (const problem of findings.tolerated) onTolerated?.(problem);
   return values;

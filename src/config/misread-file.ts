@@ -22,7 +22,8 @@ export interface Readings {
 
 /**
  * Chooses how to read a file that released versions misread. It is read in full, unless a node
- * created its data under the misreading and would now abandon that data or refuse to start.
+ * created its data under the misreading and would now abandon that data or refuse to start, or
+ * the file would stop that node's replacement.
  */
 export async function chooseReading(
   { path, current, former }: Readings,
@@ -30,18 +31,41 @@ export async function chooseReading(
 ): Promise<Reading> {
   if ((await problemOf(former, environment)) !== undefined) return current;
   const paths = resolvePaths(former.values, environment);
-  if (!hasNodeData(paths, environment) || contradictsIdentity(former, environment)) return current;
-  const conflict =
-    (await conflictOf(current, paths, environment)) ??
-    missingFileOf({ current, former }, environment);
+  if (contradictsIdentity(former, environment)) return current;
+  const hasData = hasNodeData(paths, environment);
+  const conflict = hasData
+    ? ((await conflictOf(current, paths, environment)) ??
+      missingFileOf({ current, former }, environment))
+    : await replacementConflictOf({ current, former }, environment);
   if (conflict === null) return current;
+  const misfit = hasData ? `, and the data in ${paths.dataDir} does not fit them` : '';
   const problem =
-    `Earlier versions of e2d ignored settings in ${path} because of its CR line endings, ` +
-    `and the data in ${paths.dataDir} does not fit them. Read in full, the file ${conflict}. ` +
+    `Earlier versions of e2d ignored settings in ${path} because of its CR line endings${misfit}. ` +
+    `Read in full, the file ${conflict}. ` +
     'Make the settings match this node, and save the file with LF line endings.';
   const effect = 'Until then, those settings stay ignored, including any for backups and TLS.';
   const tolerated = [...former.findings.tolerated, { option: 'config', problem, effect }];
   return { ...former, findings: { ...former.findings, warnings: [], tolerated } };
+}
+
+/** Returns why a node without data, which may have to join or restore, cannot use the whole file. */
+async function replacementConflictOf(
+  { current, former }: Omit<Readings, 'path'>,
+  environment: HostEnvironment,
+) {
+  if (isStandalone(former)) return null;
+  if (hasNodeData(resolvePaths(current.values, environment), environment)) return null;
+  return invalidityOf(current, environment);
+}
+
+/** Tells whether the node has neither peers nor backups. */
+function isStandalone({ values }: Reading): boolean {
+  return values['snapshot-backup-url'] === undefined && values['required-cluster-size'] === 1;
+}
+
+async function invalidityOf(reading: Reading, environment: HostEnvironment) {
+  const problem = await problemOf(reading, environment);
+  return problem === undefined ? null : `is invalid (${problem.replace(/\.$/, '')})`;
 }
 
 /** Returns why the node that has its data in `pathsInUse` cannot use this reading, or null. */
@@ -50,8 +74,8 @@ async function conflictOf(reading: Reading, pathsInUse: Paths, environment: Host
   if (paths.dataDir !== pathsInUse.dataDir) {
     return hasNodeData(paths, environment) ? null : `names ${paths.dataDir}, which has no data`;
   }
-  const problem = await problemOf(reading, environment);
-  if (problem !== undefined) return `is invalid (${problem.replace(/\.$/, '')})`;
+  const invalidity = await invalidityOf(reading, environment);
+  if (invalidity !== null) return invalidity;
   const { name, peerUrl } = identityOf(reading, environment) ?? {};
   if (name === undefined && paths.stateDir !== pathsInUse.stateDir) {
     return `names ${paths.stateDir}, which lacks this member's identity`;
@@ -67,8 +91,7 @@ async function conflictOf(reading: Reading, pathsInUse: Paths, environment: Host
  * that is mounted late, so the node still waits if it would otherwise send data unencrypted.
  */
 function missingFileOf({ current, former }: Omit<Readings, 'path'>, environment: HostEnvironment) {
-  const { 'snapshot-backup-url': store, 'required-cluster-size': size } = former.values;
-  if (store !== undefined || size > 1) return null;
+  if (!isStandalone(former)) return null;
   const [before, now] = [former, current].map(({ values, origins }) => {
     const findings = createFindings();
     reportUnreadableKeys(values, origins, { environment, findings });

@@ -21,19 +21,21 @@ export interface MutableFindings {
    * come up late at boot.
    */
   readonly missing: string[];
-  /** Mistakes that are only warnings on a node that has data. */
+  /** Mistakes that are only warnings when a node starts. */
   readonly tolerated: ToleratedProblem[];
 }
 
 /**
- * A mistake that a released version accepted. It is only a warning on a node that has data, so that
- * an upgrade of e2d does not stop a member. It is an error on a new node and in `config check`.
+ * A mistake that a released version accepted. A node starts with a warning, even without data,
+ * because it may be a replacement machine from an unchanged template. `config check` reports an error.
  */
 export interface ToleratedProblem {
   readonly option: string;
   readonly problem: string;
   /** What a node does in the meantime, in a full sentence. */
   readonly effect: string;
+  /** Set if a command could act on the wrong node or backups because of it. */
+  readonly stopsCommands?: true;
 }
 
 export function toleratedWarning({ problem, effect }: ToleratedProblem): string {

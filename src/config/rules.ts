@@ -46,7 +46,7 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
         `${optionLabel('bootstrap-addrs', origins)} lists other nodes, but the cluster size ` +
         'is 1. Set -n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node ' +
         'cluster.',
-      effect: keepsSizeMessage,
+      effect: `${keepsSizeMessage} A node without data may create a separate cluster.`,
     });
   }
 }

@@ -10,7 +10,7 @@ const kubernetesVariable = /^E2D_(.+_)?(SERVICE_(HOST|PORT.*)|PORT(_\d+_(TCP|UDP
 
 /**
  * Reads the options from `E2D_*` variables. An empty variable counts as unset. An unknown one is a
- * warning. A likely misspelling is an error, because it leaves the real variable unset, which could
+ * warning. A likely misspelling is a problem, because it leaves the real variable unset, which could
  * be the backup store's URL.
  */
 export function fromVariables(env: Environment, findings: MutableFindings): readonly RawOption[] {
@@ -32,7 +32,10 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     const suggestion = kubernetesVariable.test(variable) ? '' : didYouMean(variable, known);
     const message = `${truncateText(variable, 80)} is not a known environment variable`;
     if (suggestion === '') findings.warnings.push(`${message} and is ignored.`);
-    else findings.problems.push(`${message}.${suggestion}`);
+    else {
+      const [problem, effect] = [`${message}.${suggestion}`, 'It is ignored.'];
+      findings.tolerated.push({ option: variable, problem, effect, stopsCommands: true });
+    }
   }
   return given;
 }

@@ -222,7 +222,7 @@ function parseConfigText(
   const env = Object.fromEntries(
     Object.entries(environment.env).filter(([name]) => !name.startsWith('E2D_')),
   );
-  return loadConfig({ ...findings, given }, { ...environment, env }, { tolerates: () => false });
+  return loadConfig({ ...findings, given }, { ...environment, env }, { isStrict: true });
 }
 
 async function supervisorOf(

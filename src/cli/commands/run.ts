@@ -137,7 +137,8 @@ function nodeFlagAdder(
 
 /** Returns the log settings, or the defaults while the config file is missing. */
 async function earlyLogging(flags: CommandLine, environment: HostEnvironment): Promise<Logging> {
-  const values = await loadValues({ help: 'e2d run --help', flags }, environment).catch(() => ({
+  const request = { help: 'e2d run --help', flags, isStart: true };
+  const values = await loadValues(request, environment).catch(() => ({
     'log-level': undefined,
     'log-format': undefined,
     verbose: false,

@@ -21,8 +21,8 @@ export interface ConfigReport {
 const maxMessageLength = 1000;
 
 /**
- * Makes the checks of a start without changing anything. What a start would wait for, or tolerate
- * on a node with data, is an error here.
+ * Makes the checks of a start without changing anything. What a start would wait for, or tolerate,
+ * is an error here.
  */
 export async function checkConfig(
   flags: CommandLine,
@@ -63,7 +63,7 @@ async function withNodeAddress(
 ): Promise<NodeConfig> {
   if (findings.problems.length + findings.missing.length > 0) return config;
   try {
-    return await loadNodeConfig(flags, environment, { tolerates: () => true });
+    return await loadNodeConfig(flags, environment);
   } catch (error) {
     if (!(error instanceof E2dError)) throw error;
     findings.problems.push(textWithRemedy(error));

@@ -48,7 +48,7 @@ async function loadLocalNodeConfig(
   const config = await loadNodeConfig(
     { ...flags, given: needsSeeds ? [...given, seeds] : given },
     environment,
-    { ...tlsUse, tolerates: () => true },
+    tlsUse,
   );
   const hasExplicitAddress = flags.given.some(({ option }) =>
     ['host', 'client-addr'].includes(option),

@@ -5,7 +5,6 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { newIdentity } from '../../../machines/lifecycle/identity-at-start.ts';
 import { awaitConfig } from '../../../src/cli/await-config.ts';
 import { realHostEnvironment } from '../../../src/config/host-environment.ts';
-import { writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -205,15 +204,13 @@ test('compares the options with a node’s data, and tolerates no mistake', asyn
   ]);
 });
 
-test('a start tolerates them while the data disk is not mounted yet', async () => {
-  vi.stubEnv('STATE_DIRECTORY', join(directory, 'machine'));
-  const config = write('e2d.yaml', 'snapshot-backup-url:');
-  const start = () =>
-    awaitConfig(commandLine({ config, 'data-dir': dataDir }), realHostEnvironment(), {
-      stop: new AbortController().signal,
-      onMissing: (message) => Promise.reject(new Error(message)),
-    });
-  await expect(start()).rejects.toMatchObject({ code: 'E2D_BAD_CONFIG' });
-  await writeMachineMarker({ dataDir, env: process.env }, { mountPoint: dataDir });
-  expect((await start())?.warnings[0]).toContain('has no value');
+test('a node without data starts with a warning about a mistake that the check reports', async () => {
+  const { exit, errors, file } = await check(lines('snapshot-compression: true'));
+  expect([exit, errors]).toEqual([2, [expect.stringContaining('without --snapshot-backup-url')]]);
+  const flags = commandLine({ config: file, 'data-dir': dataDir });
+  const config = await awaitConfig(flags, realHostEnvironment(), {
+    stop: new AbortController().signal,
+    onMissing: (message) => Promise.reject(new Error(message)),
+  });
+  expect(config?.warnings[0]).toContain(errors[0]);
 });

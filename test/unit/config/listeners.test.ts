@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { allTlsFiles, load, readableTlsFiles, refusal, type World } from './machine.ts';
+import {
+  allTlsFiles,
+  load,
+  readableTlsFiles,
+  refusal,
+  toleratedMistake,
+  type World,
+} from './machine.ts';
 
 const three = { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.6' };
 const ipv6Only = [
@@ -222,7 +229,9 @@ describe('warnings', () => {
 describe('refusals', () => {
   test('a loopback listener in a multi-node cluster', async () => {
     const flags = { ...three, 'client-addr': '127.0.0.1' };
-    expect(await refusal({ flags })).toMatch(/--client-addr uses the loopback address 127.0.0.1/);
+    expect(await toleratedMistake({ flags })).toMatch(
+      /--client-addr uses the loopback address 127.0.0.1/,
+    );
   });
   test('a host name that resolves to loopback', async () => {
     const flags = { ...three, host: 'db1' };

@@ -8,6 +8,7 @@ import {
   load,
   readableTlsFiles,
   refusal,
+  toleratedMistake,
   type World,
 } from './machine.ts';
 
@@ -331,9 +332,9 @@ describe('accepted with a warning', () => {
   });
 });
 
-describe('contradictory settings are refused', () => {
+describe('contradictory settings are reported', () => {
   test('other nodes with a cluster size of one, which would create separate clusters', async () => {
-    const message = await refusal({ flags: { 'bootstrap-addrs': '10.0.0.6,10.0.0.7' } });
+    const message = await toleratedMistake({ flags: { 'bootstrap-addrs': '10.0.0.6,10.0.0.7' } });
     expect(message).toMatch(/Set -n to 3, .* or omit --bootstrap-addrs/);
   });
 
@@ -352,7 +353,7 @@ describe('contradictory settings are refused', () => {
   });
 
   test('a misspelled variable, which leaves the intended one unset', async () => {
-    const message = await refusal({ env: { E2D_SNAPSHOT_BACKUP_ULR: 's3://backups' } });
+    const message = await toleratedMistake({ env: { E2D_SNAPSHOT_BACKUP_ULR: 's3://backups' } });
     expect(message).toMatch(/Did you mean E2D_SNAPSHOT_BACKUP_URL\?/);
   });
 });

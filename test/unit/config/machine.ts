@@ -1,5 +1,6 @@
+import { expect } from 'vitest';
 import type { HostEnvironment } from '../../../src/config/host-environment.ts';
-import { type CommandLine, loadConfig } from '../../../src/config/load-config.ts';
+import { type CommandLine, type LoadOptions, loadConfig } from '../../../src/config/load-config.ts';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
 import { findOption } from '../../../src/config/options.ts';
 import type { RawOption } from '../../../src/config/raw-values.ts';
@@ -48,23 +49,30 @@ export function commandLine(flags: Readonly<Record<string, string>> = {}): Comma
   return { given, problems: [], warnings: [] };
 }
 
-export function load(world: World = {}): Promise<NodeConfig> {
-  return loadConfig(commandLine(world.flags), environment(world));
+export function load(world: World = {}, options: LoadOptions = {}): Promise<NodeConfig> {
+  return loadConfig(commandLine(world.flags), environment(world), options);
 }
 
 /** The exit codes for a permanently wrong configuration and for one that is not ready yet. */
 const exits: Readonly<Record<string, number>> = { E2D_BAD_CONFIG: 2, E2D_NOT_READY: 1 };
 
 /** The message of the error that loading throws. */
-export async function refusal(world: World): Promise<string> {
+export async function refusal(world: World, options: LoadOptions = {}): Promise<string> {
   try {
-    await load(world);
+    await load(world, options);
   } catch (error) {
     const isRefused = error instanceof E2dError && exits[error.code] === error.exit;
     if (isRefused) return error.message;
     throw error;
   }
   throw new Error('The configuration was accepted.');
+}
+
+/** The message about a mistake that only a strict check refuses. A start must warn about it. */
+export async function toleratedMistake(world: World): Promise<string> {
+  const message = await refusal(world, { isStrict: true });
+  expect((await load(world)).warnings[0]).toContain(message.split('\n')[0]);
+  return message;
 }
 
 export const allTlsFiles = {

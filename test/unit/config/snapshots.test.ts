@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { loadValues } from '../../../src/config/load-config.ts';
 import { snapshotConfigOf } from '../../../src/config/snapshot-config.ts';
 import { E2dError } from '../../../src/errors/e2d-error.ts';
-import { commandLine, environment, load, refusal } from './machine.ts';
+import { commandLine, environment, load, refusal, toleratedMistake } from './machine.ts';
 
 const url = { 'snapshot-backup-url': 's3://bucket/prefix' };
 const files = { '/srv/ca.key': 'PEM', '/srv/own.key': 'KEY', '/srv/e2d.yaml': '' };
@@ -170,9 +170,9 @@ describe('keys', () => {
 });
 
 test.each([{ 'snapshot-interval': '1m' }, { 'restore-policy': 'manual' }])(
-  '%j without a backup store is refused, because the operator expects snapshots',
+  '%j without a backup store is reported, because the operator expects snapshots',
   async (flags) => {
-    expect(await refusal({ flags })).toMatch(
+    expect(await toleratedMistake({ flags })).toMatch(
       /without --snapshot-backup-url, so no snapshots would be taken/,
     );
   },

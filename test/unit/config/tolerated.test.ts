@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { loadNodeConfig } from '../../../src/cli/load-node-config.ts';
 import { loadValues } from '../../../src/config/load-config.ts';
 import {
   allTlsFiles,
@@ -7,6 +8,7 @@ import {
   load,
   readableTlsFiles,
   refusal,
+  toleratedMistake,
   type World,
 } from './machine.ts';
 
@@ -29,6 +31,7 @@ describe('a mistake that a released version accepted', () => {
     ['snapshot-backup-url: ""', /has no value, so no backups/, { snapshots: null }],
     ['zone: a\ngossip-key-file:', /gossip-key-file in \S+:2 has no value/, { gossipKeyFile: null }],
     ['snapshot-interval: 5m', /is set without --snapshot-backup-url/, { snapshots: null }],
+    ['snapshot-compression: true', /is set without --snapshot-backup-url/, { snapshots: null }],
     ['bootstrap-addrs: 10.0.0.6', /cluster size is 1/, { requiredSize: 1 }],
     [`${three}http://10.0.0.6:2380`, /etcd's peer port/, { requiredSize: 3 }],
     [`${three}10.0.0.6\nclient-addr: 127.0.0.1`, /loopback address/, { requiredSize: 3 }],
@@ -61,9 +64,9 @@ describe('a mistake that a released version accepted', () => {
       /inconsistent with --snapshot-keep-hourly/,
       { snapshots: { retention: { hourlyMs: 7 * dayMs, dailyMs: 3 * dayMs } } },
     ],
-  ])('%j stops only a new node', async (yaml, message, expected) => {
-    expect(await refusal(worldOf(yaml))).toMatch(message);
-    for (const data of [identityIn('/srv/data'), { '/srv/data/member': '' }]) {
+  ])('%j is a warning, with or without data', async (yaml, message, expected) => {
+    expect(await toleratedMistake(worldOf(yaml))).toMatch(message);
+    for (const data of [{}, identityIn('/srv/data'), { '/srv/data/member': '' }]) {
       const config = await load(worldOf(yaml, data));
       expect(config).toMatchObject(expected);
       expect(config.warnings[0]).toMatch(message);
@@ -77,7 +80,32 @@ describe('a mistake that a released version accepted', () => {
   ])('%j says where the data is, so that the correction keeps it', async (yaml, dataDir) => {
     const { warnings } = await load(worldOf(yaml, identityIn(dataDir)));
     expect(warnings[0]).toContain(`files are in ${dataDir}. To keep them`);
-    expect(await refusal(worldOf(yaml))).not.toContain('To keep them');
+    expect(await toleratedMistake(worldOf(yaml))).not.toContain('To keep them');
+  });
+
+  test('a misspelt variable stops a command, but not a node', async () => {
+    const world = { ...worldOf(`${three}10.0.0.5`), env: { E2D_DATA_DIRR: '/d' } };
+    const [flags, machine] = [commandLine(world.flags), environment(world)];
+    const message = await toleratedMistake(world);
+    expect(message).toContain('Did you mean E2D_DATA_DIR?');
+    expect(await loadNodeConfig(flags, machine)).toMatchObject({ dataDir: '/srv/data' });
+    await expect(loadValues({ help: '', flags }, machine)).rejects.toThrow(message);
+  });
+
+  test.each(['0h0m0s', '0.0s', '+00m'])('%s turns restore tests off', async (zero) => {
+    const loadWith = (value: string) => load(worldOf(`${store}snapshot-verify-interval: ${value}`));
+    expect(await loadWith(zero)).toEqual(await loadWith('off'));
+  });
+
+  test('a host name may resolve to loopback only if all nodes share the machine', async () => {
+    const loadWith = (seeds: string) =>
+      load({ ...worldOf(`host: db1\n${three}${seeds}`), hosts: { db1: '127.0.1.1' } });
+    for (const seeds of ['127.0.1.1:7990', 'db1:7980,db1:7990']) {
+      expect(await loadWith(seeds)).toMatchObject({ host: 'db1' });
+    }
+    for (const seeds of ['db1', 'db1:7980,db2:7990']) {
+      await expect(loadWith(seeds)).rejects.toMatchObject({ code: 'E2D_NOT_READY' });
+    }
   });
 
   test('does not make a command prune months of snapshots', async () => {
@@ -144,6 +172,17 @@ describe('a file with CR line endings, which released versions read as one comme
       environment(world),
     );
     expect(values['data-dir']).toBe('data');
+  });
+
+  test.each<[string, World['flags']]>([
+    ['join', { 'required-cluster-size': '3', 'bootstrap-addrs': '10.0.0.6' }],
+    ['restore', { 'snapshot-backup-url': 's3://bucket/p' }],
+  ])('stays ignored if it is invalid and a new machine may have to %s', async (_, flags) => {
+    const yaml = withCr('data-dir: /d\nnmae: a');
+    expect(await toleratedMistake(worldOf(yaml, {}, flags))).toMatch(/file is invalid \(nmae in/);
+    for (const other of [worldOf(yaml), worldOf(yaml, identityIn('/d'), flags)]) {
+      expect(await refusal(other)).toMatch(/^nmae in/);
+    }
   });
 
   test('waits for its key, and does not fall back to unencrypted backups', async () => {

@@ -247,25 +247,34 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
 
 const rows = optionNames.flatMap((name) => wrong[name].map((row) => [name, ...row] as const));
 
+/** A release accepted these values, so only a strict check refuses them. */
+const tolerated = /^(bootstrap-addrs \S*10\.0\.0\.6:23(79|80)|snapshot-keep-daily (6m|3d))$/;
+const optionsFor = (name: string, value: string) => ({
+  isStrict: tolerated.test(`${name} ${value}`),
+});
+
 describe('a wrong value is refused with its origin and the allowed values', () => {
   test.each(rows)('--%s %j', async (name, value, expected) => {
-    const message = await refusal({ flags: { [name]: value } });
+    const message = await refusal({ flags: { [name]: value } }, optionsFor(name, value));
     expect(message).toMatch(expected);
     expect(message).toContain(`--${name}`);
   });
 
   test.each(rows)('variable of %s as %j', async (name, value, expected) => {
-    const message = await refusal({ env: { [variableOf(name)]: value } });
+    const message = await refusal({ env: { [variableOf(name)]: value } }, optionsFor(name, value));
     expect(message.replaceAll(variableOf(name), `--${name}`)).toMatch(expected);
     expect(message).toContain(variableOf(name));
   });
 
   const inFile = rows.filter(([name]) => !['config', 'cluster-name'].includes(name));
   test.each(inFile)('%s in a file as %j', async (name, value, expected) => {
-    const message = await refusal({
-      flags: { config: 'e2d.yaml' },
-      files: { '/srv/e2d.yaml': `${name}: ${JSON.stringify(value)}\n` },
-    });
+    const message = await refusal(
+      {
+        flags: { config: 'e2d.yaml' },
+        files: { '/srv/e2d.yaml': `${name}: ${JSON.stringify(value)}\n` },
+      },
+      optionsFor(name, value),
+    );
     const origin = `${name} in /srv/e2d.yaml:1`;
     expect(message.replaceAll(origin, `--${name}`)).toMatch(expected);
     expect(message).toContain(origin);
