@@ -35,8 +35,8 @@ class Machine {
   }
 
   /** Starts e2d with the release's config file, and returns its status once etcd serves. */
-  start() {
-    this.#launch();
+  start(...flags: string[]) {
+    this.#launch(...flags);
     return this.#serving();
   }
 
@@ -49,8 +49,8 @@ class Machine {
     return this.#serving();
   }
 
-  #launch(): void {
-    this.node.start('--config', 'e2d.yaml', ...this.#storeFlags, ...keyFlags);
+  #launch(...flags: string[]): void {
+    this.node.start('--config', 'e2d.yaml', ...this.#storeFlags, ...keyFlags, ...flags);
   }
 
   #serving() {
@@ -163,22 +163,29 @@ describe.each(releases)('the backup store of %s', (release) => {
 
   test('restores the latest keys after the loss of all disks', async () => {
     const machine = machineForTest(release);
-    await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
+    // S29: a shutdown record replaces the approval. A tolerated mistake must not stop the restore.
+    if (release === '1e7bd644') {
+      await machine.start('--health-check-timeout', '3s', '--snapshot-keep-daily', '3d');
+      expect(machine.node.log).toContain('--snapshot-keep-daily is 3 d, which is inconsistent');
+    } else await machine.startAndApproveRestore(listed.entries[0].id, node.lineage);
     expect(await machine.keys()).toEqual(latestKeys);
   });
 });
 
-test('the control files of 3c31f5e0 keep the specification and the pending command', async () => {
-  const machine = machineForTest('3c31f5e0');
-  const { control } = readFixture('3c31f5e0', 'contents.json');
-  for (const [command, output] of Object.entries(control)) {
-    const store = join(machine.directory, 'store');
-    const ctl = [...testedE2d, 'ctl', '-backup-store', store, command];
-    const { stdout, stderr } = await runProgram(ctl, machine.directory);
-    expect(stdout, stderr).toBe(`Backup Store: ${store}\n${output}`);
-  }
-  expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
-});
+test.each(['1e7bd644', '3c31f5e0'])(
+  'the control files of %s keep their content',
+  async (release) => {
+    const machine = machineForTest(release);
+    const { control } = readFixture(release, 'contents.json');
+    for (const [command, output] of Object.entries(control)) {
+      const store = join(machine.directory, 'store');
+      const ctl = [...testedE2d, 'ctl', '-backup-store', store, command];
+      const { stdout, stderr } = await runProgram(ctl, machine.directory);
+      expect(stdout, stderr).toBe(`Backup Store: ${store}\n${output}`);
+    }
+    expect(Object.keys(control)).toEqual(['get', 'list-commands', 'list-backups']);
+  },
+);
 
 describe.each(releases)('the node of %s', (release) => {
   const { node: recorded } = readFixture(release, 'contents.json');
@@ -216,7 +223,7 @@ describe.each(releases)('the node of %s', (release) => {
 
   if (release !== 'e8a18a6') {
     test('serves the e2db application that wrote its namespace', async () => {
-      const application = fixturePath(release, 'shop.mjs');
+      const application = fixturePath('3c31f5e0', 'shop.mjs');
       const command = [process.execPath, application, 'use', `http://${machine.node.endpoint}`];
       const { stdout, stderr } = await runProgram(command, machine.directory);
       expect(stdout, stderr).toBe('ok\n');

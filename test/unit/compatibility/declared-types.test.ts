@@ -25,11 +25,14 @@ test.each(releases)('status and inspect keep the JSON fields and values of %s', 
   expect(broken).toEqual([]);
 });
 
-test('e2db keeps the exports, members and error codes of 3c31f5e0', () => {
-  const exported = current.e2dbExports();
-  const released: string[] = readFixture('3c31f5e0', 'types.json').e2dbExports;
-  expect(released.filter((name) => !exported.includes(name))).toEqual([]);
-});
+test.each(['1e7bd644', '3c31f5e0'])(
+  'e2db keeps the exports, members and error codes of %s',
+  (release) => {
+    const exported = current.e2dbExports();
+    const released: string[] = readFixture(release, 'types.json').e2dbExports;
+    expect(released.filter((name) => !exported.includes(name))).toEqual([]);
+  },
+);
 
 test('an application written for the e2db of 3c31f5e0 still passes the type check', () => {
   expect(current.typeErrors(application)).toEqual([]);

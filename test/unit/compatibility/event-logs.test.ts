@@ -2,10 +2,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { openBundles } from '../../../src/cli/bundle/open-bundles.ts';
 import { readLog, readText } from '../../../src/inspect-page/page/read-log.ts';
 import { openLogs } from '../../../src/journal/open-logs.ts';
 import { callE2d } from '../../support/call-e2d.ts';
-import { readFixture, releases, unpack } from './releases.ts';
+import { fixturePath, readFixture, releases, unpack } from './releases.ts';
 
 function unpackLogs(release: string): string {
   const directory = mkdtempSync(join(tmpdir(), 'e2d-compatibility-'));
@@ -24,6 +25,33 @@ test.each(releases)('every entry of the event logs of %s can be read', async (re
   const written = JSON.stringify(readFixture(release, 'contents.json').eventLogs);
   expect(read).toEqual(JSON.parse(written.replace(/xstate\.after\.(\w+)[\w.]+/g, 'timer.$1')));
   expect(notes).toEqual([]);
+});
+
+async function comparedEntries(path: string): Promise<number[]> {
+  const { exit, out, err } = await callE2d('replay', path, '--format', 'json');
+  expect(exit, err).toBe(0);
+  return JSON.parse(out).runs.map(({ entries }: { entries: number }) => entries);
+}
+
+test('the format 2 event logs of 1e7bd644 are compared to the end', async () => {
+  const { eventLogs } = readFixture('1e7bd644', 'contents.json');
+  expect(await comparedEntries(unpackLogs('1e7bd644'))).toEqual(
+    eventLogs.map(({ events }: { events: string[] }) => events.length),
+  );
+});
+
+test('the incident bundle of 1e7bd644 opens whole, and is compared to the end', async () => {
+  const path = fixturePath('1e7bd644', 'bundle.gz');
+  const { node, bundle, bundleEntries } = readFixture('1e7bd644', 'contents.json');
+  const [opened] = (await openBundles([path])).bundles;
+  expect(opened).toMatchObject({
+    header: { createdAt: bundle.createdAt },
+    nodes: [
+      { status: { cluster: { lineage: node.lineage } }, config: { name: node.name }, warnings: [] },
+    ],
+  });
+  expect(opened?.nodes[0]?.etcdLog).toHaveLength(bundle.nodes[0].etcdLogLines);
+  expect(await comparedEntries(path)).toEqual(bundleEntries);
 });
 
 test('the event logs of 3c31f5e0 are compared to the end, past an intended change', async () => {

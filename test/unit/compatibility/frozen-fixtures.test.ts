@@ -5,6 +5,17 @@ import { fixturePath, fixturesDirectory, releases } from './releases.ts';
 
 /** Never update these sums. If a compatibility test fails, change e2d and not the fixture. */
 const sha256 = {
+  '1e7bd644': {
+    'bundle.gz': '52616056d2cd32a1ad4b0fe94842f87d9f34a528cc8e1ef24be74e2554ec1661',
+    'commands.json': '688de13cff39b9e30bf7218e8f2f4a787c3a0571e48ce5565c96d9a51702a677',
+    'contents.json': 'd78606b3960e52386a634b048c7e2cb6c3cbbdb72cc036561675c412594c74cb',
+    'e2d.yaml': '70f16c6d8b8000b5a051f471f66af183688ab0ccd55dd3d78421801c18133de0',
+    'names.json': '02be27b10734593b9ee68b63dd9be4cf67b4831f9153067fbaf162e656b4459e',
+    'node.tar.gz': '17ac0d966cff2f97a071d8d5e05e4689e5e915254e280cbbf127aefc0e69d159',
+    'responses.json': '962ef271a194bbbb30bbbe4fc614c3e3606ce3873ed0903e57974408464758e5',
+    'store.tar.gz': '122f269133e041956af81b9b297349b6b1367ac4ad41f7fbc234f1661b92815a',
+    'types.json': '192fd5c9ce2210d434555d05f8427db712f67b633fee4591325f9539eda5dedf',
+  },
   '3c31f5e0': {
     'commands.json': '4a039c920f3503d4429c6bf8ceadf94fd1ed77b7d73aaa3427c35ee4f8139d01',
     'contents.json': 'c8f7e18a62c6c20faf607a3ffc8c0feb48e2f9dbac2b3e63243f08653393b7c8',

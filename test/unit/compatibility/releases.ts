@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 /** The released commits, newest first. */
-export const releases = ['3c31f5e0', 'e8a18a6'] as const;
+export const releases = ['1e7bd644', '3c31f5e0', 'e8a18a6'] as const;
 
 export const fixturesDirectory = resolve(import.meta.dirname, '../../fixtures/releases');
 

@@ -6,13 +6,13 @@ import { topicsOf } from '../../../src/cli/explain/topics.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { ownCharts } from '../../../src/visualize/own-charts.ts';
 
-/** The states in `visualizations/node.md` of e8a18a6 and 3c31f5e0. Never remove a line. */
+/** The public state names of all releases. Never remove a line. */
 const released = readFileSync(new URL('released-state-names.txt', import.meta.url), 'utf8')
   .trim()
   .split('\n');
 
 test('every state name of a release is still explained', () => {
-  expect(released).toHaveLength(214);
+  expect(released).toHaveLength(227);
   const topics = topicsOf(ownCharts());
   for (const name of released) {
     for (const word of [name, `node.${name}`]) {
