@@ -102,7 +102,7 @@ export async function resolve(
   return { advertised: host, ip };
 }
 
-/** A cluster runs on one machine if its seeds are loopback addresses, or several ports of `host`. */
+/** A cluster is on one machine if its seeds are loopback addresses, or several ports of `host`. */
 function mayHaveRemotePeers(host: string, values: OptionValues): boolean {
   if (values['required-cluster-size'] === 1) return false;
   const seeds = values['bootstrap-addrs'];

@@ -48,7 +48,7 @@ export async function chooseReading(
   return { ...former, findings: { ...former.findings, warnings: [], tolerated } };
 }
 
-/** Returns why a node without data, which may have to join or restore, cannot use the whole file. */
+/** Returns why a node without data, which may join or restore, cannot use the whole file. */
 async function replacementConflictOf(
   { current, former }: Omit<Readings, 'path'>,
   environment: HostEnvironment,

@@ -27,7 +27,7 @@ export interface MutableFindings {
 
 /**
  * A mistake that a released version accepted. A node starts with a warning, even without data,
- * because it may be a replacement machine from an unchanged template. `config check` reports an error.
+ * because it may be a replacement from an unchanged template. `config check` reports an error.
  */
 export interface ToleratedProblem {
   readonly option: string;

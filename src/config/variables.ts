@@ -10,8 +10,8 @@ const kubernetesVariable = /^E2D_(.+_)?(SERVICE_(HOST|PORT.*)|PORT(_\d+_(TCP|UDP
 
 /**
  * Reads the options from `E2D_*` variables. An empty variable counts as unset. An unknown one is a
- * warning. A likely misspelling is a problem, because it leaves the real variable unset, which could
- * be the backup store's URL.
+ * warning. A likely misspelling is a problem, because it leaves the real variable unset, which
+ * could be the backup store's URL.
  */
 export function fromVariables(env: Environment, findings: MutableFindings): readonly RawOption[] {
   const given: RawOption[] = [];

@@ -153,9 +153,12 @@ const tlsFiles = (directory: string) =>
 
 test('the AWS options are valid, and enable TLS and encrypted snapshots', async () => {
   const text = readProjectFile('docs/deploy/aws.yaml').replaceAll('BUCKET', 'backups');
-  const config = await load({
-    files: { ...tlsFiles('/var/lib/e2d/pki'), '/etc/e2d.yaml': text },
-  });
+  const config = await load(
+    {
+      files: { ...tlsFiles('/var/lib/e2d/pki'), '/etc/e2d.yaml': text },
+    },
+    { isStrict: true },
+  );
   expect(config).toMatchObject({
     requiredSize: 3,
     snapshots: { encryptionKeyFile: { kind: 'ca-key' } },
@@ -200,7 +203,10 @@ describe.each(manifests)('%s', (name) => {
       value === undefined ? [] : [[name, value.replace('BUCKET', 'backups')]],
     );
     const directory = /^(.*)\/ca\.crt$/.exec(Object.fromEntries(given).E2D_CA_CERT)?.[1] ?? '';
-    const config = await load({ env: Object.fromEntries(given), files: tlsFiles(directory) });
+    const config = await load(
+      { env: Object.fromEntries(given), files: tlsFiles(directory) },
+      { isStrict: true },
+    );
     expect(config).toMatchObject({ requiredSize: 3, http: { port: 7982 } });
     expect(config.tls).not.toBeNull();
     expect(config.snapshots?.encryptionKeyFile?.path).toBe(`${directory}/backup.key`);

@@ -2,7 +2,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, releases } from './releases.ts';
 
-/** The first two releases disagree on these, so the newer one applies. See the README of the fixtures. */
+/** The first two releases disagree on these, so the newer one applies. See the fixtures' README. */
 const supersededExitCodes = {
   E2D_BAD_CERTIFICATE: 1,
   E2D_ETCD_BIN_DIR: 1,

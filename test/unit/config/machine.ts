@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import assert from 'node:assert/strict';
 import type { HostEnvironment } from '../../../src/config/host-environment.ts';
 import { type CommandLine, type LoadOptions, loadConfig } from '../../../src/config/load-config.ts';
 import type { NodeConfig } from '../../../src/config/node-config.ts';
@@ -71,7 +71,8 @@ export async function refusal(world: World, options: LoadOptions = {}): Promise<
 /** The message about a mistake that only a strict check refuses. A start must warn about it. */
 export async function toleratedMistake(world: World): Promise<string> {
   const message = await refusal(world, { isStrict: true });
-  expect((await load(world)).warnings[0]).toContain(message.split('\n')[0]);
+  const [warning = ''] = (await load(world)).warnings;
+  assert(warning.startsWith(message.replace(/\n.*/s, '')), `The start warns: ${warning}`);
   return message;
 }
 
