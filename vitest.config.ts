@@ -1,10 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { queuedPool } from './test/runner/queued-pool.ts';
+import { baseSlots, maxSlots } from './test/runner/slots.ts';
+import SlowestFirst from './test/runner/slowest-first.ts';
+import { type FileTime, timesReporter } from './test/runner/times.ts';
 import { bundledSimulation } from './test/support/bundled-simulation.ts';
-import SlowestFirst from './test/support/slowest-first.ts';
 
-/** These files replace modules, so each needs its own process. Other pure tests share one. */
+/** These files replace modules, so each needs its own process. Other unit tests share one. */
 const mockingTests = readdirSync(join(import.meta.dirname, 'test/unit'), { recursive: true })
   .map((path) => `test/unit/${path}`)
   .filter((path) => path.endsWith('.test.ts'))
@@ -12,14 +15,14 @@ const mockingTests = readdirSync(join(import.meta.dirname, 'test/unit'), { recur
 
 /**
  * `npm run test:faults`: tests that take minutes or need more than Node.js, git and apt. Every
- * other integration test is part of `npm test`.
+ * other integration test is part of `npm run test:integration`.
  */
 const faultTests = [
   '{adoption,docs,kubernetes,linearizability,packaging,recovery,shadow}/*',
   'cli/snapshot-restore',
   'e2db/failover',
   'inspect-page/{for-everybody,recorded-logs}',
-  'lifecycle/!(bootstrap|single|lost-disk)',
+  'lifecycle/!(bootstrap|five-paths|single|lost-disk)',
   'pki/{life-of-certificates,missed-rotation,rotate}',
   'restore/*',
   'restore/offline/{check-data,copy-for-version,replay-versions}',
@@ -30,70 +33,82 @@ const faultTests = [
   'users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
 
+/** The only test of `npm test` that starts etcd. */
+const pathsTest = 'test/integration/lifecycle/five-paths.test.ts';
+
 /** This test uses both cores and measures latency, so no cluster may run alongside it. */
 const floodTest = 'test/integration/gossip/flood.test.ts';
 
+const simulationTests = ['test/{,unit/}simulation/**/*.test.ts'];
+
 /** Vitest sets up projects before the root, so a project with its own setup lists this first. */
 const isolation = 'test/support/isolation.ts';
+const withEtcd = [isolation, 'test/support/prepare-real-tools.ts'];
+const withBrowser = [...withEtcd, 'test/support/prepare-chromium.ts'];
 
-/** The deadline of `expect.poll` only stops a hang. */
-const expect = { poll: { timeout: 120_000, interval: 200 } };
+const times: FileTime[] = [];
 
-/** `npm test` runs these at a low priority, so their time limit only catches a hang. */
-const pure = { testTimeout: 600_000, maxWorkers: 2, expect, sequence: { groupOrder: 0 } };
+/** These time limits only stop a hang. */
+const common = {
+  pool: queuedPool(times),
+  testTimeout: 600_000,
+  hookTimeout: 300_000,
+  expect: { poll: { timeout: 120_000, interval: 200 } },
+};
 
-/** Three clusters keep two cores busy. A fourth saves no time, and makes etcd miss heartbeats. */
-const real = { maxWorkers: 3, hookTimeout: 300_000, expect, sequence: { groupOrder: 1 } };
+/** The projects of a group share one queue. */
+const quick = { ...common, maxWorkers: baseSlots, sequence: { groupOrder: 0 } };
+const slow = { ...common, maxWorkers: maxSlots, sequence: { groupOrder: 1 } };
+const alone = { ...common, sequence: { groupOrder: 2 } };
+
+const sharedProcess = { isolate: false, setupFiles: ['test/support/restore-globals.ts'] };
 
 export default defineConfig({
   test: {
-    reporters: ['default', './test/support/count-reporter.ts'],
+    reporters: ['default', timesReporter(times), './test/runner/count-reporter.ts'],
     globalSetup: [isolation],
     sequence: { sequencer: SlowestFirst },
     projects: [
       {
+        test: {
+          ...quick,
+          ...sharedProcess,
+          name: 'unit',
+          include: ['test/{unit,architecture,replay}/**/*.test.ts'],
+          exclude: [...mockingTests, ...simulationTests],
+        },
+      },
+      { test: { ...quick, name: 'unit-mocking', include: mockingTests } },
+      { test: { ...quick, name: 'paths', include: [pathsTest], globalSetup: withEtcd } },
+      {
         plugins: [bundledSimulation()],
         test: {
-          ...pure,
-          name: 'pure',
-          include: ['test/{unit,architecture,simulation,replay}/**/*.test.ts'],
+          ...slow,
+          ...sharedProcess,
+          name: 'simulation',
+          include: simulationTests,
           exclude: mockingTests,
-          isolate: false,
-          setupFiles: ['test/support/restore-globals.ts'],
         },
       },
-      { test: { ...pure, name: 'pure-isolated', include: mockingTests } },
       {
         test: {
-          ...real,
-          name: 'real',
+          ...slow,
+          name: 'integration',
           include: ['test/integration/**/*.test.ts'],
-          exclude: [...faultTests, floodTest],
-          globalSetup: [isolation, 'test/support/prepare-real-tools.ts'],
+          exclude: [...faultTests, pathsTest, floodTest],
+          globalSetup: withBrowser,
           testTimeout: 300_000,
         },
       },
       {
         test: {
-          name: 'real-alone',
-          include: [floodTest],
-          testTimeout: 300_000,
-          sequence: { groupOrder: 2 },
-        },
-      },
-      {
-        test: {
-          ...real,
+          ...slow,
           name: 'faults',
           include: faultTests,
-          globalSetup: [
-            isolation,
-            'test/support/prepare-real-tools.ts',
-            'test/support/prepare-etcd-versions.ts',
-          ],
-          testTimeout: 600_000,
+          globalSetup: [...withBrowser, 'test/support/prepare-etcd-versions.ts'],
         },
       },
+      { test: { ...alone, name: 'integration-alone', include: [floodTest], testTimeout: 300_000 } },
     ],
   },
 });

@@ -1,29 +1,28 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { textOf } from '../../src/errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
 import { supportOf } from '../../src/etcd/binaries/etcd-version.ts';
 import { findEtcd } from '../../src/etcd/binaries/find.ts';
 import { installEtcd } from '../../src/etcd/binaries/install.ts';
 import { progressLines } from '../../src/etcd/binaries/progress-lines.ts';
-import { provideChromium } from './chromium.ts';
 import { testCacheHome } from './isolation.ts';
 
 const installTimeoutMs = 10 * 60_000;
 
 /**
  * Global setup for tests that need real binaries. It finds or installs etcd and sets
- * `E2D_ETCD_BIN_DIR`, unless that is already set. It does the same for Chromium and
- * `TEST_CHROMIUM`, and builds `dist/`.
+ * `E2D_ETCD_BIN_DIR`, unless that is already set. It also builds `dist/`.
  */
 export default async function prepareRealTools(): Promise<void> {
+  // Several projects of one run list this setup.
+  if (process.env['TEST_TOOLS_READY'] !== undefined) return;
   const { dir, version, warnings } = await provideEtcd();
   process.env['E2D_ETCD_BIN_DIR'] = dir;
   const notes = warnings.map((warning) => ` ${warning}`).join('');
   process.stderr.write(`Tests run etcd ${version} of ${dir}.${notes}\n`);
-  exportChromiumPath();
   build();
+  process.env['TEST_TOOLS_READY'] = '1';
 }
 
 async function provideEtcd(): Promise<EtcdBinaries> {
@@ -43,17 +42,6 @@ async function provideEtcd(): Promise<EtcdBinaries> {
   const installed = await installEtcd({ ...search, onProgress, passedOver });
   if (supportOf(installed.version) === 'supported') return installed;
   throw new Error(`the tests need etcd 3.5 or 3.6, and there is only ${installed.version}`);
-}
-
-/** A missing browser is not fatal here. Tests that need one skip or fail on their own. */
-function exportChromiumPath(): void {
-  try {
-    const provided = provideChromium();
-    if ('path' in provided) process.env['TEST_CHROMIUM'] = provided.path;
-    else process.stderr.write(`No test opens a page: ${provided.reason}.\n`);
-  } catch (error) {
-    process.stderr.write(`No test opens a page: ${textOf(error)}\n`);
-  }
 }
 
 /** Does not check types. The check that runs before the tests does that. */

@@ -1,15 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import type { Reporter, TestModule } from 'vitest/node';
 import { projectDirectory } from '../architecture/project-files.ts';
 
-const timesDirectory = `${projectDirectory}coverage/test-times`;
 const maxListed = 20;
 
-/**
- * Prints the slowest files and then `N passed, N failed, N skipped`, which CI reads. Writes each
- * file's duration in milliseconds to `coverage/test-times/`, in one file per project.
- */
+/** Lists the failed tests, and then prints `N passed, N failed, N skipped`, which CI reads. */
 export default class CountReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const count = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
@@ -28,7 +23,6 @@ export default class CountReporter implements Reporter {
         if (state === 'skipped') skipped.push(`${file}: ${test.fullName}`);
       }
     }
-    reportTimes(modules);
     if (skipped.length <= maxListed) {
       process.stdout.write(skipped.map((name) => `\nskipped: ${name}`).join(''));
     }
@@ -37,21 +31,4 @@ export default class CountReporter implements Reporter {
       `\n${count.passed} passed, ${count.failed} failed, ${count.skipped} skipped\n`,
     );
   }
-}
-
-function reportTimes(modules: readonly TestModule[]): void {
-  const times = modules
-    .map((module) => ({
-      file: relative(projectDirectory, module.moduleId),
-      ms: Math.round(module.diagnostic().duration),
-    }))
-    .sort((a, b) => b.ms - a.ms);
-  if (times.length <= maxListed) return;
-  mkdirSync(timesDirectory, { recursive: true });
-  const [project = 'none'] = modules.map((module) => module.project.name);
-  writeFileSync(`${timesDirectory}/${project}.json`, `${JSON.stringify(times, null, 2)}\n`);
-  const lines = times
-    .slice(0, maxListed)
-    .map(({ file, ms }) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
-  process.stdout.write(`\nThe slowest of ${times.length} files:\n${lines.join('\n')}\n`);
 }
