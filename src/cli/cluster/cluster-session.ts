@@ -6,13 +6,13 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { isEtcdAuthError, toEtcdError } from '../../etcd/client/etcd-error.ts';
-import { firstWithQuorum, requireQuorumOf } from '../../etcd/client/require-quorum.ts';
 import { withFailover } from '../../etcd/client/with-failover.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
+import { findQuorum } from './find-quorum.ts';
 
 /** The cancellation signal and the timeout for each etcd call. */
 export interface Bounds {
@@ -72,24 +72,15 @@ async function throughQuorum(
     const { clientUrls, ...reported } = clusterEndpointsOf(report);
     // S22: a different etcd may answer at this node's address.
     const clusterId = reported.clusterId ?? storedClusterId;
-    const errors: unknown[] = [];
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
-    const probeBounds = { ...bounds, timeoutMs: 2_000 };
-    for (const member of everywhere) {
-      const failure = await requireQuorumOf(clusterId, member, probeBounds).then(
-        () => null,
-        (problem: unknown) => ({ problem }),
-      );
-      bounds.signal.throwIfAborted();
-      if (failure === null) {
-        const known = { endpoints, everywhere, report, address, askAgain };
-        const etcd = withFailover(member, () =>
-          firstWithQuorum(clusterId, everywhere, probeBounds),
-        );
-        return work({ etcd, bounds, known, invocation, session });
-      }
-      errors.push(failure.problem);
+    const findMember = () => findQuorum(clusterId, everywhere, bounds.signal);
+    const found = await findMember().catch((error: AggregateError) => error);
+    bounds.signal.throwIfAborted();
+    if (!(found instanceof AggregateError)) {
+      const known = { endpoints, everywhere, report, address, askAgain };
+      return work({ etcd: withFailover(found, findMember), bounds, known, invocation, session });
     }
+    const errors: readonly unknown[] = found.errors;
     if (report === null && clusterId === null) throw noLocalNodeError(own.url);
     // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
     const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;

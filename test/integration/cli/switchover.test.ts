@@ -1,3 +1,4 @@
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
@@ -85,4 +86,14 @@ test('the remote admin API of a follower serves cluster commands and switchover'
   expect(await callE2d('cluster', 'resume', ...remoteFlags)).toMatchObject({ exit: 0 });
   const before = (await cluster.leader()).name;
   expect(await callE2dJson('switchover', ...remoteFlags)).toMatchObject({ from: before });
+});
+
+test('S1: a command does not mistake members that answer late for a loss of quorum', async () => {
+  const pids = cluster.nodes.map(({ etcdPid }) => etcdPid);
+  for (const pid of pids) process.kill(pid, 'SIGSTOP');
+  const result = callE2d('cluster', 'show', ...flagsOf(cluster.node(0)));
+  // The first check gives each of the three members two seconds.
+  await pause(7_000);
+  for (const pid of pids) process.kill(pid, 'SIGCONT');
+  expect(await result).toMatchObject({ exit: 0, err: '' });
 });

@@ -1,0 +1,34 @@
+import type { ClusterId } from '../../../machines/facts.ts';
+import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import { toEtcdError } from '../../etcd/client/etcd-error.ts';
+import { requireQuorumOf } from '../../etcd/client/require-quorum.ts';
+
+/** This is short, so that one unresponsive member barely delays a command. */
+const firstTimeoutMs = 2_000;
+const retryTimeoutMs = 10_000;
+
+/**
+ * Returns the first member that has quorum. A timeout does not show that quorum is lost (S1), so
+ * if there is none, the members that timed out get a second, longer attempt.
+ * @throws AggregateError with each member's first error.
+ */
+export async function findQuorum(
+  clusterId: ClusterId | null,
+  members: readonly EtcdEndpoint[],
+  signal: AbortSignal,
+): Promise<EtcdEndpoint> {
+  const check = (member: EtcdEndpoint, timeoutMs: number) =>
+    requireQuorumOf(clusterId, member, { signal, timeoutMs }).then(() => member);
+  const errors: unknown[] = [];
+  for (const member of members) {
+    try {
+      return await check(member, firstTimeoutMs);
+    } catch (error) {
+      errors.push(error);
+    }
+  }
+  const slow = members.filter((_, index) => toEtcdError(errors[index]).code === 'deadline');
+  return Promise.any(slow.map((member) => check(member, retryTimeoutMs))).catch(() => {
+    throw new AggregateError(errors, 'No member has quorum.');
+  });
+}
