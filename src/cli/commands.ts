@@ -179,7 +179,7 @@ export const commands: readonly Command[] = [
       bundle: option(file, {
         help:
           'write an incident bundle: the event logs, status, configuration and etcd log of ' +
-          'every node, without secrets or etcd values',
+          'every node, without secrets or etcd values; waits 15s or --timeout for each node',
       }),
       since: option(age, { help: 'with --bundle: how far back to collect', default: '1h' }),
       peers: option(addresses, {

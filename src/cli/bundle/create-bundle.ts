@@ -19,6 +19,9 @@ import { remotePart } from './remote-part.ts';
 import { nodeLines, nodeRecord } from './summary.ts';
 import { encodeBundle, refuseExistingPath, writeBundle } from './write-bundle.ts';
 
+/** An overloaded node answers slowly, and its logs are the ones that explain an incident. */
+const defaultTimeoutMs = 15_000;
+
 /**
  * Runs `e2d inspect --bundle`. Exits with 0 once the file is written, even if peers are missing.
  */
@@ -58,7 +61,9 @@ async function collect(invocation: Invocation, sinceMs: number): Promise<readonl
   const problems = await certificateProblems(invocation, values);
   if (problems.length > 0) throw badConfig({ ...flags, problems }, helpOf(command));
   const node = await nodeAddressOf(invocation, values, environment);
-  const options = { sinceMs, timeoutMs: Number(commandFlag('timeout', invocation)) };
+  const hasTimeout = flags.given.some(({ option }) => option === 'timeout');
+  const timeoutMs = hasTimeout ? Number(commandFlag('timeout', invocation)) : defaultTimeoutMs;
+  const options = { sinceMs, timeoutMs };
   const first =
     typeof node === 'string'
       ? await localPart(node, values['etcd-extra-args'] ?? [], options)

@@ -12,6 +12,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { takeSegments } from '../../../src/cli/bundle/collect-segments.ts';
@@ -176,6 +177,8 @@ describe('through the admin API', () => {
       port: 0,
       files: { caCertFile, ...pair(name, { usages: ['server'] }) },
       service: { methods: { status, ...methods } },
+      // The peers share this process with the command, so a stall delays every handshake.
+      limits: { unauthenticatedMs: 60_000 },
       onRejected: () => undefined,
       onProblem: () => undefined,
     });
@@ -208,6 +211,7 @@ describe('through the admin API', () => {
     const summary = await callE2dJson(
       ...collect('n1'),
       ...addresses,
+      '--timeout=1m',
       ...credentials('e2d:viewers'),
     );
     const warns = (pattern: RegExp) => ({ warnings: [expect.stringMatching(pattern)] });
@@ -222,6 +226,14 @@ describe('through the admin API', () => {
     const { exit, out } = await callE2d('replay', bundle);
     expect(exit).toBe(0);
     expect(out).toMatch(/clock is[\s\S]*Z n1 [\s\S]*Z n3 [\s\S]*Z n1 /);
+  });
+
+  test('waits longer for a slow peer than other commands do, unless --timeout is given', async () => {
+    stateDirOf('n1');
+    const { address } = await startPeer('n3', { status: () => pause(3_100, degraded) });
+    const args = [...collect('n1'), '--peers', address, ...credentials('e2d:viewers'), '--force'];
+    expect((await callE2d(...args, '--timeout=100ms')).out).toContain('not respond within 0.1 s');
+    expect(await callE2dJson(...args)).toHaveProperty('nodes.1.hasStatus', true);
   });
 
   test('a certificate without a role gets nothing', async () => {
