@@ -184,8 +184,8 @@ async function bundleLibrary() {
 }
 
 /**
- * Builds the web page of `e2d inspect --web`: one script for each source module, and the static
- * files unchanged. The server offers every file in the output directory, so stale ones are removed.
+ * Builds the web page of `e2d inspect --web`: one script, and the static files unchanged.
+ * The server offers every file in the output directory, so stale ones are removed.
  */
 async function buildPage() {
   const source = join(root, 'src/inspect-page/page');
@@ -196,7 +196,7 @@ async function buildPage() {
     platform: 'browser',
     tsconfig: false,
   });
-  const { output } = await bundled.generate({ format: 'esm', preserveModules: true });
+  const { output } = await bundled.generate({ format: 'esm' });
   const pageFiles = new Map(output.map(({ fileName, code }) => [fileName, code]));
   for (const name of await readdir(source)) {
     if (/\.(html|css|svg)$/.test(name)) pageFiles.set(name, await readFile(join(source, name)));

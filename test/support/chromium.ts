@@ -33,8 +33,7 @@ export function provideChromium(): { readonly path: string } | { readonly reason
     return { reason: `${problem}: install chromium, or name one in TEST_CHROMIUM` };
   install(rootPrefix);
   const installed = findOnPath();
-  if (installed === null)
-    throw new Error('the package chromium was installed, and brought no chromium');
+  if (installed === null) throw new Error(`${names[0]} was installed, but does not run`);
   return { path: installed };
 }
 
@@ -63,8 +62,8 @@ function install(rootPrefix: readonly string[]): void {
     `${rootPrefix.join(' ')} env DEBIAN_FRONTEND=noninteractive apt-get -q ` +
     '-o DPkg::Lock::Timeout=300 -o Acquire::Retries=3';
   const script =
-    `chromium --version >/dev/null 2>&1 || { ${apt} update && ` +
-    `${apt} install -y --no-install-recommends chromium; }`;
+    `${names[0]} --version >/dev/null 2>&1 || { ${apt} update && ` +
+    `${apt} install -y --no-install-recommends ${names[0]}; }`;
   process.stderr.write('Tests install Chromium with apt-get.\n');
   const { status, stdout, stderr } = spawnSync('flock', [lockFile, 'sh', '-c', script], {
     timeout: installTimeoutMs,

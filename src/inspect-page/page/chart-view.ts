@@ -2,6 +2,7 @@
 
 import type { ChartDescription, PictureDescription } from '../protocol.ts';
 import { type Arrow, arrowsTaken } from './arrows.ts';
+import { downloadText } from './download.ts';
 import { byId, element } from './elements.ts';
 import { splitCamelCase } from './format-text.ts';
 import { leavesOf, shortId, supervisor } from './state-path.ts';
@@ -93,8 +94,7 @@ export class ChartView {
 
   async #draw({ name, state, description }: PictureDescription): Promise<Picture> {
     const file = `${name}.svg`;
-    const response = await fetch(`/${file}`);
-    const text = (await response.text()).replace(/<style>[\s\S]*?<\/style>/, '');
+    const text = (await downloadText(`/${file}`)).replace(/<style>[\s\S]*?<\/style>/, '');
     const parsed = new DOMParser().parseFromString(text, 'image/svg+xml').documentElement;
     for (const decoration of parsed.querySelectorAll(
       ':scope > .paper, :scope > .heading, :scope > .subtitle, :scope > .caption, ' +

@@ -2,6 +2,7 @@
 
 import type { ChartDescription, LiveErrorEvent, PageReport, ReportEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
+import { download, downloadText } from './download.ts';
 import { byId, element, fill } from './elements.ts';
 import { dayOf, eventName, splitCamelCase, timeOfDay } from './format-text.ts';
 import { listenForFiles } from './listen-for-files.ts';
@@ -53,7 +54,7 @@ class Page {
     byId('to-live').hidden = true;
     const files: File[] = [];
     for (const [index, name] of names.entries()) {
-      files.push(new File([await (await fetch(`/recorded-${index}`)).blob()], name));
+      files.push(new File([await download(`/recorded-${index}`)], name));
     }
     await this.#open(files);
   }
@@ -309,7 +310,7 @@ class Page {
   }
 }
 
-const description: ChartDescription = await (await fetch('/chart.json')).json();
+const description: ChartDescription = JSON.parse(await downloadText('/chart.json'));
 const page = new Page(description, await ChartView.load(description));
 if (description.recordedFiles === undefined) page.start();
 else await page.startWithFiles(description.recordedFiles);

@@ -1,6 +1,13 @@
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
-import { launchBrowser, type OpenedPage, openPage, type PageServer, serve } from './open-page.ts';
+import {
+  launchBrowser,
+  type OpenedPage,
+  openPage,
+  type PageServer,
+  readText,
+  serve,
+} from './open-page.ts';
 import type { ScriptedNode } from './scripted-node.ts';
 
 const at = (time: string) => Date.parse(`2026-01-02T${time}Z`);
@@ -66,8 +73,14 @@ export function usePageFixture(start: () => Promise<readonly ScriptedNode[]>) {
   async function open(options: BrowserContextOptions = {}): Promise<Page> {
     if (browser === null || state.served === null) throw new Error('there is no browser');
     state.opened = await openPage(browser, state.served, options);
-    const { page } = state.opened;
-    await page.getByText('Live', { exact: true }).waitFor();
+    const { page, complaints } = state.opened;
+    await page
+      .getByText('Live', { exact: true })
+      .waitFor()
+      .catch(async (cause: unknown) => {
+        const shown = await readText(page, '#source, #problem');
+        throw new Error(`the page is not live: ${[shown, ...complaints].join('\n')}`, { cause });
+      });
     return page;
   }
   return { nodeAt, open, opened };

@@ -149,6 +149,22 @@ describe('the live node', () => {
     await expect.poll(secondsLeft).toBeLessThan(before);
   });
 
+  test('is shown although requests fail while the page loads', async () => {
+    const page = await open();
+    for (const file of ['chart.json', 'member.svg', 'live']) {
+      await page.route(`**/${file}`, (route) => route.abort('connectionreset'), { times: 1 });
+    }
+    await page.reload();
+    await page.getByText('Live', { exact: true }).waitFor();
+    expect(
+      opened()
+        .complaints.join()
+        .match(/ERR_CONNECTION_RESET/g),
+    ).toHaveLength(3);
+    expect(await activeIn('member')).toContain('member.active.etcd.launching');
+    expect((await text('problem')).trim()).toBe('');
+  });
+
   test('is shown as unreachable and then recovers', async () => {
     const page = await open();
     await nodeAt(0).fallSilent();
