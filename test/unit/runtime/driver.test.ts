@@ -128,6 +128,7 @@ describe('the driver', () => {
       stopEtcd: () => Promise.resolve(null),
     });
     driver.send({ type: 'operator.stop.requested' });
+    expect(entries).toEqual([]);
     driver.start();
     expect((await driver.ended).value).toBe('stopped');
     expect(entries.map(({ event }) => event.type)).toEqual([

@@ -270,11 +270,12 @@ describe('a membership change', () => {
   }
 
   test('work that takes too long is given up before the lock ends', async () => {
-    const { memberList, looked } = slowMemberList();
+    const { memberList, looked, go } = slowMemberList();
     const { deps, asked, endTimer } = cluster({ memberList });
     const outcome = changeMembership(removalOfGone, deps);
     await looked;
     endTimer(lockedWorkLimitMs);
+    go();
     expect(await outcome).toMatchObject({ kind: 'failed', fault: { code: 'deadline' } });
     expect(asked).toEqual([]);
   });

@@ -41,5 +41,11 @@ test('S14: a clone or another container has no proof that the holder has exited'
   expect(await processes.hasExited(id)).toBe(false);
   vi.mocked(proc.readProcessLink).mockResolvedValueOnce('pid:[1]');
   expect(await processes.hasExited(id)).toBe(false);
+});
+
+test('S14: a node at another peer URL has no proof that the holder has exited', async () => {
+  const { id, kill } = await predecessor();
+  await kill();
+  expect(await processes.hasExited(id)).toBe(true);
   expect(await nodeProcesses('http://10.0.0.2:2380').hasExited(id)).toBe(false);
 });

@@ -443,6 +443,7 @@ describe('before the member list changes', () => {
     const run = suspectingRun();
     expect(run.state).toContain('membership.securing');
     expect(run.running).not.toContain('remove');
+    expect(run.delayOf('securingDeadline')).toBeDefined();
     expect(finishSnapshot(run).input('changeMembership', 'remove').change).toMatchObject({
       memberId: 'mc',
     });

@@ -803,6 +803,18 @@ describe('the restore decision', () => {
     expect(summarize(lifecycleFacts(facts))).toBe(expected);
   });
 
+  test('S2: one later member and two new machines do not restore while all voters are away', () => {
+    const voters = [member('d'), member('e'), member('f')];
+    const facts = {
+      identity: known,
+      data: { kind: 'none', lost: { memberId: 'ma', clusterId: 'c1', index: 90 } },
+      store: 'snapshot',
+      origin: { requiredSize: 3, lineage: 'l1', raftIndex: 50, voters },
+    } as const;
+    expect(summarize(lifecycleFacts({ ...facts, peers: lostDiskPeers }))).toBe(`${restores} S4`);
+    expect(summarize(lifecycleFacts({ ...facts, peers: newPeers }))).toBe('ask S2');
+  });
+
   test.each([
     ['without an order', snapshot, 'ask S2'],
     ['on an operator’s request', { ...snapshot, isOrdered: true } as const, `${restores} S4`],

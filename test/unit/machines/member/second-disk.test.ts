@@ -51,6 +51,7 @@ describe('S22: an old machine returns after its member has moved to another one'
     const [one, two] = [old(), newer()];
     const [a, b] = [asPeer(one), asPeer(two)];
     for (const run of [one.send(gossip(b)), two.done('launchEtcd', { pid: 7 }).send(gossip(a))]) {
+      expect(run.running).toContain('endReplacedEtcd');
       expect(run.input('stopEtcd', 'endReplacedEtcd')).toMatchObject({
         graceMs: 0,
         reason: { rule: 'S22' },

@@ -132,25 +132,28 @@ describe('S14: additions that never finish', () => {
 });
 
 describe('S11: removal', () => {
+  /** Without a node to take the member's place, S11 refuses whatever the evidence says. */
+  const spare = peer('f');
+
   test.each<[string, Partial<ClusterEvidence>]>([
     ['quorum is lost', withoutQuorum],
     [
       'no member knows a leader',
       { statuses: { ma: status('a', { leaderId: null }), mb: status('b', { leaderId: null }) } },
     ],
-    ['its node is alive in gossip', { peers: [witness, peer('c', { status: 'running' })] }],
+    ['its node is alive in gossip', { peers: [witness, peer('c', { status: 'running' }), spare] }],
     [
       'its node is alive in gossip, and only its etcd is unreachable',
-      { peers: [witness, peer('c')] },
+      { peers: [witness, peer('c'), spare] },
     ],
     [
       'its node is only suspected in gossip',
-      { peers: [witness, peer('c', { liveness: 'suspect' })] },
+      { peers: [witness, peer('c', { liveness: 'suspect' }), spare] },
     ],
     ['it responds to this node', { statuses: statuses('a', 'b', 'c') }],
     [
       'another running node does not report it as unreachable',
-      { peers: [peer('b', { status: 'running' })] },
+      { peers: [peer('b', { status: 'running' }), spare] },
     ],
     ['it holds what was just committed', { raft: raftSamples({ mc: 1_002 }) }],
     ['its log still grows', { raft: raftSamples({ mc: 900 }, { mc: 950 }) }],
@@ -164,7 +167,10 @@ describe('S11: removal', () => {
     expect(refusedBy(gone, { raft: null, isTerminated: true })).toBeNull();
     const following = { raft: raftSamples({ mc: 1_002 }), isTerminated: true };
     expect(refusedBy(gone, following)).toBe('S11');
-    const unconfirmedByPeer = { peers: [peer('b', { status: 'running' })], isTerminated: true };
+    const unconfirmedByPeer = {
+      peers: [peer('b', { status: 'running' }), spare],
+      isTerminated: true,
+    };
     expect(refusedBy(gone, unconfirmedByPeer)).toBe('S11');
   });
 
@@ -207,9 +213,12 @@ describe('S11: removal', () => {
       witness,
       peer('d', { status: 'running' }),
       peer('e', { status: 'running', unreachable: ['mc'] }),
+      { ...spare, requiredSize: 5 },
     ];
     const five = { members, peers, statuses: statuses('a', 'b', 'd', 'e'), requiredSize: 5 };
     expect(refusedBy(gone, five)).toBe('S11');
+    const agreeing = peers.map((one) => ({ ...one, unreachable: ['mc'] }));
+    expect(refusedBy(gone, { ...five, peers: agreeing })).toBeNull();
   });
 
   /** A cluster of `size` voters in which the named ones respond and no node is waiting to join. */

@@ -426,6 +426,7 @@ test('S18: an admitted learner whose etcd never started is started, not added ag
     },
   });
   completeIdentityWrites(run);
+  expect(run.running).not.toContain('replaceMember');
   run.done('writeIdentity', learner, 'rememberAdmission');
   expect(run.input('launchEtcd')).toMatchObject({
     premise: 'no-data',

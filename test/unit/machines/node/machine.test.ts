@@ -177,6 +177,7 @@ describe('the five paths', () => {
       endpoints: ['http://b:2379', 'http://c:2379'],
     });
     run.done('addLearner', admitted);
+    expect(run.running).toContain('rememberAdmission');
     const { identity: written } = run.input('writeIdentity', 'rememberAdmission');
     expect(written).toMatchObject({ memberId: 'mnew', clusterId: 'c1', lineage: 'l1' });
     run.done('writeIdentity', written, 'rememberAdmission');
@@ -314,6 +315,7 @@ describe('the five paths', () => {
       .send(surveyed());
     expect(run.running).not.toContain('moveDataAside');
     run.done('replaceMember', admitted);
+    expect(run.running).toContain('moveDataAside');
     expect(run.input('moveDataAside').cause).toBe('unreadable');
     expect(run.running).not.toContain('launchEtcd');
     run.done('moveDataAside', { movedTo: 'member.x' });

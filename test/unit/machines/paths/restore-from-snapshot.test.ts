@@ -206,6 +206,7 @@ describe('the coordinator of a restore', () => {
     const run = staging();
     const plan = planIn(run);
     run.send(gossip(...['b', 'c'].map((name) => voting(peer(name), 'acknowledged', plan))));
+    expect(run.running).toContain('stageSnapshot');
     expect(run.running).not.toContain('pinRestore');
     staged(run).done('confirmLoss', null);
     expect(run.input('writeIdentity', 'pinRestore').identity.plan?.stage).toBe('committed');
@@ -335,6 +336,7 @@ describe('a participant in a restore', () => {
 
   test('stages the exact snapshot of the plan before it acknowledges', () => {
     const run = joined();
+    expect(run.running).toContain('stageSnapshot');
     expect(run.input('stageSnapshot').plan).toEqual(plan());
     expect(run.running).not.toContain('chooseSnapshot');
     staged(run);
@@ -719,6 +721,7 @@ describe('a rollback of a running cluster', () => {
 
   test('stores the request before anything is staged', () => {
     const run = storingRequest();
+    expect(run.running).toContain('vouchForOrder');
     expect(run.input('vouchForOrder')).toMatchObject({
       isOwn: true,
       plan: { snapshot: { ...choice, replaces: 'l1' } },

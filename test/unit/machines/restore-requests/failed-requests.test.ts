@@ -26,6 +26,7 @@ function expectUnchanged(run: ChartRun): void {
 describe('a rollback request that a node cannot carry out', () => {
   test('S2: is cancelled with the name of the node, so that no rollback starts hours later', () => {
     const run = coordinatingRun().send(peersGossip({ cannotGoBack: true }));
+    expect(run.running).toContain('withdrawProposal');
     expect(run.input('writeIdentity', 'withdrawProposal').identity.plan).toBeNull();
     run.writes('withdrawProposal');
     expect(waitingFor(run.snapshot)?.sentence).toContain(

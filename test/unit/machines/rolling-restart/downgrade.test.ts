@@ -38,6 +38,7 @@ function stoppedUnderLock(): ChartRun {
 
 test('S23: an earlier minor version starts only after etcd has downgraded its data', () => {
   const run = lastToDowngrade();
+  expect(run.running).toContain('lowerStorage');
   expect(run.input('lowerStorage')).toMatchObject({ minor: '3.5', isBegun: false });
   expect(run.running).not.toContain('takeTurn');
   expect(stoppedUnderLock().input('launchEtcd').launch.settings).toMatchObject(wanted);

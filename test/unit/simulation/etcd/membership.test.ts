@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { EtcdSettings } from '../../../../machines/desired-state.ts';
 import type { ClusterRecord, Peer } from '../../../../machines/facts.ts';
 import { createEndpointPool } from '../../../../src/etcd/client/endpoint-pool.ts';
+import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import {
   changeMembership,
   replaceMember,
@@ -361,6 +362,16 @@ describe('e2d’s cluster changes', () => {
     expect(await cluster.ask(requestSettings(endpoint, order, {}))).toMatchObject({
       record: { settings: { version: '3.6.14' }, wantedSettings: { version: '3.5.30' } },
     });
+  });
+
+  test('S10: respect a held lock when the database is full', async () => {
+    const cluster = await formed('abc');
+    const [one, other] = cluster.followers;
+    const take = (at = one) => acquireLock(at!.endpoint, { node: at!.name, change: 'x' }, {});
+    vi.spyOn(other!.endpoint, 'grantLease').mockRejectedValue(new EtcdError('no-space', 'full'));
+    expect(await cluster.ask(take(other))).toMatchObject({ kind: 'held', lock: { leaseId: null } });
+    expect(await cluster.ask(take())).toMatchObject({ kind: 'held' });
+    expect(await cluster.ask(take(other))).toMatchObject({ kind: 'busy' });
   });
 
   test('exclude each other, until the lease of a lock ends', async () => {
