@@ -1,10 +1,4 @@
-import type { Guard } from './guard.ts';
-
-/** A scenario of `test/simulation/corpus.json`, identified by the start of its description. */
-const inCorpus = (sentence: string) => ({
-  file: 'test/simulation/corpus.test.ts',
-  test: `never again: ${sentence}`,
-});
+import { type Guard, inCorpus } from './guard.ts';
 
 /** Guards that only a simulated cluster can test. Each covers a bug from the corpus. */
 export const corpusGuards: readonly Guard[] = [

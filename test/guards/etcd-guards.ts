@@ -1,4 +1,4 @@
-import type { Guard } from './guard.ts';
+import { type Guard, inCorpus } from './guard.ts';
 
 const change = 'src/etcd/membership/change-membership.ts';
 const lock = 'src/etcd/membership/membership-lock.ts';
@@ -121,7 +121,7 @@ export const etcdGuards: readonly Guard[] = [
     find: "if (refusal !== null) return { kind: 'refused', refusal, ...paused };",
     without: '',
     caughtBy: inChange('what a rule forbids is not even asked for'),
-    seed: 3,
+    alsoCaughtBy: inCorpus('A replacement over the hourly cap'),
   },
   {
     id: 'S10-lock',
@@ -129,9 +129,22 @@ export const etcdGuards: readonly Guard[] = [
     guard: 'only one node holds the membership lock at a time',
     prevents: 'Two nodes change the membership at the same time.',
     file: lock,
+    find: 'conditions = [{ key: lockKey, leaseId: replaces }]',
+    without: 'conditions = []',
+    caughtBy: inModel('exclude each other, until the lease of a lock ends'),
+  },
+  {
+    id: 'S10-lock-on-full-database',
+    rule: 'S10',
+    guard: 'a node that cannot write the lock to a full database still checks for a holder',
+    prevents: 'Two nodes change the membership because the database filled up during a change.',
+    file: lock,
     find: "conditions: [{ key: lockKey, leaseId: '0' }]",
     without: 'conditions: []',
-    caughtBy: inModel('exclude each other, until the lease of a lock ends'),
+    caughtBy: {
+      file: 'test/unit/simulation/etcd/membership.test.ts',
+      test: 'respect a held lock when the database is full',
+    },
   },
   {
     id: 'S10-lock-is-still-ours',
@@ -163,7 +176,7 @@ export const etcdGuards: readonly Guard[] = [
     without: '',
     caughtBy: {
       file: 'test/unit/etcd/process/node-processes.test.ts',
-      test: 'a clone or another container has no proof that the holder has exited',
+      test: 'a node at another peer URL has no proof that the holder has exited',
     },
   },
   {
@@ -225,7 +238,7 @@ export const etcdGuards: readonly Guard[] = [
     find: 'endpoint.addLearner([change.peerUrl], bounds)',
     without: 'endpoint.addMember([change.peerUrl], bounds)',
     caughtBy: inModel('add and promote a learner under the lock'),
-    seed: 2,
+    alsoCaughtBy: inCorpus('A node that lost its disk while the database was full'),
   },
   {
     id: 'S14-removals-are-written-down',

@@ -1,9 +1,11 @@
 import type { RuleId } from '../../machines/rules.ts';
 
-/** The test or simulation seed that fails when a guard is removed. */
-export type Catcher =
-  /** `test` occurs in the file, and in the full name of the test that fails. */
-  { readonly file: string; readonly test: string } | { readonly seed: number };
+/** The test that fails when a guard is removed. */
+export interface Catcher {
+  readonly file: string;
+  /** Text that occurs in the file, and in the full name of the test. */
+  readonly test: string;
+}
 
 /** A piece of code to remove. */
 export interface Cut {
@@ -26,15 +28,20 @@ export interface Guard extends Cut {
   /** A second guard that would be enough on its own, so it is removed too. */
   readonly backedUpBy?: Cut;
   readonly caughtBy: Catcher;
-  /** A simulation seed that also fails without the guard. */
-  readonly seed?: number;
+  /** A simulation scenario that also fails without the guard, which tests the checkers. */
+  readonly alsoCaughtBy?: Catcher;
 }
 
 /** Returns one copy of the guard for each of its catchers. */
-export function eachCatcher({ seed, ...guard }: Guard): readonly Guard[] {
-  return seed === undefined
+export function eachCatcher({ alsoCaughtBy, ...guard }: Guard): readonly Guard[] {
+  return alsoCaughtBy === undefined
     ? [guard]
-    : [guard, { ...guard, id: `${guard.id}@${seed}`, caughtBy: { seed } }];
+    : [guard, { ...guard, id: `${guard.id}@simulation`, caughtBy: alsoCaughtBy }];
+}
+
+/** A scenario of `test/simulation/corpus.json`, identified by the start of its description. */
+export function inCorpus(sentence: string): Catcher {
+  return { file: 'test/simulation/corpus.test.ts', test: `never again: ${sentence}` };
 }
 
 export function cutsOf(guard: Guard): readonly Cut[] {
@@ -48,13 +55,9 @@ export function takeOut({ file, find, without }: Cut, source: string): string {
   throw new Error(`${file} contains this text ${parts.length - 1} times instead of once: ${find}`);
 }
 
-export function catcherOf({ caughtBy }: Guard): { readonly file: string; readonly test: string } {
-  return 'seed' in caughtBy ? { file: seedTestFile, test: seedTestOf(caughtBy.seed) } : caughtBy;
-}
-
-export const seedTestFile = 'test/guards/seed.test.ts';
-
-/** The name of the test that runs a seed. */
-export function seedTestOf(seed: number | string): string {
-  return `the simulation of seed ${seed} violates no rule`;
+/** Applies the cuts that a guard makes in this file. */
+export function mutate(guard: Guard, file: string, source: string): string {
+  return cutsOf(guard)
+    .filter((cut) => cut.file === file)
+    .reduce((text, cut) => takeOut(cut, text), source);
 }

@@ -36,7 +36,6 @@ export const lifecycleGuards: readonly Guard[] = [
     find: "(facts.data.kind === 'readable' ? decideWithData(facts) : null) ??",
     without: '',
     caughtBy: caughtBy('S2, S9: nothing is created or restored over this node’s data'),
-    seed: 2,
   },
   {
     id: 'S2-unreadable-data',

@@ -1,4 +1,4 @@
-import type { Guard } from './guard.ts';
+import { type Guard, inCorpus } from './guard.ts';
 
 const file = 'machines/membership/refuse-change.ts';
 const directory = 'test/unit/machines/membership';
@@ -78,7 +78,7 @@ export const membershipGuards: readonly Guard[] = [
     file,
     find: 'refuseWithoutQuorum(evidence) ??',
     without: '',
-    caughtBy: caughtBy('addLearner is refused without it'),
+    caughtBy: caughtBy('addLearner is refused without quorum'),
   },
   {
     id: 'S11-time-out',
@@ -190,7 +190,7 @@ export const membershipGuards: readonly Guard[] = [
     prevents: 'A removal goes ahead although the member has since been replaced.',
     file,
     find: 'if (!member) {',
-    without: 'if (false) {',
+    without: 'if (!member) { return null;',
     caughtBy: caughtBy('it is not in the list'),
   },
   {
@@ -201,7 +201,7 @@ export const membershipGuards: readonly Guard[] = [
     file,
     find: 'after >= 0 && after >= before && votersOf(remaining).length > 0',
     without: 'true',
-    caughtBy: caughtBy('of one of 3 voters, 3 of them healthy, keeps the margin: false'),
+    caughtBy: caughtBy('of one of 3 voters, 3 of them healthy, preserves fault tolerance: false'),
   },
   {
     id: 'S11-place-is-needed',
@@ -441,6 +441,6 @@ export const membershipGuards: readonly Guard[] = [
     find: '(member.learner || isOrdered ? null : refuseCapped(member, evidence, policy))',
     without: 'null',
     caughtBy: caughtBy('is refused once the cap is reached'),
-    seed: 3,
+    alsoCaughtBy: inCorpus('A replacement over the hourly cap'),
   },
 ];

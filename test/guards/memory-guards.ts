@@ -27,7 +27,7 @@ export const memoryGuards: readonly Guard[] = [
     file: 'machines/lifecycle/decide-restore.ts',
     find: '!isRequested || !named.includes(id)',
     without: '!isRequested',
-    caughtBy: inRestore('what a machine remembers counts beside a proposal without an order'),
+    caughtBy: inRestore('remembered voters are weighed against a proposal'),
   },
   {
     id: 'S2-returned-data',
@@ -58,7 +58,7 @@ export const memoryGuards: readonly Guard[] = [
     guard: 'the wait restarts when members that were presumed lost take a snapshot',
     prevents: 'A second cluster is created while a firewall hides the first.',
     file: 'machines/node/disks.ts',
-    find: '...(areAlive && { membersPresumedLost: null })',
+    find: '...(areAlive && { membersPresumedLost: null }),',
     without: '',
     caughtBy: inLooking('get the full timeout again after they take another snapshot'),
   },
@@ -94,7 +94,7 @@ export const memoryGuards: readonly Guard[] = [
     file: 'machines/lifecycle/rejoin-rebuilt.ts',
     find: 'if (!wasMember && staleSources.length > 0) return false;',
     without: '',
-    caughtBy: inRestore('in the place of ours, and lacks what ours wrote without it'),
+    caughtBy: inRestore('lacks what ours wrote without it'),
   },
   {
     id: 'S20-revoked-user',

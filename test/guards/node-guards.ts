@@ -164,7 +164,6 @@ export const nodeGuards: readonly Guard[] = [
     find: "return identity.plan?.stage === 'launched';",
     without: 'return identity.plan !== null;',
     caughtBy: caughtBy('bootstrap-new: every step is on disk before the next'),
-    seed: 2,
   },
   {
     id: 'S8-member-is-remembered',
@@ -357,7 +356,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'an event loop delay is reported to gossip',
     prevents: 'A slow node suspects all its peers in gossip.',
     file: 'src/runtime/observe-loop.ts',
-    find: 'gossip?.setLocalDelay(delayMs);',
+    find: 'resources.gossip?.setLocalDelay(delayMs);',
     without: '',
     caughtBy: {
       file: 'test/unit/node/observe-loop.test.ts',

@@ -92,7 +92,7 @@ export const restoreGuards: readonly Guard[] = [
     file: decideRestore,
     find: 'node.machine ? node.machine === there : !node.machineIsUnknown',
     without: 'true',
-    caughtBy: inDecide('and are other machines, new ones: the cloud is asked about the old ones'),
+    caughtBy: inDecide('so the cloud is asked about the old ones'),
   },
   {
     id: 'S2-machines-that-are-away',
@@ -102,7 +102,7 @@ export const restoreGuards: readonly Guard[] = [
     file: decideRestore,
     find: "initialNodes.every(({ data }) => data === 'lost')",
     without: 'true',
-    caughtBy: inDecide('new machines, and no voter of the snapshot is present'),
+    caughtBy: inDecide('one later member and two new machines do not restore'),
   },
   {
     id: 'S1-newest-is-missed',
@@ -272,7 +272,7 @@ export const restoreGuards: readonly Guard[] = [
     prevents: 'A restore ignores data that appeared while the snapshot was being prepared.',
     file: restoring,
     find: "guard: 'restoreIsOver',",
-    without: "guard: 'nodesAreMissing',",
+    without: 'guard: () => false,',
     caughtBy: inChart('S2: acknowledges nothing once a node with data was seen'),
   },
   {
@@ -283,7 +283,7 @@ export const restoreGuards: readonly Guard[] = [
     file: plan,
     find: "peer.data !== 'none' && peer.data !== 'lost'",
     without: 'false',
-    caughtBy: inPlan('calls the plan off when a member turns out to have data'),
+    caughtBy: inPlan('cancels the plan when a member turns out to have data'),
   },
   {
     id: 'S2-order-is-stood-by',

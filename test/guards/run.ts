@@ -1,80 +1,83 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { projectDirectory } from '../architecture/project-files.ts';
 import { eachCatcher, type Guard } from './guard.ts';
 import { guards } from './guards.ts';
-import { proveGuards } from './prove.ts';
-import { writeTable } from './table.ts';
+import { type MutationResult, runMutations } from './run-mutations.ts';
+import { drawSample } from './sample.ts';
+
+const command = 'npm run test:guards --';
+const reportPath = 'coverage/guards.json';
 
 /**
- * Removes each guard of the safety rules in turn, and checks that its test fails.
+ * Removes each guard of the safety rules in turn, and checks that an assertion in its test fails.
  *
- *   tsx test/guards/run.ts [ID or RULE ...]
- *   tsx test/guards/run.ts --seeds=N [ID or RULE ...]
- *   tsx test/guards/run.ts --write
+ *   npm run test:guards -- [--sample N [--seed TEXT]] [ID or RULE ...]
  *
- * Exits 1 when a guard is not proven, or a test fails with all guards in place. `--seeds` looks
- * instead which of the simulation's seeds 1 to N notice, and `--write` only writes
- * test/reports/guards.md.
+ * The seed defaults to the current commit. Exits 1 if a mutation is not detected.
  */
-async function main(args: readonly string[]): Promise<number> {
-  if (args.includes('--write')) {
-    writeTable();
-    return 0;
+async function main(): Promise<number> {
+  const chosen = chooseMutations();
+  const results: MutationResult[] = [];
+  for await (const result of runMutations(chosen)) {
+    results.push(result);
+    const verdict = result.problem === null ? 'detected' : 'FAILED  ';
+    console.log(`[${results.length}/${chosen.length}] ${verdict} ${result.guard.id}`);
+    if (result.problem !== null) console.log(describeProblem(result));
   }
-  const seeds = Number(args.find((arg) => arg.startsWith('--seeds='))?.slice('--seeds='.length));
-  const chosen = choose(args.filter((arg) => !arg.startsWith('--')));
-  return seeds > 0 ? await findSeeds(chosen, seeds) : await runRestoreTest(chosen);
+  mkdirSync(`${projectDirectory}coverage`, { recursive: true });
+  writeFileSync(projectDirectory + reportPath, `${JSON.stringify(results, null, 2)}\n`);
+  console.log(`The results are in ${reportPath}.`);
+  const failed = results.filter(({ problem }) => problem !== null).map(({ guard }) => guard.id);
+  if (failed.length > 0) console.log(`Repeat the failures: ${command} ${failed.join(' ')}`);
+  console.log(`${results.length - failed.length} passed, ${failed.length} failed, 0 skipped`);
+  return failed.length > 0 ? 1 : 0;
 }
 
-function choose(names: readonly string[]): readonly Guard[] {
-  const unknown = names.filter((name) => !guards.some(({ id, rule }) => [id, rule].includes(name)));
-  if (unknown.length > 0) throw new Error(`no guard has the ID or rule ${unknown.join(', ')}`);
-  return guards.filter(({ id, rule }) => names.length === 0 || [id, rule].some(isIn(names)));
+function chooseMutations(): readonly Guard[] {
+  const { values, positionals: names } = parseArgs({
+    options: { sample: { type: 'string' }, seed: { type: 'string' } },
+    allowPositionals: true,
+  });
+  const named = mutationsNamed(names);
+  if (values.sample === undefined) {
+    if (values.seed !== undefined) throw new Error('--seed needs --sample.');
+    return named;
+  }
+  if (!/^[1-9]\d*$/.test(values.sample)) {
+    throw new Error(`--sample needs a positive integer, not "${values.sample}".`);
+  }
+  const seed = values.seed ?? currentCommit();
+  console.log('Repeat this sample:', command, '--sample', values.sample, '--seed', seed, ...names);
+  return drawSample(named, Number(values.sample), seed);
 }
 
-function isIn(names: readonly string[]): (name: string) => boolean {
-  return (name) => names.includes(name);
+function mutationsNamed(names: readonly string[]): readonly Guard[] {
+  const all = guards.flatMap(eachCatcher);
+  if (names.length === 0) return all;
+  const unknown = names.filter((name) => !all.some(({ id, rule }) => [id, rule].includes(name)));
+  if (unknown.length > 0) throw new Error(`No guard has the ID or rule ${unknown.join(', ')}.`);
+  return all.filter(({ id, rule }) => names.includes(id) || names.includes(rule));
 }
 
-async function runRestoreTest(chosen: readonly Guard[]): Promise<number> {
-  const startMs = performance.now();
-  const { baseline, restoreTestStatus } = await proveGuards(chosen.flatMap(eachCatcher));
-  for (const { guard, doubt } of restoreTestStatus) {
-    process.stdout.write(`${doubt === null ? 'proven  ' : 'SURVIVES'} ${guard.id}\n`);
-  }
-  const doubts = restoreTestStatus.flatMap(({ guard, doubt }) =>
-    doubt === null ? [] : [{ guard, doubt }],
-  );
-  for (const problem of baseline) process.stderr.write(`with all guards in place: ${problem}\n`);
-  for (const { guard, doubt } of doubts) {
-    process.stderr.write(`${guard.id} (${guard.guard}, ${guard.file}): ${doubt}\n`);
-  }
-  const seconds = Math.round((performance.now() - startMs) / 1_000);
-  const proven = restoreTestStatus.length - doubts.length;
-  process.stdout.write(
-    `${proven} of ${restoreTestStatus.length} checks passed for ${chosen.length} guards in ${seconds} s.\n`,
-  );
-  return baseline.length + doubts.length > 0 ? 1 : 0;
+function currentCommit(): string {
+  const options = { cwd: projectDirectory, encoding: 'utf8' } as const;
+  return execFileSync('git', ['rev-parse', 'HEAD'], options).slice(0, 12);
 }
 
-/** Prints, for each guard, the seeds that fail without it. */
-async function findSeeds(chosen: readonly Guard[], count: number): Promise<number> {
-  const seeds = Array.from({ length: count }, (_, at) => at + 1);
-  for (const guard of chosen) {
-    const tries = seeds.map((seed) => ({
-      ...guard,
-      id: `${guard.id}@${seed}`,
-      caughtBy: { seed },
-    }));
-    const { baseline, restoreTestStatus } = await proveGuards(tries);
-    const found = seeds.filter((_, at) => restoreTestStatus[at]?.doubt === null);
-    const said = found.length === 0 ? 'none' : found.join(' ');
-    process.stdout.write(`${guard.id}: ${said}${baseline.length > 0 ? `; ${baseline[0]}` : ''}\n`);
-  }
-  return 0;
+function describeProblem({ guard, problem }: MutationResult): string {
+  return [
+    `  Guard:   ${guard.guard} (${guard.file})`,
+    `  Risk:    ${guard.prevents}`,
+    `  Test:    "${guard.caughtBy.test}" (${guard.caughtBy.file})`,
+    `  Problem: ${problem}`,
+  ].join('\n');
 }
 
 try {
-  process.exitCode = await main(process.argv.slice(2));
+  process.exitCode = await main();
 } catch (error) {
-  process.stderr.write(`${error instanceof Error ? error.message : error}\n`);
+  console.error(error instanceof Error ? error.message : error);
   process.exitCode = 2;
 }

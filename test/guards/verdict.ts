@@ -1,45 +1,49 @@
-import { catcherOf, type Guard } from './guard.ts';
+/** An error as Vitest reports it. */
+export interface Failure {
+  readonly name?: string;
+  readonly message: string;
+  readonly cause?: Failure;
+}
 
-/** The test results of one run. */
-export interface Observed {
-  /** Whether the guard's file was loaded, and the guard therefore removed. */
-  readonly isTakenOut: boolean;
-  /** Files that failed to load or failed outside a test, with their errors. */
+/** The result of running some tests of one file. */
+export interface TestRun {
+  /** Errors outside any test: in the build, while loading, unhandled, or a hang. */
   readonly broken: readonly string[];
-  /** Full names of tests. */
+  /** The full names of the tests that passed. */
   readonly passed: readonly string[];
-  readonly failed: readonly string[];
+  readonly failures: readonly Failure[];
+  /** The programming errors that were thrown, even if something caught them. */
+  readonly crashes: readonly string[];
 }
 
-/** Returns why the run did not detect the removal of the guard, or null if it did. */
-export function describeUncertainty(guard: Guard, without: Observed): string | null {
-  const { file, test } = catcherOf(guard);
-  const named = (names: readonly string[]) => names.filter((name) => name.includes(test));
-  if (without.broken.length > 0) {
-    return (
-      'the tests cannot run without this guard, which proves nothing: ' +
-      `${without.broken.join('; ')}`
-    );
-  }
-  if (!without.isTakenOut) return `${file} does not load ${guard.file}`;
-  if (named(without.failed).length > 0) return null;
-  return named(without.passed).length > 0
-    ? `no test detects its removal: "${test}" in ${file} passes without it`
-    : `${file} has no test "${test}"`;
+/** Whether the first line of an error's stack shows a programming error or an endless chart. */
+export function isCrash(headline: string): boolean {
+  return /^(Type|Reference|Range|Syntax)Error\b|never settles|Infinite loop/.test(headline);
 }
 
-/** Returns the problems of the guards' tests on unchanged code. */
-export function baselineDoubts(
-  guards: readonly Guard[],
-  { broken, passed, failed }: Omit<Observed, 'isTakenOut'>,
-): readonly string[] {
-  const unseen = guards
-    .map(catcherOf)
-    .filter(({ test }) => !passed.some((name) => name.includes(test)))
-    .map(({ file, test }) => `"${test}" in ${file} is missing or does not pass`);
-  return [
-    ...broken,
-    ...failed.map((name) => `"${name}" fails with all guards in place`),
-    ...new Set(unseen),
-  ];
+/** Returns why this run of the unchanged code cannot serve as the test's baseline, or null. */
+export function baselineProblem(test: string, baseline: TestRun): string | null {
+  const [error] = [...baseline.broken, ...baseline.failures.map(describeFailure)];
+  if (error !== undefined) return `the test file fails on unchanged code: ${error}`;
+  return baseline.passed.some((name) => name.includes(test)) ? null : 'no such test ran';
+}
+
+/** Returns why the run is not a detection, or null if an assertion failed and nothing crashed. */
+export function detectionProblem(mutated: TestRun, baseline: TestRun): string | null {
+  if (mutated.broken.length > 0) return `it cannot run: ${mutated.broken[0]}`;
+  // Working code also throws such errors, for example when it tries to parse bad input.
+  const crash = mutated.crashes.find((one) => !baseline.crashes.includes(one));
+  if (crash !== undefined) return `it crashes: ${crash}`;
+  const other = mutated.failures.find((failure) => !isAssertion(failure));
+  if (other !== undefined) return `the failure is not an assertion: ${describeFailure(other)}`;
+  return mutated.failures.length > 0 ? null : 'it survives: the test passes without the guard';
+}
+
+/** fast-check reports a failed assertion as the cause of its own error. */
+function isAssertion({ name, cause }: Failure): boolean {
+  return name === 'AssertionError' || (cause !== undefined && isAssertion(cause));
+}
+
+export function describeFailure({ name = 'Error', message }: Failure): string {
+  return `${name}: ${message}`;
 }
