@@ -39,6 +39,8 @@ export class RestoreChecker implements Checker {
   >();
   /** The kinds of request that an operator has made. */
   readonly #requestedKinds = new Set<OperatorRestoreRequest['kind']>();
+  /** The lineage of each snapshot, which may be pruned between a request and the choice. */
+  readonly #lineages = new Map<string, string>();
   readonly #reported = new Set<DataDir>();
 
   constructor(world: () => World) {
@@ -49,6 +51,10 @@ export class RestoreChecker implements Checker {
     if (event.kind === 'makingWay')
       this.#checkBeforeInstall(this.#machine(event.machine), event.plan);
     if (event.kind === 'installed') this.#checkInstalled(this.#machine(event.machine), event.plan);
+    if (event.kind === 'ordered' || event.kind === 'chosen') {
+      for (const { id, record } of this.#world().store?.snapshots ?? [])
+        this.#lineages.set(id, record.lineage);
+    }
     if (event.kind === 'chosen') this.#checkChoice(event);
     if (event.kind === 'ordered') this.#requestedKinds.add(event.order.kind);
   }
@@ -97,11 +103,17 @@ export class RestoreChecker implements Checker {
     }
     if (order.snapshotId === null || order.snapshotId === snapshotId) return;
     // `ID@REVISION` names a state, and an older snapshot with its changes may lead there too.
-    if (parseRestorePointName(order.snapshotId).revision === keyspace.revision) return;
+    const { id, revision } = parseRestorePointName(order.snapshotId);
+    if (revision === keyspace.revision && this.#haveSameLineage(id, snapshotId)) return;
     this.#reportViolation(
       'S4',
       `${machine} was asked for ${order.snapshotId}, but chose ${snapshotId} (${keyspace.sha256})`,
     );
+  }
+
+  #haveSameLineage(id: string, otherId: string): boolean {
+    const lineage = this.#lineages.get(id);
+    return id === otherId || (lineage !== undefined && lineage === this.#lineages.get(otherId));
   }
 
   #checkBeforeInstall(machine: SimulatedMachine, plan: BootstrapPlan): void {

@@ -2,13 +2,14 @@ import { describe, expect, test } from 'vitest';
 import type { StoreReading } from '../../../../machines/backup/snapshot-facts.ts';
 import type { BootstrapPlan } from '../../../../machines/facts.ts';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
+import { recordKey } from '../../../../src/backup/catalogue/layout.ts';
 import { RestoreChecker } from '../../../../src/simulation/checkers/restores.ts';
 import { withHash } from '../../../../src/simulation/etcd/keyspace.ts';
 import { restoredData } from '../../../../src/simulation/etcd/restored-data.ts';
 import type { SimulatedE2dProcess } from '../../../../src/simulation/simulated-e2d-process.ts';
 import type { World } from '../../../../src/simulation/world.ts';
 import { backedUpWorld, boundBy, planOf, restoredWorld } from './restored-world.ts';
-import { loseAllDisks, machineAt, type WorldRun } from './run-world.ts';
+import { loseAllDisks, machineAt, storeOf, type WorldRun } from './run-world.ts';
 
 const content = withHash({ clusterId: 'c0', revision: 7, keys: [], leases: [], writes: [] });
 const other = withHash({ clusterId: 'c0', revision: 8, keys: [], leases: [], writes: [] });
@@ -144,6 +145,27 @@ describe('the restored data', () => {
     expect(said()).toEqual([]);
     checker.happened({ ...choice, snapshotId: 'one', order });
     expect(said()).toEqual([`S4 n1 was asked for two, but chose one (${content.sha256})`]);
+  });
+
+  test('may be another snapshot at the requested revision only within the lineage', async () => {
+    const { run, checker, said } = await checkedWorld();
+    const store = storeOf(run.world);
+    const [named, older] = store.snapshots;
+    if (named === undefined || older === undefined) throw new Error('too few snapshots');
+    const order = { kind: 'approve', snapshotId: `${named.id}@7`, lineage: null } as const;
+    const choice = { kind: 'chosen', machine: 'n1', snapshotId: older.id, order } as const;
+    checker.happened({ kind: 'ordered', machine: 'n1', order });
+    checker.happened({ ...choice, keyspace: content });
+    expect(said()).toEqual([]);
+    checker.happened({ ...choice, keyspace: other });
+    const record = { ...older.record, lineage: 'theirs' };
+    store.put(recordKey(older.id), { kind: 'record', record });
+    checker.happened({ ...choice, keyspace: content });
+    expect(said()).toEqual(
+      [other, content].map(
+        ({ sha256 }) => `S4 n1 was asked for ${named.id}@7, but chose ${older.id} (${sha256})`,
+      ),
+    );
   });
 });
 
