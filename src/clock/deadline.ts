@@ -1,5 +1,12 @@
+import type { Timers } from './clock.ts';
+
 /** Node.js fires a timer immediately if its delay is longer than this. */
 const maxTimerMs = 2 ** 31 - 1;
+
+const backgroundTimers: Pick<Timers, 'setTimeout' | 'clearTimeout'> = {
+  setTimeout: (run, delayMs) => setTimeout(run, delayMs).unref(),
+  clearTimeout: (timer) => clearTimeout(timer as NodeJS.Timeout),
+};
 
 const expired = new WeakSet<AbortSignal>();
 const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
@@ -11,11 +18,15 @@ const callbacksOf = new WeakMap<AbortSignal, Set<() => void>>();
  * `AbortSignal.timeout` is not safe for this: inside `AbortSignal.any`, garbage collection can
  * cancel it (https://github.com/nodejs/node/issues/57736). Here the timer owns the signal.
  */
-export function deadline(timeoutMs: number, parent?: AbortSignal): AbortSignal {
+export function deadline(
+  timeoutMs: number,
+  parent?: AbortSignal,
+  timers = backgroundTimers,
+): AbortSignal {
   if (parent?.aborted) return AbortSignal.abort(parent.reason);
   const controller = new AbortController();
   const abort = (reason: unknown) => {
-    clearTimeout(timer);
+    timers.clearTimeout(timer);
     unsubscribe?.();
     controller.abort(reason);
   };
@@ -23,7 +34,7 @@ export function deadline(timeoutMs: number, parent?: AbortSignal): AbortSignal {
     expired.add(controller.signal);
     abort(new DOMException(`The operation timed out after ${timeoutMs} ms`, 'TimeoutError'));
   };
-  const timer = setTimeout(expire, Math.min(timeoutMs, maxTimerMs)).unref();
+  const timer = timers.setTimeout(expire, Math.min(timeoutMs, maxTimerMs));
   const unsubscribe = parent && subscribe(parent, () => abort(parent.reason));
   return controller.signal;
 }

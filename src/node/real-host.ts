@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { realRestoreHost } from '../backup/restore/real-restore-host.ts';
 import { ReceiptManager } from '../backup/restore/receipt-manager.ts';
 import { RestoreStaging } from '../backup/restore/staging.ts';
+import { realBackupHost } from '../backup/snapshots/backup-host.ts';
 import { StoreManager } from '../backup/snapshots/manager.ts';
 import { revisionOf } from '../backup/snapshots/store-watch.ts';
 import type { FileCertificateManager } from '../certificates/manager.ts';
@@ -57,10 +58,7 @@ export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     config.snapshots &&
     new StoreManager({
       config: config.snapshots,
-      clock,
-      stateDir,
-      node: markerLocation,
-      binaries,
+      ...realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
       revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),

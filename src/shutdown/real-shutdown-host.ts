@@ -1,22 +1,19 @@
-import { createHash, randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { E2dEntry } from '../../machines/backup/snapshot-order.ts';
-import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import type { Member } from '../../machines/facts.ts';
 import { expectedDatabaseBytes } from '../backup/formats/bolt.ts';
 import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
 import { hasConditionalWrites } from '../backup/store/conditional-writes.ts';
-import { saveSnapshot } from '../backup/taking/save-snapshot.ts';
 import type { SnapshotSource } from '../backup/taking/snapshot-source.ts';
 import type { Clock } from '../clock/clock.ts';
-import { e2dVersion } from '../config/e2d-version.ts';
 import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
 import { readDatabaseMembers } from '../etcd/data-dir/database-members.ts';
 import { readRequestsAfter } from '../etcd/data-dir/unapplied-writes.ts';
 import { readLogEnd } from '../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
+import { saveStoppedDatabase } from './save-stopped-database.ts';
 import type { ShutdownHost, StoppedData } from './shutdown-host.ts';
 
 interface ShutdownHostDeps {
@@ -69,38 +66,19 @@ async function saveStoppedData(
   { dataDir, clock, open, etcdVersion }: ShutdownHostDeps,
   signal: AbortSignal,
 ): Promise<void> {
-  const { config, catalogue, encryptionKey } = await open();
-  const newest = entry.record;
-  const { lineage, parent, requiredSize, settings } = newest;
-  const version = (await etcdVersion()) ?? newest.etcdVersion;
-  await saveSnapshot({
-    source: await sourceOf(databaseIn(dataDir), { ...newest, etcdVersion: version }),
-    store: catalogue.store,
-    describe: {
-      lineage,
-      parent,
-      requiredSize,
-      ...(settings && { settings }),
-      e2dVersion: e2dVersion(),
-      retention: config.retention,
-      trigger: 'interval',
-      // Each member keeps the machine id that the newest snapshot has for it.
-      machines: {},
-    },
-    // Compare only with this snapshot. A later one from another member does not mean a rollback.
-    past: { newest: entry, isInDoubt: false },
-    compression: config.compression ? 'gzip' : 'none',
-    key: encryptionKey,
-    withHashKv: false,
-    signal,
-    wallTime: () => clock.wallTime(),
-    randomSuffix: () => randomBytes(3).toString('hex'),
-  });
+  const snapshots = await open();
+  const path = databaseIn(dataDir);
+  const database = {
+    ...(await readDatabaseEnd(path)),
+    members: await readDatabaseMembers(path),
+    etcdVersion: await etcdVersion(),
+    stream: await streamOf(path),
+  };
+  await saveStoppedDatabase(database, entry, { snapshots, clock, signal });
 }
 
 /** Reads a database file the way etcd streams it: followed by its SHA-256. */
-async function sourceOf(database: string, newest: SnapshotRecord): Promise<SnapshotSource> {
-  const { index, revision } = await readDatabaseEnd(database);
+async function streamOf(database: string): Promise<SnapshotSource['stream']> {
   const size = await usedBytes(database);
   async function* chunks(signal: AbortSignal) {
     const hash = createHash('sha256');
@@ -114,17 +92,7 @@ async function sourceOf(database: string, newest: SnapshotRecord): Promise<Snaps
     }
     yield hash.digest();
   }
-  // Members that stop together may end in different terms. All reuse the newest snapshot's term,
-  // so that their snapshots are ordered by revision.
-  const { raftTerm, etcdVersion: version } = newest;
-  const raftAppliedIndex = Math.max(index, newest.raftIndex);
-  return {
-    status: async () => ({ revision, raftTerm, raftAppliedIndex, version }),
-    members: async () => (await readDatabaseMembers(database)).map((one) => asVoter(one, newest)),
-    hashKv: () => Promise.reject(new Error('A stopped etcd cannot hash its keys.')),
-    stream: async ({ signal }) => ({ totalBytes: size + sha256Bytes, chunks: chunks(signal) }),
-    isSilent: async () => false,
-  };
+  return async ({ signal }) => ({ totalBytes: size + sha256Bytes, chunks: chunks(signal) });
 }
 
 /** etcd grows its database file in steps of 16 MiB. A snapshot has only the part that is in use. */
@@ -135,18 +103,4 @@ async function usedBytes(database: string): Promise<number> {
   } finally {
     await file.close();
   }
-}
-
-/**
- * Some versions of etcd do not write promotions to the database, so every member counts as a voter.
- * Names and client URLs may be missing there too.
- */
-function asVoter(member: Omit<Member, 'learner'>, { members }: SnapshotRecord): Member {
-  const recorded = members.find(({ id }) => id === member.id);
-  return {
-    ...member,
-    name: member.name || (recorded?.name ?? ''),
-    clientUrls: member.clientUrls.length > 0 ? member.clientUrls : (recorded?.clientUrls ?? []),
-    learner: false,
-  };
 }

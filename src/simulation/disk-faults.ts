@@ -90,17 +90,17 @@ export const diskFaults: Readonly<Record<DiskKind, Inject>> = {
   'cluster-rolled-back': (world) => {
     const copiedAtMs = world.time.nowMs();
     const copies = world.machines.map((machine) => {
-      const { disk, identity, reach, lastSeen } = machine;
-      return { machine, disk: disk.copy(), identity, reach, lastSeen };
+      const { disk, identity, reach, knownStore } = machine;
+      return { machine, disk: disk.copy(), identity, reach, knownStore };
     });
     if (copies.every(({ disk }) => disk.data === null)) return null;
     return () => {
       const starts = copies.map(({ machine }) => machine.powerOff());
-      for (const { machine, disk, identity, reach, lastSeen } of copies) {
+      for (const { machine, disk, identity, reach, knownStore } of copies) {
         machine.disk.rollBackWithCluster(disk);
         machine.identity = identity;
         machine.reach = reach;
-        machine.lastSeen = lastSeen;
+        machine.knownStore = knownStore;
       }
       world.recordRollback(copiedAtMs);
       for (const start of starts) start();

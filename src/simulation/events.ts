@@ -2,6 +2,7 @@ import type { BootstrapPlan, OperatorRestoreRequest } from '../../machines/facts
 import type { ClientEndpoint } from '../../machines/k8s-endpoints/facts.ts';
 import type { RevisionRange } from '../../machines/recovery/rank-sources.ts';
 import type { Keyspace } from './etcd/keyspace.ts';
+import type { StoreChange } from './store/simulated-store.ts';
 
 /**
  * The revisions that a confirmation says will be lost; null if it names none. The range ends at
@@ -30,12 +31,7 @@ export type WorldEvent =
       readonly machine: string;
       readonly plan: BootstrapPlan;
     }
-  | {
-      readonly kind: 'objectCreated' | 'objectRemoved';
-      readonly key: string;
-      /** The lineage of the cluster that e2d acts for. */
-      readonly lineage: string;
-    }
+  | StoreChange
   /** The members' client endpoints were published to Kubernetes. */
   | {
       readonly kind: 'endpointsPublished';

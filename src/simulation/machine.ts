@@ -5,7 +5,7 @@ import type { ClusterId, Identity } from '../../machines/facts.ts';
 import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { SeenSnapshot } from '../disk/machine-marker.ts';
+import type { MachineMarker } from '../disk/machine-marker.ts';
 import type { UngossipedEtcd } from '../runtime/host.ts';
 import type { CertificateFiles } from './certificates/trust.ts';
 import type { EtcdDisk } from './etcd/disk.ts';
@@ -75,8 +75,8 @@ export interface Machine {
    * recorded outside the disk.
    */
   reach: LogHighWaterMark | null;
-  /** The cluster's latest snapshot seen in the backup store, also recorded outside the disk. */
-  lastSeen: SeenSnapshot | undefined;
+  /** The backup store and the latest snapshot seen in it, also recorded outside the disk. */
+  knownStore: MachineMarker['store'];
   etcd: EtcdProcess | null;
   /** The speed of e2d's clock relative to true time. */
   readonly clockRate: number;

@@ -2,9 +2,10 @@ import { byHistory, isE2dEntry } from '../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { OperatorRestoreRequest } from '../../machines/facts.ts';
 import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
-import { dataKey, recordKey } from '../backup/catalogue/layout.ts';
+import { renderBackupMeta } from '../backup/catalogue/backup-meta.ts';
+import { dataKey, metaKey, recordKey, uploadMarkerKey } from '../backup/catalogue/layout.ts';
 import type { DrawnFault } from './drawn-fault.ts';
-import { sizeOf, withHash } from './etcd/keyspace.ts';
+import { databaseOf, withHash } from './etcd/keyspace.ts';
 import { combineCleanups, type Inject, noop, targetMachine } from './injection.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
 import type { SimulatedStore } from './store/simulated-store.ts';
@@ -72,7 +73,7 @@ export const recoveryFaults: Readonly<Record<RecoveryKind, Inject>> = {
       machine.disk.wipe();
       // In half of the cases, the state directories were on the same disks.
       if (strength < 0.5) machine.identity = null;
-      if (strength < 0.25) machine.lastSeen = undefined;
+      if (strength < 0.25) machine.knownStore = null;
       return start;
     });
     return () => {
@@ -173,13 +174,20 @@ function putForeign(store: SimulatedStore, world: World, { strength, atMs }: Dra
   const name = `2026-01-01T00:00:30Z-000000999999-${String(Math.floor(atMs)).padStart(6, '0')}`;
   if (strength >= 0.5) return void putOtherCluster(store, world, { id: name, takenAt });
   const id = strength < 0.25 ? 'etcd.snapshot' : `m-${name}`;
-  const entry = { id, takenAt, storedBytes: sizeOf(foreignContent) };
+  const entry = { id, takenAt, storedBytes: foreignBytes };
   store.putForeign(
     strength < 0.25
       ? { ...entry, kind: 'single' }
       : { ...entry, kind: 'etcd-manager', etcdVersion: '3.6.5' },
   );
   store.put(dataKey(id), foreignData);
+  if (strength >= 0.25) store.put(metaKey(id), foreignMeta(takenAt));
+}
+
+function foreignMeta(takenAt: string): StoredBody {
+  const takenAtSeconds = Date.parse(takenAt) / 1_000;
+  const text = renderBackupMeta({ etcdVersion: '3.6.5', takenAtSeconds, clusterSpec: null });
+  return { kind: 'text', text };
 }
 
 const foreignContent = withHash({
@@ -190,10 +198,12 @@ const foreignContent = withHash({
   writes: ['theirs\n1'],
 });
 
+const foreignBytes = databaseOf(foreignContent).length;
+
 const foreignData: StoredBody = {
   kind: 'data',
   keyspace: foreignContent,
-  sizeBytes: sizeOf(foreignContent),
+  sizeBytes: foreignBytes,
   damage: null,
 };
 
@@ -203,7 +213,7 @@ function putOtherCluster(
   { machines }: World,
   { id, takenAt }: { readonly id: string; readonly takenAt: string },
 ): void {
-  const stored = { sizeBytes: sizeOf(foreignContent), sha256: foreignContent.sha256 };
+  const stored = { sizeBytes: foreignBytes, sha256: foreignContent.sha256 };
   const record: SnapshotRecord = {
     version: 1,
     id,
@@ -226,10 +236,11 @@ function putOtherCluster(
     retention: { allMs: 1, hourlyMs: 1, dailyMs: 1, count: null },
     trigger: 'interval',
   };
-  store.put(`${id}/e2d.begun.json`, { kind: 'begun' });
+  const text = JSON.stringify({ lineage: foreignLineage, begunAt: takenAt });
+  store.put(uploadMarkerKey(id), { kind: 'text', text });
   store.put(dataKey(id), foreignData);
   store.put(recordKey(id), { kind: 'record', record });
-  store.put(`${id}/_etcd_backup.meta`, { kind: 'meta' });
+  store.put(metaKey(id), foreignMeta(takenAt));
 }
 
 function wipeAll(world: World, machines: readonly SimulatedMachine[]): () => void {

@@ -59,14 +59,15 @@ export class SimulatedE2dProcess implements E2dProcess {
     this.time.wallSkewMs = machine.wallSkewMs;
     const randomValues = { nonce: random.hexadecimal(16), jitter: random.next() };
     this.settings = settingsOf(config, randomValues);
+    const endpoints = createEndpointPool({}, (url) => this.#endpoint(url));
     this.node = composeNode({
       config,
       settings: this.settings,
       actors: activeNodeActors,
       clock: this.time,
       scheduler: schedulerOn(this.time),
-      host: new SimulatedHost(this),
-      endpoints: createEndpointPool({}, (url) => this.#endpoint(url)),
+      host: new SimulatedHost(this, endpoints),
+      endpoints,
       meetPeers: (identity) => this.#startGossip(identity),
       publishEndpoints: (request, signal) => this.#publish(request, signal),
       // Simulated machines are not cloud instances.

@@ -15,7 +15,8 @@ import {
   type VersionConflict,
   versionConflictWithCluster,
 } from '../../machines/versions/version-conflicts.ts';
-import { seenByRestore } from '../backup/snapshots/read-store.ts';
+import type { StoreManager } from '../backup/snapshots/manager.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import type { NodeProcesses } from '../etcd/membership/abandoned-lock.ts';
 import type {
   CertificateManager,
@@ -25,7 +26,6 @@ import type {
   Host,
   ProcessActivity,
   SnapshotChoiceRequest,
-  SnapshotManager,
   UngossipedEtcdStore,
 } from '../runtime/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
@@ -33,7 +33,7 @@ import { endOfLog } from './etcd/log-end.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';
 import { restoredData } from './etcd/restored-data.ts';
 import type { E2dProcess, Machine } from './machine.ts';
-import { SimulatedSnapshotManager } from './store/simulated-manager.ts';
+import { storeManagerOf } from './store/simulated-backup-host.ts';
 import { chooseRestoreSource, fetchAhead, fetchPlanned } from './store/simulated-restore.ts';
 import { simulatedShutdownHost } from './store/simulated-shutdown.ts';
 import { simulatedEtcdVersion } from './store/stored-snapshot.ts';
@@ -46,7 +46,7 @@ export class SimulatedHost implements Host {
   readonly #process: E2dProcess;
 
   /** Null if no backup store is configured. */
-  readonly snapshots: SnapshotManager | null;
+  readonly snapshots: StoreManager | null;
 
   readonly shutdown: Host['shutdown'];
 
@@ -72,19 +72,11 @@ export class SimulatedHost implements Host {
     },
   };
 
-  constructor(e2dProcess: E2dProcess) {
+  constructor(e2dProcess: E2dProcess, endpoints: EndpointPool) {
     this.#process = e2dProcess;
-    const { config, world } = e2dProcess.machine;
-    this.snapshots =
-      config.snapshots &&
-      world.store &&
-      new SimulatedSnapshotManager({
-        e2dProcess: e2dProcess,
-        store: world.store,
-        config: config.snapshots,
-      });
-    this.shutdown =
-      this.snapshots && world.store ? simulatedShutdownHost(e2dProcess, world.store) : undefined;
+    const { world } = e2dProcess.machine;
+    this.snapshots = storeManagerOf(e2dProcess, endpoints);
+    this.shutdown = this.snapshots ? simulatedShutdownHost(e2dProcess, this.snapshots) : undefined;
     this.certificates = world.hasCertificates
       ? new SimulatedCertificates({
           e2dProcess: e2dProcess,
@@ -203,11 +195,7 @@ export class SimulatedHost implements Host {
   ): Promise<ChosenSnapshot> {
     const { store } = this.#process.machine.world;
     const shown = store?.shownSegments ?? [];
-    const { choice, keyspace } = await chooseRestoreSource(request, {
-      e2dProcess: this.#process,
-      store,
-      signal,
-    });
+    const { choice, keyspace } = await chooseRestoreSource(request, this.#restoreContext(signal));
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
     const { machine } = this.#process;
     const { order } = request;
@@ -218,8 +206,7 @@ export class SimulatedHost implements Host {
   }
 
   async fetchAhead(lineages: readonly string[], signal: AbortSignal): Promise<string | null> {
-    const { store } = this.#process.machine.world;
-    const found = await fetchAhead(lineages, { e2dProcess: this.#process, store, signal });
+    const found = await fetchAhead(lineages, this.#restoreContext(signal));
     if (found === null) return null;
     const { id, keyspace } = found;
     await this.#write(({ disk }) => disk.fetched.set(keyspace.sha256, keyspace));
@@ -230,8 +217,7 @@ export class SimulatedHost implements Host {
     const sha256 = plan.snapshot?.sha256 ?? '';
     if (await this.hasStaged(plan)) return;
     if (!(await this.#read(({ disk }) => disk.fetched.has(sha256)))) {
-      const { store } = this.#process.machine.world;
-      const keyspace = await fetchPlanned(plan, { e2dProcess: this.#process, store, signal });
+      const keyspace = await fetchPlanned(plan, this.#restoreContext(signal));
       await this.#write(({ disk }) => disk.fetched.set(sha256, keyspace));
     }
     await this.#write(({ disk, config }) => {
@@ -249,6 +235,7 @@ export class SimulatedHost implements Host {
   /** Moves the old data aside and the staged data into place. The two renames are not atomic. */
   async installSnapshot(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }> {
     if (!(await this.hasStaged(plan))) throw new Error(`nothing is staged for plan ${plan.id}`);
+    await this.snapshots?.noteRestored(plan);
     const movedTo = await this.#write((machine) => {
       const { disk, world, name } = machine;
       world.happened({ kind: 'makingWay', machine: name, plan });
@@ -259,7 +246,6 @@ export class SimulatedHost implements Host {
     await this.#write((machine) => {
       const { disk, world, name } = machine;
       disk.installStaged(plan.id);
-      machine.lastSeen = seenByRestore(plan) ?? machine.lastSeen;
       world.happened({ kind: 'installed', machine: name, plan });
     });
     await this.#write(({ disk }) => disk.discardStaged(null));
@@ -338,7 +324,13 @@ export class SimulatedHost implements Host {
     );
   }
 
+  #restoreContext(signal: AbortSignal) {
+    return { e2dProcess: this.#process, snapshots: this.snapshots, signal };
+  }
+
   #toProcessHandle(etcd: SimulatedEtcd): EtcdProcess {
+    // The watch stops with the process, like all its timers.
+    this.snapshots?.startWatching();
     const e2dProcess = this.#process;
     const { etcdSettings: startedWith, etcdFallback: fallback } = e2dProcess.machine;
     return {

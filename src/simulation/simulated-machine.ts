@@ -5,7 +5,7 @@ import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts'
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import { refuseStep } from '../../machines/tls-migration/refuse-step.ts';
 import type { NodeConfig } from '../config/node-config.ts';
-import type { SeenSnapshot } from '../disk/machine-marker.ts';
+import type { MachineMarker } from '../disk/machine-marker.ts';
 import type { DriverEntry } from '../runtime/driver.ts';
 import type { UngossipedEtcd } from '../runtime/host.ts';
 import { configAt, type TlsStep } from './certificates/tls-step.ts';
@@ -59,7 +59,7 @@ export class SimulatedMachine implements Machine {
   #certificates = oldCaFiles();
   knowsDisk = false;
   reach: LogHighWaterMark | null = null;
-  lastSeen: SeenSnapshot | undefined;
+  knownStore: MachineMarker['store'] = null;
   /** True once this machine has lost its data. */
   dataLost = false;
   /** The speed of e2d's clock relative to true time. */

@@ -42,7 +42,7 @@ export function realRestoreHost(deps: RestoreHostDeps) {
     async fetchAhead(lineages, signal) {
       await cleanStaging(deps, null);
       return fetchAhead({
-        ...(await openStoreForLineages(deps, lineages, signal)),
+        ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
         staging,
         signal,
       });
@@ -80,7 +80,7 @@ async function choose(
   }
   const choice = await chooseForRequest(restoreRequest, {
     ...local,
-    ...(await openStoreForLineages(deps, lineages, signal)),
+    ...(await requireBackupStore(deps).openForRestore(lineages, signal)),
     memory: requireBackupStore(deps).memory,
     clientUrl: config.urls.clientAdvertise,
     endpoints,
@@ -91,18 +91,6 @@ async function choose(
   for (const message of choice.passedOver) log.warn({ rule: 'S4' }, message);
   receipts.warn(choice.passedOver);
   return choice;
-}
-
-/** Opens the backup store to select a snapshot for a cluster with these lineages. */
-async function openStoreForLineages(
-  deps: RestoreHostDeps,
-  lineages: readonly string[],
-  signal: AbortSignal,
-) {
-  const manager = requireBackupStore(deps);
-  const snapshots = await manager.open();
-  const requester = await manager.seeker(lineages, signal);
-  return { snapshots, seeker: requester, newestSeen: (await manager.memory.newest())?.id ?? null };
 }
 
 async function stage(

@@ -62,10 +62,10 @@ export async function restoreTestEntry(
 }
 
 /** A result's name has a resolution of one second, so another test may have taken it. */
-async function storeRestoreTestResult(
+export async function storeRestoreTestResult(
   id: string,
   restoreTest: RestoreTestRecord,
-  deps: RestoreTestDeps,
+  deps: Pick<RestoreTestDeps, 'snapshots' | 'clock' | 'signal'>,
 ): Promise<void> {
   const { snapshots, clock, signal } = deps;
   const nowMs = clock.wallTime().getTime();

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -137,7 +136,6 @@ async function upload(
     withHashKv: false,
     signal,
     wallTime: () => clock.wallTime(),
-    randomSuffix: () => randomBytes(3).toString('hex'),
   });
   return id;
 }

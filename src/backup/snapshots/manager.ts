@@ -14,23 +14,19 @@ import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts
 import type { NodeContext } from '../../../machines/context.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { StoreAges } from '../../../machines/status-report.ts';
-import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { readControl } from '../../control-store/files/read-control.ts';
-import type { MarkerLocation } from '../../disk/machine-marker.ts';
 import { textOf } from '../../errors/e2d-error.ts';
-import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { SnapshotManager, SnapshotRequest } from '../../runtime/host.ts';
 import { pruneStore } from '../catalogue/prune.ts';
 import { ContinuousBackup, type LogOwner } from '../change-log/continuous-backup.ts';
-import { segmentFilesIn } from '../change-log/segment-files.ts';
 import { BackupHealth } from '../reports/backup-health.ts';
 import type { BackupInputs } from '../reports/snapshot-status.ts';
-import { runRestoreTest } from '../restore/restore-test.ts';
 import type { ObjectStore } from '../store/object-store.ts';
+import type { BackupHost } from './backup-host.ts';
 import type { RestoreRequester } from './backup-reader.ts';
-import { type OpenSnapshots, openSnapshots } from './open-snapshots.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
 import { candidatesIn, seenByRestore, toStoreReading } from './read-store.ts';
 import { restoreTestStatus } from './restore-test-status.ts';
 import type { SnapshotSchedule } from './schedule.ts';
@@ -42,15 +38,9 @@ import { type ClusterProbes, StoreWatch } from './store-watch.ts';
 /** Spreads out the uploads of clusters that share a schedule and a backup store. */
 const maxJitterMs = 60_000;
 
-export interface ManagerDeps extends ClusterProbes {
+export interface ManagerDeps extends ClusterProbes, BackupHost {
   readonly config: SnapshotConfig;
-  readonly clock: Clock;
-  readonly stateDir: string;
-  /** Returns the current etcd binaries. */
-  readonly binaries: (signal: AbortSignal) => Promise<EtcdBinaries>;
   readonly onProblem: (message: string) => void;
-  /** Where this machine remembers its backup store. */
-  readonly node: MarkerLocation;
 }
 
 /** Opens the node's backup store on first use, and shares it between the components that use it. */
@@ -70,8 +60,7 @@ export class StoreManager implements SnapshotManager {
     this.#deps = deps;
     const open = () => this.open();
     const memory = new StoreMemory({ ...deps, open });
-    const files = segmentFilesIn(deps.stateDir);
-    const changes = new ContinuousBackup({ ...deps, open, files });
+    const changes = new ContinuousBackup({ ...deps, open });
     const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
     this.memory = memory;
     this.#continuousBackup = changes;
@@ -85,9 +74,9 @@ export class StoreManager implements SnapshotManager {
 
   /** Opens the backup store, or returns the open one. After a failure, the next call retries. */
   async open(): Promise<OpenSnapshots> {
-    const { config, node, onProblem } = this.#deps;
-    this.#opening ??= openSnapshots(config, (url) =>
-      storeIdentityVerifier({ url, node, onProblem }),
+    const { config, record, onProblem } = this.#deps;
+    this.#opening ??= this.#deps.openSnapshots(config, (url) =>
+      storeIdentityVerifier({ url, record, onProblem }),
     );
     try {
       return await this.#opening;
@@ -133,8 +122,15 @@ export class StoreManager implements SnapshotManager {
   /** Describes the cluster for which a snapshot is to be selected. */
   async seeker(lineages: readonly string[], signal: AbortSignal): Promise<RestoreRequester> {
     const lastSeen = await this.memory.newest();
-    const { version: etcdVersion } = await this.#deps.binaries(signal);
+    const etcdVersion = await this.#deps.etcdVersion(signal);
     return { lineages, lastSeen, etcdVersion };
+  }
+
+  /** Opens the backup store to select a snapshot for a cluster with these lineages. */
+  async openForRestore(lineages: readonly string[], signal: AbortSignal) {
+    const snapshots = await this.open();
+    const seeker = await this.seeker(lineages, signal);
+    return { snapshots, seeker, newestSeen: seeker.lastSeen?.id ?? null };
   }
 
   /** A restore starts a new lineage, so this machine stops expecting the old lineage's snapshot. */
@@ -231,7 +227,7 @@ export class StoreManager implements SnapshotManager {
   }
 
   async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
-    return runRestoreTest(snapshotId, { ...this.#deps, snapshots: await this.open() }, signal);
+    return this.#deps.runRestoreTest(snapshotId, await this.open(), signal);
   }
 }
 

@@ -18,7 +18,7 @@ const hashEveryMs = 3_600_000;
 /** Retention may keep this many snapshots beyond the configured count, for other reasons. */
 const extraSnapshots = 10;
 
-interface TakerDeps {
+interface TakerDeps extends Pick<TakeRequest, 'environment'> {
   readonly config: SnapshotConfig;
   readonly clock: Clock;
   readonly open: () => Promise<OpenSnapshots>;
@@ -74,7 +74,7 @@ export class SnapshotTaker {
     if (current !== null && current.id !== request.replaces) {
       return { kind: 'skipped', ...this.#summaryOf(current) };
     }
-    const { clock, config, changes, onProblem, onTaken } = this.#deps;
+    const { clock, config, changes, onProblem, onTaken, environment } = this.#deps;
     const continueOptions = { ...request, snapshots, listing, clock, signal };
     const continued =
       request.mayContinue && (await findLogToContinue(lineageState, currentState, continueOptions));
@@ -84,7 +84,7 @@ export class SnapshotTaker {
     const { abandonedId } = changes;
     const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
     const save = (extra: Pick<TakeRequest, 'onStarted'>) =>
-      takeAndUploadSnapshot(snapshots, { ...taking, ...extra });
+      takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment });
     const record = await (request.startsLog
       ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted }))
       : save({}));

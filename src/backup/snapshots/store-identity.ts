@@ -1,23 +1,14 @@
 import type { UnknownSnapshot } from '../../../machines/backup/snapshot-entry.ts';
-import {
-  type MachineMarker,
-  type MarkerLocation,
-  markerPathOf,
-  readMachineMarker,
-  type SeenSnapshot,
-  writeMachineMarker,
-} from '../../disk/machine-marker.ts';
-import { missingMount, readMounts, realPathOf } from '../../disk/mounts.ts';
+import type { MachineMarker, SeenSnapshot } from '../../disk/machine-marker.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { VerifyStoreIdentity } from '../catalogue/read-catalogue.ts';
-import { fileStoreError } from '../store/file-store-error.ts';
-import { withCallLimit } from '../store/limited-files.ts';
+import type { StoreRecord } from './store-record.ts';
 
 /** A configured backup store, and the node that uses it. */
 export interface StoreIdentityOptions {
   /** The backup store's URL, without credentials. */
   readonly url: string;
-  readonly node: MarkerLocation;
+  readonly record: StoreRecord;
   /**
    * True for a CLI command, which reads the node's record if it is allowed to, and never writes it.
    */
@@ -30,19 +21,19 @@ export interface StoreIdentityOptions {
  * backup store is incomplete.
  */
 export async function rememberNewest(
-  options: Pick<StoreIdentityOptions, 'url' | 'node'>,
+  options: Pick<StoreIdentityOptions, 'url' | 'record'>,
   newest: SeenSnapshot,
 ): Promise<void> {
   const store = await readKnownStore(options);
-  if (store !== null) await writeMachineMarker(options.node, { store: { ...store, newest } });
+  if (store !== null) await options.record.write({ ...store, newest });
 }
 
 /** Returns this machine's record of the backup store, or null if it has none for this URL. */
 export async function readKnownStore({
   url,
-  node,
-}: Pick<StoreIdentityOptions, 'url' | 'node'>): Promise<MachineMarker['store']> {
-  const store = (await readMachineMarker(node))?.store ?? null;
+  record,
+}: Pick<StoreIdentityOptions, 'url' | 'record'>): Promise<MachineMarker['store']> {
+  const store = await record.read();
   return store?.url === url ? store : null;
 }
 
@@ -54,20 +45,17 @@ export async function readKnownStore({
  */
 export function storeIdentityVerifier({
   url,
-  node,
+  record,
   onProblem,
   isVisitor = false,
 }: StoreIdentityOptions): VerifyStoreIdentity {
   return async (mark, hasSnapshot) => {
-    const remembered = isVisitor
-      ? readMachineMarker(node).catch(() => null)
-      : readMachineMarker(node);
-    const knownStore = (await remembered)?.store ?? null;
+    const knownStore = await (isVisitor ? record.read().catch(() => null) : record.read());
     const known = knownStore?.url === url ? knownStore.id : null;
     const newest = newestKnown(knownStore, url, isVisitor);
     if (known === null && mark === null) {
-      await refuseBareMountPoint(url);
-      return newest && missingSnapshot(newest, await markerPathOf(node));
+      await refuseBareMountPoint(url, record);
+      return newest && missingSnapshot(newest, await record.path());
     }
     const hasExpectedMarker = mark !== null && (known === null || [null, known].includes(mark.id));
     if (!hasExpectedMarker && !(newest !== null && (await hasSnapshot(newest.id)))) {
@@ -75,17 +63,15 @@ export function storeIdentityVerifier({
       throw wrongStoreError(
         `${url} ${found} backup store that this node used before. Check that its disk or share ` +
           'is mounted. If that backup store is permanently lost, remove ' +
-          `${await markerPathOf(node)}.`,
+          `${await record.path()}.`,
       );
     }
     const id = mark?.id ?? null;
     if (id !== null && id !== known && !isVisitor) {
       const store = { url, id, ...(newest === null ? {} : { newest }) };
-      await writeMachineMarker(node, { store }).catch((problem) =>
-        onProblem(cannotRecordMessage(problem)),
-      );
+      await record.write(store).catch((problem) => onProblem(cannotRecordMessage(problem)));
     }
-    return newest && missingSnapshot(newest, await markerPathOf(node));
+    return newest && missingSnapshot(newest, await record.path());
   };
 }
 
@@ -120,13 +106,8 @@ function missingSnapshot(
 }
 
 /** Rejects a never-used backup store whose path belongs on a disk that is not mounted yet. */
-async function refuseBareMountPoint(url: string): Promise<void> {
-  const [, path] = /^file:\/\/(\/.*)$/s.exec(url) ?? [];
-  if (path === undefined) return;
-  const real = await withCallLimit(realPathOf)(path).catch((problem: unknown) => {
-    throw fileStoreError(problem, url, 'resolve its path');
-  });
-  const missing = missingMount(real, await readMounts());
+async function refuseBareMountPoint(url: string, record: StoreRecord): Promise<void> {
+  const missing = await record.missingMount(url);
   if (missing === null) return;
   throw wrongStoreError(`The backup store ${url} is on ${missing}, which is not mounted.`);
 }

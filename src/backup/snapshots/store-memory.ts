@@ -1,16 +1,17 @@
 import { revisionsOf } from '../../../machines/backup/stored-lineage.ts';
 import { deadline } from '../../clock/deadline.ts';
-import type { MarkerLocation, SeenSnapshot } from '../../disk/machine-marker.ts';
+import type { SeenSnapshot } from '../../disk/machine-marker.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { markStore } from '../catalogue/store-marker.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { readKnownStore, rememberNewest } from './store-identity.ts';
+import type { StoreRecord } from './store-record.ts';
 
 /** A rebuild can do without the backup store, so it waits no longer than this for the listing. */
 const listTimeoutMs = 15_000;
 
 interface MemoryDeps {
-  readonly node: MarkerLocation;
+  readonly record: StoreRecord;
   readonly open: () => Promise<OpenSnapshots>;
   readonly onProblem: (message: string) => void;
 }
@@ -72,6 +73,6 @@ export class StoreMemory {
 
   async #storeIdentity() {
     const { catalogue } = await this.#deps.open();
-    return { url: catalogue.store.objects.place, node: this.#deps.node };
+    return { url: catalogue.store.objects.place, record: this.#deps.record };
   }
 }

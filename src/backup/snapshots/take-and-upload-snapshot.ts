@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { latestHistory, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import {
@@ -14,14 +13,15 @@ import type { SnapshotRequest } from '../../runtime/host.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
 import { lastRevisionIn, listLatestChangeLogs } from '../chain/list-change-logs.ts';
 import type { StartedSnapshot } from '../change-log/log-start.ts';
-import { saveSnapshot } from '../taking/save-snapshot.ts';
+import { type SaveEnvironment, saveSnapshot } from '../taking/save-snapshot.ts';
 import type { OnProgress } from '../taking/snapshot-source.ts';
 import { snapshotSourceOf } from './member-snapshot-source.ts';
-import type { OpenSnapshots, StoreView } from './open-snapshots.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
 
 export interface TakeRequest
   extends Pick<SnapshotRequest, 'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines'> {
   readonly clock: Pick<Clock, 'wallTime'>;
+  readonly environment?: SaveEnvironment | undefined;
   readonly withHashKv: boolean;
   /** A listing of the backup store, made before etcd is queried. */
   readonly seen: Pick<Listing, 'entries' | 'unknown'>;
@@ -83,7 +83,7 @@ export async function takeAndUploadSnapshot(
     signal,
     onLeftBehind: (key) => onProblem(`Cannot remove ${key} after a failed upload.`),
     wallTime: () => clock.wallTime(),
-    randomSuffix: () => randomBytes(3).toString('hex'),
+    ...request.environment,
     ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
   });
   if (wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
@@ -94,8 +94,8 @@ export async function takeAndUploadSnapshot(
  * Finds the last stored revision. Call it before asking etcd, so that a lower revision in etcd
  * means a rollback.
  */
-export async function lastStoredChanges(
-  { config, catalogue }: StoreView & Pick<OpenSnapshots, 'config'>,
+async function lastStoredChanges(
+  { config, catalogue }: OpenSnapshots,
   {
     seen: listing,
     lineage,

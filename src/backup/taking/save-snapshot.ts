@@ -1,7 +1,9 @@
+import { randomBytes } from 'node:crypto';
 import { makeSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
 import { ordinalAfter, type StoredLineageState } from '../../../machines/backup/stored-lineage.ts';
 import type { Member } from '../../../machines/facts.ts';
+import type { Timers } from '../../clock/clock.ts';
 import { anySignal, deadline } from '../../clock/deadline.ts';
 import type { E2dError } from '../../errors/e2d-error.ts';
 import { renderBackupMeta } from '../catalogue/backup-meta.ts';
@@ -44,7 +46,7 @@ export type SnapshotDescription = Pick<
   readonly machines?: Readonly<Record<string, string>>;
 };
 
-export interface SaveSnapshotOptions {
+export interface SaveSnapshotOptions extends SaveEnvironment {
   readonly source: SnapshotSource;
   readonly store: OpenStore;
   readonly describe: SnapshotDescription;
@@ -73,8 +75,13 @@ export interface SaveSnapshotOptions {
    */
   readonly onLeftBehind?: (key: string, problem: unknown) => void;
   readonly wallTime: () => Date;
+}
+
+/** Replaces the system's randomness and timers, so that a simulated snapshot is repeatable. */
+export interface SaveEnvironment {
   /** Returns six random hexadecimal digits, which make the ID of the snapshot unique. */
-  readonly randomSuffix: () => string;
+  readonly randomSuffix?: () => string;
+  readonly timers?: Timers;
 }
 
 const cleanupTimeoutMs = 15_000;
@@ -111,11 +118,12 @@ type Facts = Awaited<ReturnType<typeof gatherFacts>>;
 
 /** Queries the source before streaming, so that everything it reports is in the snapshot. */
 async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
-  const { source, wallTime, randomSuffix, withHashKv } = options;
+  const { source, wallTime, withHashKv } = options;
   const takenAtMs = wallTime().getTime();
   const status = await source.status(bounds);
   const members = await source.members(bounds);
-  const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix: randomSuffix() });
+  const suffix = options.randomSuffix?.() ?? randomBytes(3).toString('hex');
+  const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix });
   options.onStarted?.({ id, revision: status.revision, takenAtMs });
   const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
   return { id, takenAtMs, status, members, hashKv };
@@ -175,11 +183,11 @@ async function uploadData(
   id: string,
   context: UploadContext,
 ): Promise<PackSummary> {
-  const { source, store, compression, key, onProgress } = context.options;
+  const { source, store, compression, key, onProgress, timers } = context.options;
   const { cancel, bounds } = context;
   const { totalBytes, chunks } = await source.stream(bounds);
   const { place } = store.objects;
-  const guarded = withStallGuard(chunks, { source, place, cancel, ...bounds });
+  const guarded = withStallGuard(chunks, { source, place, cancel, timers, ...bounds });
   const content = withProgress(guarded, (doneBytes) =>
     onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
   );
@@ -268,6 +276,7 @@ function machineOf(
 /** Writes objects, and remembers their keys to remove them after a failure. */
 class Upload {
   readonly #objects: ObjectStore;
+  readonly #timers: Timers | undefined;
   readonly #onLeftBehind: SaveSnapshotOptions['onLeftBehind'];
   /**
    * The keys of all attempted writes, newest first. A failed write may still have created its
@@ -276,8 +285,9 @@ class Upload {
   readonly #attempted: string[] = [];
   readonly #uploadMarkerKey: string;
 
-  constructor({ store, onLeftBehind }: SaveSnapshotOptions, id: string) {
+  constructor({ store, onLeftBehind, timers }: SaveSnapshotOptions, id: string) {
     this.#objects = store.objects;
+    this.#timers = timers;
     this.#onLeftBehind = onLeftBehind;
     this.#uploadMarkerKey = uploadMarkerKey(id);
   }
@@ -294,7 +304,7 @@ class Upload {
    */
   async undo(problem: unknown): Promise<void> {
     if (this.#belongsToOtherUpload(problem)) return;
-    const bounds = { signal: deadline(cleanupTimeoutMs) };
+    const bounds = { signal: deadline(cleanupTimeoutMs, undefined, this.#timers) };
     for (const [index, key] of this.#attempted.entries()) {
       try {
         // The store may ignore the signal.

@@ -1,4 +1,4 @@
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock, type Timers } from '../../clock/clock.ts';
 import { startPolling } from '../../clock/polling.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { SnapshotSource } from './snapshot-source.ts';
@@ -19,6 +19,7 @@ export interface StallGuardOptions {
   /** The destination backup store or file, for display. */
   readonly place: string;
   readonly signal: AbortSignal;
+  readonly timers?: Timers | undefined;
   /** Cancels the snapshot, which closes the stream from etcd. */
   readonly cancel: (reason: E2dError) => void;
 }
@@ -31,24 +32,24 @@ export interface StallGuardOptions {
  */
 export function withStallGuard(
   chunks: AsyncIterable<Uint8Array>,
-  { source, place, signal, cancel }: StallGuardOptions,
+  { source, place, signal, cancel, timers = systemClock }: StallGuardOptions,
 ): AsyncIterable<Uint8Array> {
   const transferred = { bytes: 0 };
   let unansweredProbes = 0;
-  let window = { sinceMs: systemClock.nowMs(), fromBytes: 0 };
+  let window = { sinceMs: timers.nowMs(), fromBytes: 0 };
   const check = async (pollSignal: AbortSignal) => {
     unansweredProbes = (await source.isSilent({ signal: pollSignal })) ? unansweredProbes + 1 : 0;
     if (unansweredProbes >= maxUnansweredProbes)
       cancel(tooSlowError(place, 'etcd is unresponsive until the transfer ends'));
-    if (systemClock.nowMs() - window.sinceMs < windowMs) return checkIntervalMs;
+    if (timers.nowMs() - window.sinceMs < windowMs) return checkIntervalMs;
     const bytes = transferred.bytes - window.fromBytes;
     const mib = Math.floor(bytes / 1024 ** 2);
     if (bytes < minBytesPerWindow)
       cancel(tooSlowError(place, `only ${mib} MiB was written in ten minutes`));
-    window = { sinceMs: systemClock.nowMs(), fromBytes: transferred.bytes };
+    window = { sinceMs: timers.nowMs(), fromBytes: transferred.bytes };
     return checkIntervalMs;
   };
-  const { stop } = startPolling(check, { clock: systemClock, firstAfterMs: checkIntervalMs });
+  const { stop } = startPolling(check, { clock: timers, firstAfterMs: checkIntervalMs });
   signal.addEventListener('abort', stop, { once: true });
   return countChunks(chunks, transferred, stop);
 }

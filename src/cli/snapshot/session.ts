@@ -1,6 +1,7 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { type OpenSnapshots, openSnapshots } from '../../backup/snapshots/open-snapshots.ts';
 import { storeIdentityVerifier } from '../../backup/snapshots/store-identity.ts';
+import { storeRecordAt } from '../../backup/snapshots/store-record.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
@@ -36,7 +37,7 @@ export async function withStore<T>(
   let snapshots: OpenSnapshots | undefined;
   try {
     snapshots = await openSnapshots(config, (url) =>
-      storeIdentityVerifier({ url, node, onProblem, isVisitor: true }),
+      storeIdentityVerifier({ url, record: storeRecordAt(node), onProblem, isVisitor: true }),
     );
     return await work({ ...session, snapshots });
   } catch (problem) {

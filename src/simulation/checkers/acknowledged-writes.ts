@@ -1,5 +1,5 @@
 import type { ClusterId } from '../../../machines/facts.ts';
-import { metaKey } from '../../backup/catalogue/layout.ts';
+import { recordKey } from '../../backup/catalogue/layout.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';
@@ -33,7 +33,7 @@ export class AcknowledgedWrites implements Checker {
   happened(event: WorldEvent): void {
     const store = this.#store;
     if (event.kind !== 'chosen' || event.order !== null || store === null) return;
-    const listed = intactSnapshots(store).filter(({ id }) => store.isListed(metaKey(id)));
+    const listed = intactSnapshots(store).filter(({ id }) => store.isListed(recordKey(id)));
     const writes = listed.flatMap(({ keyspace }) => keyspace.writes);
     this.#backedUpWrites.set(event.keyspace.sha256, new Set(writes));
   }

@@ -43,7 +43,7 @@ export class BackupRetentionChecker implements Checker {
 
   #checkCreated(store: SimulatedStore, { key, lineage }: Change): void {
     const id = directoryOf(key);
-    if (key !== metaKey(id)) return;
+    if (!makesVisible(key)) return;
     this.#finishedMs.set(id, this.#world().time.nowMs());
     this.#rollBacksBefore.set(id, this.#world().rollBackCount);
     const record = store.objects.get(recordKey(id));
@@ -64,10 +64,10 @@ export class BackupRetentionChecker implements Checker {
     }
   }
 
-  #checkRemoved(store: SimulatedStore, { key, lineage }: Change): void {
+  #checkRemoved(store: SimulatedStore, { key, lineage, isUndo }: Change): void {
     const id = directoryOf(key);
     const record = store.objects.get(recordKey(id));
-    if (key !== metaKey(id) || record?.kind !== 'record') return;
+    if (isUndo || !makesVisible(key) || record?.kind !== 'record') return;
     const snapshotLineage = record.record.lineage;
     if (snapshotLineage !== lineage) {
       this.#reportViolation(`${id} of lineage ${snapshotLineage} was pruned by lineage ${lineage}`);
@@ -117,6 +117,12 @@ export class BackupRetentionChecker implements Checker {
   #reportViolation(message: string): void {
     this.violations.push({ rule: 'S6', sentence: message, atMs: this.#world().time.nowMs() });
   }
+}
+
+/** e2d lists a snapshot that has its record, and etcd-manager one that has its metadata. */
+function makesVisible(key: string): boolean {
+  const id = directoryOf(key);
+  return key === recordKey(id) || key === metaKey(id);
 }
 
 /** Returns the lineage in a keyspace's cluster record, or null if there is none. */

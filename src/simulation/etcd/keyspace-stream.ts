@@ -1,18 +1,14 @@
 import type { SnapshotStream } from '../../etcd/client/endpoint.ts';
 import { type DataDir, lastIndex } from './disk.ts';
-import { type Keyspace, sizeOf, withHash } from './keyspace.ts';
+import { databaseOf, type Keyspace, withHash } from './keyspace.ts';
 import type { RaftMember } from './member.ts';
 import { StateMachine } from './state-machine.ts';
 import { writesIn } from './writes.ts';
 
-export interface KeyspaceStream extends SnapshotStream {
-  readonly keyspace: Keyspace;
-}
+type AppliedLog = Pick<RaftMember, 'clusterId' | 'machine' | 'data' | 'applied'>;
 
 /** Returns the keyspace of a member, as far as it has applied its log. */
-export function keyspaceOf(
-  member: Pick<RaftMember, 'clusterId' | 'machine' | 'data' | 'applied'>,
-): Keyspace {
+function keyspaceOf(member: AppliedLog): Keyspace {
   const { clusterId, machine, data, applied } = member;
   const keys = [...machine.keys];
   const leases = [...machine.leases].map(([id, { ttlSeconds }]) => [id, ttlSeconds] as const);
@@ -34,12 +30,11 @@ export function keyspaceOnDisk(data: DataDir): Keyspace {
   return keyspaceOf({ clusterId: data.clusterId, machine, data, applied: lastIndex(data) });
 }
 
-export function streamOf(member: RaftMember): KeyspaceStream {
-  const keyspace = keyspaceOf(member);
-  return { totalBytes: sizeOf(keyspace), chunks: chunksOf(keyspace), keyspace };
+export function streamOf(member: AppliedLog): SnapshotStream {
+  const database = databaseOf(keyspaceOf(member));
+  return { totalBytes: database.length, chunks: asOneChunk(database) };
 }
 
-/** Yields only the hash. The bytes are not modelled, so callers read `keyspace` for the content. */
-async function* chunksOf({ sha256 }: Keyspace): AsyncGenerator<Uint8Array> {
-  yield Buffer.from(sha256, 'hex');
+export async function* asOneChunk(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
+  yield bytes;
 }

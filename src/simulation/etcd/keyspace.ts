@@ -22,22 +22,35 @@ export interface Keyspace {
   readonly freeBytes?: number;
   /** All writes up to this revision, including overwritten ones, as `writeName` names them. */
   readonly writes: readonly string[];
-  /** A stand-in for the SHA-256 of the database. */
+  /** The SHA-256 of the database. */
   readonly sha256: string;
 }
 
-const bytesPerKey = 256;
-const emptyBytes = 20_480;
+type Content = Omit<Keyspace, 'sha256'>;
+
+/** The start of a bbolt file: a page header, the magic number, the version and the page size. */
+const boltHeader = Buffer.from(`${'00'.repeat(16)}edda0ced0200000000100000`, 'hex');
+const sectorBytes = 512;
 
 /** Returns the keyspace with the hash of its content. */
-export function withHash(keyspace: Omit<Keyspace, 'sha256'>): Keyspace {
-  const { clusterId, revision, keys } = keyspace;
-  const sha256 = createHash('sha256')
-    .update(JSON.stringify([clusterId, revision, keys]))
-    .digest('hex');
-  return { ...keyspace, sha256 };
+export function withHash(content: Content): Keyspace {
+  return { ...content, sha256: sha256Of(databaseOf(content)) };
 }
 
-export function sizeOf({ keys }: Keyspace): number {
-  return emptyBytes + bytesPerKey * keys.length;
+/** Encodes a keyspace as JSON, with the header and padding that e2d expects of a database. */
+export function databaseOf(content: Content): Buffer {
+  const json = JSON.stringify({ ...content, sha256: undefined });
+  const sectors = Math.ceil((boltHeader.length + Buffer.byteLength(json)) / sectorBytes);
+  const database = Buffer.alloc(sectors * sectorBytes, ' ');
+  database.write(json, boltHeader.copy(database));
+  return database;
+}
+
+export function keyspaceIn(database: Buffer): Keyspace {
+  const content = JSON.parse(database.toString('utf8', boltHeader.length)) as Content;
+  return { ...content, sha256: sha256Of(database) };
+}
+
+function sha256Of(database: Buffer): string {
+  return createHash('sha256').update(database).digest('hex');
 }

@@ -62,7 +62,7 @@ export function discardData(world: World, { machine, report }: Node, reason: str
 export function clearClusterState(machine: SimulatedMachine): void {
   machine.identity = null;
   machine.reach = null;
-  machine.lastSeen = undefined;
+  machine.knownStore = null;
   machine.tlsListing = null;
   machine.ungossipedEtcds = new Map();
   machine.etcdSettings = undefined;

@@ -1,8 +1,9 @@
-import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { storeIdentityVerifier } from '../../backup/snapshots/store-identity.ts';
 import type { E2dProcess } from '../machine.ts';
 import { ProcessTime } from '../process-time.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
-import { openBackup } from '../store/simulated-restore.ts';
+import { simulatedBackupHost } from '../store/simulated-backup-host.ts';
 
 /** Returns what a command can reach when the operator runs it on this machine. */
 export function commandEnvironmentOn(machine: SimulatedMachine) {
@@ -13,7 +14,13 @@ export function commandEnvironmentOn(machine: SimulatedMachine) {
     signal,
     nowMs: e2dProcess.time.wallTime().getTime(),
     /** Resolves to null if no backup store is configured. */
-    openBackup: async (): Promise<BackupReader | null> =>
-      store && openBackup({ e2dProcess: e2dProcess, store, signal }),
+    openBackup: async (): Promise<BackupReader | null> => {
+      if (store === null || machine.config.snapshots === null) return null;
+      const { openSnapshots, record } = simulatedBackupHost(e2dProcess, store);
+      const snapshots = await openSnapshots(machine.config.snapshots, (url) =>
+        storeIdentityVerifier({ url, record, onProblem: () => undefined, isVisitor: true }),
+      );
+      return BackupReader.open(snapshots, { signal });
+    },
   };
 }

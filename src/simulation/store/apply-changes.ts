@@ -63,7 +63,12 @@ export function applyChanges(base: Keyspace, changes: readonly StoredRevision[])
   }
   const revision = missingChanges.at(-1)?.revision ?? base.revision;
   const writes = [...base.writes, ...writesOf(missingChanges)];
-  return withHash({ ...base, revision, keys: [...keys], leases: [...leases], writes });
+  // Two copies of a segment may list different leases, so the hash leaves them out.
+  const replayed =
+    missingChanges.length === 0
+      ? base
+      : withHash({ ...base, revision, keys: [...keys], leases: [], writes });
+  return { ...replayed, leases: [...leases] };
 }
 
 /** Returns the writes among these changes, as `writeName` names them. */

@@ -12,18 +12,19 @@ import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
 import type { ClusterPeer } from '../../backup/restore/restore-peers.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
+import type { StoreManager } from '../../backup/snapshots/manager.ts';
+import { requireBackupStore } from '../../backup/snapshots/require-backup-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
 import { applyChanges, readChangeLogRange } from './apply-changes.ts';
-import type { SimulatedStore } from './simulated-store.ts';
 import { StoreAccess } from './store-access.ts';
 
 interface RestoreContext {
   readonly e2dProcess: E2dProcess;
-  readonly store: SimulatedStore | null;
+  readonly snapshots: StoreManager | null;
   readonly signal: AbortSignal;
 }
 
@@ -83,11 +84,14 @@ export async function fetchAhead(
 /** Lists the backup store. `contents` collects the opened snapshots by ID. */
 async function listBackupStore(lineages: readonly string[], context: RestoreContext) {
   const contents = new Map<string, Keyspace>();
-  const backup = await openBackup(context);
+  const { snapshots, ...requester } = await requireBackupStore(context).openForRestore(
+    lineages,
+    context.signal,
+  );
+  const backup = await BackupReader.open(snapshots, context);
   const listing: ListingDeps = {
     backup,
-    seeker: accessOf(context).seeker(lineages),
-    newestSeen: null,
+    ...requester,
     admit: async (plan) => {
       const { id } = plan.entry;
       const keyspace = await fetchContent(plan, backup, context);
@@ -99,16 +103,6 @@ async function listBackupStore(lineages: readonly string[], context: RestoreCont
     },
   };
   return { listing, contents };
-}
-
-export function openBackup(context: RestoreContext): Promise<BackupReader> {
-  const { view, hasChanges } = accessOf(context);
-  if (hasChanges) return BackupReader.open(view, context);
-  const objects = { ...view.catalogue.store.objects, list: async () => [] };
-  return BackupReader.open(
-    { ...view, catalogue: { ...view.catalogue, store: { objects } } },
-    context,
-  );
 }
 
 function contentOf(id: string, contents: ReadonlyMap<string, Keyspace>): Keyspace {
@@ -123,7 +117,7 @@ export async function fetchPlanned(
   context: RestoreContext,
 ): Promise<Keyspace> {
   if (snapshot === undefined) throw new Error('The plan does not specify a snapshot.');
-  const backup = await openBackup(context);
+  const backup = await BackupReader.open(await requireBackupStore(context).open(), context);
   const keyspace = await runWithPlan(backup, queryForPinned(snapshot, backup), (plan) =>
     fetchContent(plan, backup, context),
   );
@@ -164,7 +158,8 @@ async function refuseWhileMembersAnswer(
   }
 }
 
-function accessOf({ e2dProcess, store }: RestoreContext): StoreAccess {
+function accessOf({ e2dProcess }: RestoreContext): StoreAccess {
+  const { store } = e2dProcess.machine.world;
   if (store !== null) return new StoreAccess(e2dProcess, store);
   throw new E2dError('No backup store is configured on this node.', { code: 'E2D_NO_STORE' });
 }

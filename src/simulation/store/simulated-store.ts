@@ -4,17 +4,12 @@ import {
   isE2dEntry,
   sortSnapshots,
 } from '../../../machines/backup/snapshot-order.ts';
-import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
-import type { StoredObject } from '../../backup/store/object-store.ts';
+import type { ListBounds, StoredObject } from '../../backup/store/object-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { shutdownDirectory } from '../../shutdown/shutdown-log.ts';
 import type { SeededRandom } from '../seeded-random.ts';
-import {
-  entriesOf,
-  type Objects,
-  type StoredBody,
-  type StoredSegment,
-  segmentBytes,
-} from './stored-snapshot.ts';
+import { listedBytesOf } from './object-bytes.ts';
+import { entriesOf, type Objects, type StoredBody, type StoredSegment } from './stored-snapshot.ts';
 
 interface StoreOptions {
   /** Resolves when this much simulated time has passed. */
@@ -26,12 +21,15 @@ interface StoreOptions {
 export interface StoreChange {
   readonly kind: 'objectCreated' | 'objectRemoved';
   readonly key: string;
+  /** Set if a process removes its own upload, which it never saw succeed. */
+  readonly isUndo?: true;
   readonly lineage: string;
 }
 
 /** The caller of the backup store, and the lineage that it may write to. */
 export interface StoreCaller {
   readonly random: SeededRandom;
+  readonly isUndo?: boolean;
   readonly lineage: string;
 }
 
@@ -41,10 +39,11 @@ const unreachableMs = 1_500;
 
 /**
  * The backup store that all machines of a world share. As in a real one, objects are never
- * overwritten, and a directory becomes a snapshot when its last object exists. Checkers see the
+ * overwritten, and a directory becomes a snapshot when its record exists. Checkers see the
  * true contents. Nodes go through `#call`, which may fail.
  */
 export class SimulatedStore {
+  url = 'simulated://backups';
   isDown = false;
   isFull = false;
   hasConditionalWrites = true;
@@ -65,7 +64,6 @@ export class SimulatedStore {
   readonly #foreign: SnapshotEntry[] = [];
   readonly #options: StoreOptions;
   #entries: readonly SnapshotEntry[] | null = null;
-  #staleEntries: readonly SnapshotEntry[] | null = null;
   #staleKeys: ReadonlySet<string> | null = null;
 
   constructor(options: StoreOptions) {
@@ -88,13 +86,11 @@ export class SimulatedStore {
    */
   freeze(): void {
     if (this.entries.length === 0) return;
-    this.#staleEntries = this.entries;
     this.#staleKeys = new Set(this.#objects.keys());
   }
 
   /** Undoes `freeze`, so that listings are current again. */
   thaw(): void {
-    this.#staleEntries = null;
     this.#staleKeys = null;
   }
 
@@ -120,19 +116,30 @@ export class SimulatedStore {
     );
   }
 
-  list(caller: StoreCaller): Promise<Listing> {
-    const visibleEntries = () =>
-      this.#staleEntries?.filter((entry) => this.#exists(entry)) ?? this.entries;
-    return this.#call(caller, () => ({
-      mark: null,
-      names: visibleEntries()
-        .map(({ id }) => id)
-        .sort(),
-      entries: visibleEntries(),
-      problems: [],
-      unknown: [],
-      unfinished: [],
-    }));
+  get isMounted(): boolean {
+    return this.#unmountCount === 0;
+  }
+
+  /** The single object of the Go e2d, if there is one. */
+  get single(): SnapshotEntry | undefined {
+    return this.#foreign.find(({ kind }) => kind === 'single');
+  }
+
+  list(
+    prefix: string,
+    { after = '', except }: Omit<ListBounds, 'signal'>,
+    caller: StoreCaller,
+  ): Promise<readonly StoredObject[]> {
+    const operation = () => {
+      const found: StoredObject[] = [];
+      for (const [key, body] of this.#objects) {
+        if (!key.startsWith(prefix) || key <= after || (except && key.startsWith(except))) continue;
+        if (this.isListed(key)) found.push({ key, sizeBytes: listedBytesOf(body) });
+      }
+      return found.sort((a, b) => (a.key < b.key ? -1 : 1));
+    };
+    // A bare mount point can be listed, and e2d has to notice that it is not the backup store.
+    return this.#call(caller, operation, { needsMount: prefix !== '' });
   }
 
   /** The segments that really exist, in upload order. */
@@ -149,32 +156,8 @@ export class SimulatedStore {
 
   /** Tells whether a listing shows this object now; a stale listing lacks the latest ones. */
   isListed(key: string): boolean {
-    return this.#staleKeys?.has(key) ?? true;
-  }
-
-  listSegments(
-    { prefix, after }: { readonly prefix: string; readonly after: string },
-    caller: StoreCaller,
-  ): Promise<readonly StoredObject[]> {
-    return this.#call(caller, () =>
-      [...this.#objects]
-        .flatMap(([key, { kind }]) => (kind === 'segment' || kind === 'coverage' ? [key] : []))
-        .filter((key) => this.isListed(key))
-        .filter((key) => key.startsWith(prefix) && key > after)
-        .sort()
-        .map((key) => ({ key, sizeBytes: segmentBytes })),
-    );
-  }
-
-  /** Lists the small text objects. Their listing is never stale, which S29 relies on. */
-  listTexts(prefix: string, caller: StoreCaller): Promise<readonly StoredObject[]> {
-    return this.#call(caller, () =>
-      [...this.#objects].flatMap(([key, body]) =>
-        body.kind === 'text' && key.startsWith(prefix)
-          ? [{ key, sizeBytes: body.text.length }]
-          : [],
-      ),
-    );
+    // The listing of shutdown records is never stale, which S29 relies on.
+    return (this.#staleKeys?.has(key) ?? true) || key.startsWith(shutdownDirectory);
   }
 
   read(key: string, caller: StoreCaller): Promise<StoredBody> {
@@ -202,7 +185,8 @@ export class SimulatedStore {
     return this.#call(caller, () => {
       if (!this.#objects.has(key)) return;
       // Notify first, so that checkers can still inspect the object.
-      this.#options.onChange({ kind: 'objectRemoved', key, lineage: caller.lineage });
+      const { lineage, isUndo } = caller;
+      this.#options.onChange({ kind: 'objectRemoved', key, lineage, ...(isUndo && { isUndo }) });
       this.lose(key);
     });
   }
@@ -221,6 +205,7 @@ export class SimulatedStore {
 
   /** Models a new backup store URL: from now on, all machines see an empty store. */
   replaceWithEmpty(): void {
+    this.url += '-new';
     this.#objects.clear();
     this.#hiddenObjects.clear();
     this.#foreign.length = 0;
@@ -238,20 +223,19 @@ export class SimulatedStore {
     this.#entries = null;
   }
 
-  #exists({ id }: SnapshotEntry): boolean {
-    return this.entries.some((entry) => entry.id === id);
-  }
-
-  async #call<T>({ random }: StoreCaller, operation: () => T): Promise<T> {
+  async #call<T>(
+    { random }: StoreCaller,
+    operation: () => T,
+    { needsMount = true } = {},
+  ): Promise<T> {
     const { passed } = this.#options;
     await passed(callMs + this.slowMs);
     if (this.isDown) {
       await passed(unreachableMs);
       throw new E2dError('The backup store is unreachable.', { code: 'E2D_STORE_UNREACHABLE' });
     }
-    if (this.#unmountCount > 0 && this.#hiddenObjects.size > 0) {
-      // Every machine remembers the marker of a store that it has used, even without its disks.
-      throw new E2dError('The backup store has no marker file.', { code: 'E2D_STORE_STRANGE' });
+    if (needsMount && !this.isMounted) {
+      throw new E2dError('The backup store is not mounted.', { code: 'E2D_STORE_STRANGE' });
     }
     const fails = random.chance(this.failing);
     const failsAfterOperation = fails && random.chance(0.5);

@@ -1,11 +1,16 @@
-import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
-import { withLaterChanges } from '../../backup/chain/list-change-logs.ts';
-import type { RestoreRequester } from '../../backup/snapshots/backup-reader.ts';
-import type { StoreView } from '../../backup/snapshots/open-snapshots.ts';
-import type { Bounds, ObjectStore } from '../../backup/store/object-store.ts';
+import { Readable } from 'node:stream';
+import { metaKey, uploadMarkerKey, uploadMarkerSchema } from '../../backup/catalogue/layout.ts';
+import type {
+  Bounds,
+  ObjectStore,
+  OpenStore,
+  SingleObject,
+} from '../../backup/store/object-store.ts';
+import { asOneChunk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
+import { decodeObject, encodeObject } from './object-bytes.ts';
 import type { SimulatedStore, StoreCaller } from './simulated-store.ts';
-import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
+import { directoryOf, type StoredBody } from './stored-snapshot.ts';
 
 interface WriteOptions extends Bounds {
   /** The lineage of the cluster that e2d acts for. */
@@ -13,61 +18,37 @@ interface WriteOptions extends Bounds {
 }
 
 /** The backup store calls of one e2d process. The process may die at any write. */
-export class StoreAccess {
-  /** A view for the real code, which only needs object names. No object here has bytes. */
-  readonly view: StoreView;
+export class StoreAccess implements OpenStore {
+  readonly objects: ObjectStore;
   readonly #process: E2dProcess;
   readonly #store: SimulatedStore;
+  /** The snapshots that this process began to upload and has not finished, with their lineage. */
+  readonly #uploads = new Map<string, string>();
 
   constructor(e2dProcess: E2dProcess, store: SimulatedStore) {
     this.#process = e2dProcess;
     this.#store = store;
-    const rejectByteAccess = () => Promise.reject(new Error('The simulated store has no bytes.'));
-    const objects: ObjectStore = {
-      place: 'the simulated backup store',
-      list: (prefix, { after = '', signal }) =>
-        this.#call((caller) => store.listSegments({ prefix, after }, caller), { signal }),
-      remove: (key, { signal }) =>
-        this.remove(key, { lineage: e2dProcess.machine.identity?.lineage ?? '', signal }),
-      // Only coverage records are created this way, and their names hold all their data.
-      create: async (key, _, { signal }) => {
-        const lineage = e2dProcess.machine.identity?.lineage ?? '';
-        await this.create(key, { kind: 'coverage' }, { lineage, signal });
-        return true;
+    this.objects = {
+      place: store.url,
+      list: (prefix, bounds) =>
+        this.#call((caller) => store.list(prefix, bounds, caller), { signal: bounds.signal }),
+      read: async (key, bounds) => readableOf(encodeObject(await this.read(key, bounds))),
+      create: (key, body, bounds) => this.#upload(key, body, bounds),
+      remove: (key, { signal }) => {
+        const isUndo = this.#uploads.has(directoryOf(key));
+        const options = { lineage: this.#lineage, signal };
+        return this.#call((caller) => store.remove(key, { ...caller, isUndo }), options);
       },
-      read: rejectByteAccess,
-      replace: rejectByteAccess,
+      replace: () => Promise.reject(new Error('Control files are not simulated.')),
       close: () => undefined,
     };
-    this.view = {
-      keys: [],
-      catalogue: { store: { objects }, list: (options) => this.list(options) },
-    };
   }
 
-  /** False if continuous backup is off, so that no node looks for a change log. */
-  get hasChanges(): boolean {
-    return this.#process.machine.config.snapshots?.backupDelayMs != null;
-  }
-
-  /** Describes this node for the choice of a snapshot to restore. */
-  seeker(lineages: readonly string[]): RestoreRequester {
-    const lastSeen = this.hasChanges ? this.#process.machine.lastSeen : undefined;
-    return { lineages, lastSeen, etcdVersion: simulatedEtcdVersion };
-  }
-
-  async list({
-    signal,
-    withSuccessors,
-  }: Bounds & { readonly withSuccessors?: boolean }): Promise<Listing> {
-    const listing = await this.#call((caller) => this.#store.list(caller), { signal });
-    if (!withSuccessors || !this.hasChanges) return listing;
-    const { objects } = this.view.catalogue.store;
-    return { ...listing, entries: await withLaterChanges(objects, listing.entries, { signal }) };
-  }
-
-  listTexts(prefix: string, { signal }: Bounds): ReturnType<ObjectStore['list']> {
-    return this.#call((caller) => this.#store.listTexts(prefix, caller), { signal });
+  async single(): Promise<SingleObject | null> {
+    const { single } = this.#store;
+    if (single === undefined) return null;
+    const { id: name, storedBytes: sizeBytes, takenAt: modifiedAt } = single;
+    return { name, sizeBytes, modifiedAt, read: (bounds) => this.objects.read(name, bounds) };
   }
 
   read(key: string, { signal }: Bounds): Promise<StoredBody> {
@@ -78,14 +59,35 @@ export class StoreAccess {
     return this.#call((caller) => this.#store.create(key, body, caller), writeOptions);
   }
 
-  remove(key: string, writeOptions: WriteOptions): Promise<void> {
-    return this.#call((caller) => this.#store.remove(key, caller), writeOptions);
+  async #upload(key: string, body: AsyncIterable<Uint8Array>, { signal }: Bounds) {
+    const chunks: Buffer[] = [];
+    for await (const chunk of body) chunks.push(Buffer.from(chunk));
+    const bytes = Buffer.concat(chunks);
+    const id = directoryOf(key);
+    if (key === uploadMarkerKey(id))
+      this.#uploads.set(id, uploadMarkerSchema.parse(JSON.parse(bytes.toString())).lineage);
+    const lineage = this.#uploads.get(id) ?? this.#lineage;
+    await this.create(key, decodeObject(key, bytes), { lineage, signal });
+    if (key === metaKey(id)) this.#uploads.delete(id);
+    return true;
   }
 
-  #call<T>(call: (caller: StoreCaller) => Promise<T>, options: Bounds & Partial<WriteOptions>) {
+  get #lineage(): string {
+    return this.#process.machine.identity?.lineage ?? '';
+  }
+
+  async #call<T>(
+    call: (caller: StoreCaller) => Promise<T>,
+    options: Bounds & Partial<WriteOptions>,
+  ) {
     const { lineage, signal } = options;
     signal.throwIfAborted();
     const caller = { random: this.#process.machine.random, lineage: lineage ?? '' };
     return this.#process.reach(() => call(caller), lineage !== undefined);
   }
+}
+
+/** A stream's own iterator waits for ticks of the real process, while virtual time would pass. */
+function readableOf(bytes: Buffer): Readable {
+  return Object.assign(Readable.from(bytes), { [Symbol.asyncIterator]: () => asOneChunk(bytes) });
 }

@@ -4,7 +4,7 @@ import type {
   RestoreTestRecord,
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
-import { dataKey, metaKey, recordKey } from '../../backup/catalogue/layout.ts';
+import { dataKey, recordKey } from '../../backup/catalogue/layout.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 
 export const simulatedEtcdVersion = '3.6.14';
@@ -35,10 +35,9 @@ export interface StoredSegment {
 
 export const segmentBytes = 512;
 
-/** The content of an object. `begun` is an upload marker, and `proof` a restore test result. */
+/** The content of an object. `proof` is a restore test result. */
 export type StoredBody =
   | StoredSegment
-  | { readonly kind: 'begun' | 'meta' | 'coverage' }
   | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'record'; record: SnapshotRecord }
   | { readonly kind: 'proof'; readonly proof: RestoreTestRecord }
@@ -46,13 +45,13 @@ export type StoredBody =
 
 export type Objects = ReadonlyMap<string, StoredBody>;
 
-/** Returns e2d's snapshots. Only complete directories count. */
+/** Returns e2d's snapshots. A directory counts once it has its data and its record. */
 export function entriesOf(objects: Objects): readonly E2dEntry[] {
   const ids = new Set([...objects.keys()].map(directoryOf));
   return [...ids].flatMap((id) => {
     const record = objects.get(recordKey(id));
     const data = objects.get(dataKey(id));
-    if (!objects.has(metaKey(id)) || record?.kind !== 'record' || data?.kind !== 'data') return [];
+    if (record?.kind !== 'record' || data?.kind !== 'data') return [];
     const restoreTest = latestRestoreTest(objects, id);
     const { takenAt } = record.record;
     const stored = { id, takenAt, storedBytes: data.sizeBytes };

@@ -123,7 +123,7 @@ describe('S29: new machines wait without a valid record', () => {
     const create = run.store.create.bind(run.store);
     // Snapshot uploads succeed, but never appear.
     run.store.create = async (key, body, caller) =>
-      body.kind === 'meta' ? undefined : create(key, body, caller);
+      body.kind === 'record' || key.endsWith('.meta') ? undefined : create(key, body, caller);
     await run.stop(run.old);
     expect(run.shutdownFiles()).toEqual([expect.stringContaining('member-')]);
     await expectWait(run);

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { realBackupHost } from '../../../../src/backup/snapshots/backup-host.ts';
 import { StoreManager } from '../../../../src/backup/snapshots/manager.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { bounds, KEY, noSettings, startServer } from './s3-fixture.ts';
@@ -32,13 +33,15 @@ test('S19: pruning does not fail where unfinished uploads may not be listed', as
         s3: { ...noSettings, endpoint: server.url, accessKey: KEY, region: 'eu-central-1' },
       },
     },
-    clock: systemClock,
-    stateDir,
-    binaries: () => {
-      throw new Error('No etcd is needed.');
-    },
+    ...realBackupHost({
+      clock: systemClock,
+      stateDir,
+      binaries: () => {
+        throw new Error('No etcd is needed.');
+      },
+      node: { dataDir: join(stateDir, 'data'), env: { STATE_DIRECTORY: stateDir } },
+    }),
     onProblem: (message) => problems.push(message),
-    node: { dataDir: join(stateDir, 'data'), env: { STATE_DIRECTORY: stateDir } },
     lineage: async () => 'oak',
     revision: async () => null,
   });

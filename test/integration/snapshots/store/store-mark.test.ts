@@ -9,6 +9,7 @@ import {
   rememberNewest,
   storeIdentityVerifier,
 } from '../../../../src/backup/snapshots/store-identity.ts';
+import { storeRecordAt } from '../../../../src/backup/snapshots/store-record.ts';
 import { openFileStore } from '../../../../src/backup/store/file-store.ts';
 import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-marker.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
@@ -33,7 +34,11 @@ async function nodeWithKnownStore() {
   const open = () =>
     new Catalogue(
       openFileStore(share),
-      storeIdentityVerifier({ url, node, onProblem: (problem) => problems.push(problem) }),
+      storeIdentityVerifier({
+        url,
+        record: storeRecordAt(node),
+        onProblem: (problem) => problems.push(problem),
+      }),
     );
   const catalogue = open();
   expect((await catalogue.list(bounds())).mark).toBeNull();
@@ -81,10 +86,13 @@ test('a backup store that lacks the newest known snapshot is reported as a probl
   const { share, node, open } = await nodeWithKnownStore();
   const url = `file://${share}`;
   await rememberNewest(
-    { url, node },
+    { url, record: storeRecordAt(node) },
     { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' },
   );
-  await rememberNewest({ url: 'file:///elsewhere', node }, { id: 'another', lineage: 'l1' });
+  await rememberNewest(
+    { url: 'file:///elsewhere', record: storeRecordAt(node) },
+    { id: 'another', lineage: 'l1' },
+  );
   const { unknown, problems } = await open().list(bounds());
   expect(unknown).toMatchObject([{ lineage: 'l1', isOwn: true, isBroken: false }]);
   expect(problems).toEqual([
@@ -99,7 +107,7 @@ test('a backup store is recognized by its newest snapshot if a lifecycle rule de
   for (const key of [dataKey(newest.id), metaKey(newest.id)]) {
     await objects.create(key, bodyOf('x'), bounds());
   }
-  await rememberNewest({ url: `file://${share}`, node }, newest);
+  await rememberNewest({ url: `file://${share}`, record: storeRecordAt(node) }, newest);
   await objects.remove(STORE_MARKER_FILE, bounds());
   expect((await open().list(bounds())).mark).toBeNull();
   const id = await markStore(objects, bounds());
@@ -120,11 +128,11 @@ test('of several concurrent writers, only one creates the marker', async () => {
 test('S1: after a move to another backup store, the newest snapshot of the old one is reported as missing', async () => {
   const { share, node } = await nodeWithKnownStore();
   const newest = { id: '2026-01-01T00:00:00Z-000000000007-abcdef', lineage: 'l1' };
-  await rememberNewest({ url: `file://${share}`, node }, newest);
+  await rememberNewest({ url: `file://${share}`, record: storeRecordAt(node) }, newest);
   const other = `${share}.2`;
   await mkdir(other);
   const url = `file://${other}`;
-  const verifierOptions = { url, node, onProblem: () => undefined };
+  const verifierOptions = { url, record: storeRecordAt(node), onProblem: () => undefined };
   const { objects } = openFileStore(other);
   const problem = expect.stringContaining(
     `was in file://${share} and is missing from this backup store`,
@@ -141,7 +149,7 @@ test('S1: after a move to another backup store, the newest snapshot of the old o
   });
   expect(await visitor(null, async () => false)).toBeNull();
   await rememberNewest(
-    { url, node },
+    { url, record: storeRecordAt(node) },
     { ...newest, id: '2026-01-02T00:00:00Z-000000000009-abcdef' },
   );
   expect((await readMachineMarker(node))?.store?.newest).not.toHaveProperty('seenAt');

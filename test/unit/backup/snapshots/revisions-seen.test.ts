@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { markStore } from '../../../../src/backup/catalogue/store-marker.ts';
+import { realBackupHost } from '../../../../src/backup/snapshots/backup-host.ts';
 import { StoreManager } from '../../../../src/backup/snapshots/manager.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { load } from '../../config/machine.ts';
@@ -19,11 +20,13 @@ async function managerOf(problems: string[], flags = {}) {
   if (config === null) throw new Error('a store is configured');
   const manager = new StoreManager({
     config,
-    clock: systemClock,
-    stateDir: directory,
-    binaries: () => Promise.reject(new Error('no etcd is needed')),
+    ...realBackupHost({
+      clock: systemClock,
+      stateDir: directory,
+      binaries: () => Promise.reject(new Error('no etcd is needed')),
+      node: { dataDir: join(directory, 'data'), env: { STATE_DIRECTORY: directory } },
+    }),
     onProblem: (message) => problems.push(message),
-    node: { dataDir: join(directory, 'data'), env: { STATE_DIRECTORY: directory } },
     lineage: async () => 'oak',
     revision: async () => null,
   });

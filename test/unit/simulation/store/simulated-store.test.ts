@@ -1,14 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { dataKey, metaKey } from '../../../../src/backup/catalogue/layout.ts';
+import { dataKey, recordKey } from '../../../../src/backup/catalogue/layout.ts';
 import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
 import {
   SimulatedStore,
   type StoreChange,
 } from '../../../../src/simulation/store/simulated-store.ts';
+import { directoryOf } from '../../../../src/simulation/store/stored-snapshot.ts';
 import { backedUpWorld } from '../checkers/restored-world.ts';
 import { storeOf } from '../checkers/run-world.ts';
 
-const begun = { kind: 'begun' } as const;
+const begun = { kind: 'text', text: '{}' } as const;
 
 function open() {
   const changes: StoreChange[] = [];
@@ -36,16 +37,16 @@ describe('the simulated backup store', () => {
     await expect(store.read('a/c', caller)).rejects.toMatchObject({ code: 'E2D_STORE_MISSING' });
   });
 
-  test('lists a directory as a snapshot once its last object exists', async () => {
+  test('lists a directory as a snapshot once its record exists', async () => {
     const { run } = await backedUpWorld();
     const store = storeOf(run.world);
-    const [newest] = store.entries;
+    const [newest] = store.snapshots;
     if (newest === undefined) throw new Error('nothing was taken');
     const { caller } = open();
-    await resultOf(run, store.remove(metaKey(newest.id), caller));
+    await resultOf(run, store.remove(recordKey(newest.id), caller));
     expect(store.entries.map(({ id }) => id)).not.toContain(newest.id);
     expect([...store.objects.keys()]).toContain(dataKey(newest.id));
-    store.put(metaKey(newest.id), { kind: 'meta' });
+    store.put(recordKey(newest.id), { kind: 'record', record: newest.record });
     expect(store.entries[0]?.id).toBe(newest.id);
   });
 
@@ -57,9 +58,9 @@ describe('the simulated backup store', () => {
     const before = store.entries.map(({ id }) => id);
     await run.pass(15_000);
     expect(store.entries.length).toBeGreaterThan(before.length);
-    expect(idsOf(await resultOf(run, store.list(caller)))).toEqual(before);
+    expect(idsOf(await resultOf(run, store.list('', {}, caller)))).toEqual(before);
     store.thaw();
-    expect(idsOf(await resultOf(run, store.list(caller)))).toEqual(
+    expect(idsOf(await resultOf(run, store.list('', {}, caller)))).toEqual(
       store.entries.map(({ id }) => id),
     );
   });
@@ -67,8 +68,8 @@ describe('the simulated backup store', () => {
   test('an empty listing is never stale', async () => {
     const { store, caller } = open();
     store.freeze();
-    store.putForeign({ kind: 'single', id: 'x', takenAt: '2026-01-01T00:00:00Z', storedBytes: 1 });
-    expect(idsOf(await store.list(caller))).toEqual(['x']);
+    store.put(recordKey('x'), begun);
+    expect(idsOf(await store.list('', {}, caller))).toEqual(['x']);
   });
 
   test('fails every call and changes nothing while it is down', async () => {
@@ -77,7 +78,9 @@ describe('the simulated backup store', () => {
     await expect(store.create('a/b', begun, caller)).rejects.toMatchObject({
       code: 'E2D_STORE_UNREACHABLE',
     });
-    await expect(store.list(caller)).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
+    await expect(store.list('', {}, caller)).rejects.toMatchObject({
+      code: 'E2D_STORE_UNREACHABLE',
+    });
     expect([changes, store.objects.size]).toEqual([[], 0]);
     expect(waitedMs()).toBeGreaterThan(3_000);
   });
@@ -98,9 +101,28 @@ describe('the simulated backup store', () => {
   test('delays calls when it is slow', async () => {
     const { store, caller, waitedMs } = open();
     store.slowMs = 4_000;
-    await store.list(caller);
+    await store.list('', {}, caller);
     expect(waitedMs()).toBeGreaterThan(4_000);
   });
+});
+
+test('e2d marks the backup store, and removes an upload whose last reply was lost', async () => {
+  const { run, events } = await backedUpWorld([], { size: 1 });
+  const store = storeOf(run.world);
+  expect(store.objects.has('e2d.store.json')).toBe(true);
+  const create = store.create.bind(store);
+  let failedId = '';
+  store.create = async (key, body, caller) => {
+    await create(key, body, caller);
+    if (failedId !== '' || !key.endsWith('.meta')) return;
+    failedId = directoryOf(key);
+    throw new Error('The reply was lost.');
+  };
+  await run.pass(10_000);
+  const removal = { key: expect.stringContaining(failedId), isUndo: true };
+  expect(events.filter(({ kind }) => kind === 'objectRemoved')).toMatchObject(
+    Array(4).fill(removal),
+  );
 });
 
 /** Advances virtual time so that the call can finish, and returns its result. */
@@ -109,6 +131,9 @@ async function resultOf<T>(run: { pass(ms: number): Promise<void> }, call: Promi
   return call;
 }
 
-function idsOf({ entries }: { readonly entries: readonly { readonly id: string }[] }) {
-  return entries.map(({ id }) => id);
+/** Returns the listed snapshots, newest first. */
+function idsOf(objects: readonly { readonly key: string }[]) {
+  return objects
+    .flatMap(({ key }) => (key === recordKey(directoryOf(key)) ? directoryOf(key) : []))
+    .reverse();
 }
