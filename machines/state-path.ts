@@ -1,16 +1,20 @@
-import type { StateValue } from 'xstate';
+import type { StateValue, StateValueMap } from 'xstate';
+import { memoize } from './memoize.ts';
 
 /**
  * Formats a state value as one line, such as `active.running`. Parallel regions go in parentheses.
  */
 export function statePath(value: StateValue): string {
-  if (typeof value === 'string') return value;
+  return typeof value === 'string' ? value : nestedPath(value);
+}
+
+const nestedPath = memoize((value: StateValueMap): string => {
   const parts = Object.entries(value).map(([name, child]) => {
     const rest = child === undefined ? '' : statePath(child);
     return rest === '' ? name : `${name}.${rest}`;
   });
   return parts.length === 1 ? (parts[0] ?? '') : `(${parts.join(' ')})`;
-}
+});
 
 /** Removes the parallel regions from a state path, which leaves e.g. `active.running`. */
 export function withoutRegions(path: string): string {

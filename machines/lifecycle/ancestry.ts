@@ -16,6 +16,7 @@ type Restored = Pick<ClusterRecord, 'parent' | 'ancestors'>;
  * it.
  */
 export function ancestorsOf({ parent, ancestors = [] }: Restored): readonly Ancestor[] {
+  if (!parent && ancestors.length === 0) return ancestors;
   const { lineage = null, replaces, isByHand } = parent ?? {};
   return mergeAncestors([
     ...(replaces === undefined ? [] : [{ lineage: replaces, isGivenUp: true } as const]),

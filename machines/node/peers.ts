@@ -37,9 +37,17 @@ export function withClusterFacts(
   const peers = [...context.peers, ...context.strangers].sort((a, b) =>
     a.nodeId < b.nodeId ? -1 : 1,
   );
-  const { unheard, undiscovered } = context;
+  const { identity, answer, data, unheard, undiscovered } = context;
   const seen = { peers, unheard, undiscovered };
-  return { ...update, ...recordPeers({ ...context, ...update }, seen) };
+  const sorted = recordPeers({ identity, answer, data, ...update }, seen);
+  // New lists with the same peers would make every chart that reads them check its guards again.
+  const isUnchanged =
+    hasSamePeers(context.peers, sorted.peers) && hasSamePeers(context.strangers, sorted.strangers);
+  return isUnchanged ? update : { ...update, ...sorted };
+}
+
+function hasSamePeers(before: readonly Peer[], after: readonly Peer[] = []): boolean {
+  return before.length === after.length && before.every((peer, at) => peer === after[at]);
 }
 
 export function recordAnswer(context: SupervisorContext, answer: ClusterAnswer): SupervisorUpdate {

@@ -34,8 +34,14 @@ export function nodeSnapshot(
     context,
     value,
     matches: (state) => matchesState(state, value),
-    hasTag: (tag) => chartNames.some((name) => snapshots[name].hasTag(tag)),
+    hasTag: previous && isUnchanged ? previous.hasTag : tagLookup(snapshots),
   };
+}
+
+function tagLookup(snapshots: ChartSnapshots): NodeSnapshot['hasTag'] {
+  const tags = new Set<string>();
+  for (const name of chartNames) for (const tag of snapshots[name].tags) tags.add(tag);
+  return (tag) => tags.has(tag);
 }
 
 /** The supervisor counts as active until it has ended. */
@@ -48,8 +54,13 @@ export function isActive({ value, status }: AnyMachineSnapshot): boolean {
  * together never share the name of a delay.
  */
 export function timerState(snapshot: Pick<NodeSnapshot, 'charts'>, name: string): string | null {
-  const states = chartNames.flatMap((chart) => snapshot.charts[chart]._nodes);
-  return states.find(({ config }) => config.after?.[name] !== undefined)?.id ?? null;
+  for (const chart of chartNames) {
+    const state = snapshot.charts[chart]._nodes.find(
+      ({ config }) => config.after?.[name] !== undefined,
+    );
+    if (state !== undefined) return state.id;
+  }
+  return null;
 }
 
 /** Returns the chart that started the effect or observer with this id, while it waits for it. */

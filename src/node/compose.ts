@@ -145,9 +145,12 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 /** Returns a function that gossips this node's state whenever it changes. */
 function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) => void {
   let lastAnnounced = '';
+  let last: NodeSnapshot | null = null;
   return (snapshot) => {
     const { gossip } = resources;
     if (gossip === null || snapshot.status !== 'active') return;
+    if (snapshot.context === last?.context && snapshot.value === last.value) return;
+    last = snapshot;
     const announcement = announcementOf(snapshot);
     const text = JSON.stringify(announcement);
     if (text === lastAnnounced) return;

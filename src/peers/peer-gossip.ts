@@ -1,5 +1,6 @@
 import { distinctUntilChanged, filter, map, type Observable, Subject, skip, startWith } from 'rxjs';
 import type { Peer } from '../../machines/facts.ts';
+import { memoize } from '../../machines/memoize.ts';
 import type { Announcement } from '../../machines/node/announcement.ts';
 import { hostPort } from '../config/address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -131,7 +132,9 @@ export class PeerGossip {
     return this.#gossip.events$.pipe(
       map(({ view }) => peersIn(view)),
       startWith(this.peers()),
-      distinctUntilChanged((before, after) => JSON.stringify(before) === JSON.stringify(after)),
+      distinctUntilChanged(
+        (before, after) => before.map(jsonOf).join() === after.map(jsonOf).join(),
+      ),
     );
   }
 
@@ -270,5 +273,13 @@ function announcementOf({ meta }: Member): Announcement | null {
 
 function peerOf(member: Member): readonly Peer[] {
   const announced = member.isSelf ? null : announcementOf(member);
-  return announced === null ? [] : [{ ...announced, liveness: member.state }];
+  if (announced === null) return [];
+  const peers = peersByLiveness(announced);
+  const peer = peers.get(member.state) ?? { ...announced, liveness: member.state };
+  peers.set(member.state, peer);
+  return [peer];
 }
+
+/** A gossip event changes one peer, so the others keep their objects. */
+const peersByLiveness = memoize((_: Announcement) => new Map<Member['state'], Peer>());
+const jsonOf = memoize((peer: Peer) => JSON.stringify(peer));

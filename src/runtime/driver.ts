@@ -133,7 +133,7 @@ export class Driver {
     this.#snapshot = snapshot;
     this.#seq += 1;
     const { record, settled, clock } = this.#options;
-    record({ ...step, seq: this.#seq, atMs: clock.nowMs(), event });
+    record({ snapshot, effects, actor: step.actor, seq: this.#seq, atMs: clock.nowMs(), event });
     for (const effect of effects) this.#perform(effect);
     settled(snapshot);
     if (snapshot.status !== 'active') this.#finish(snapshot);

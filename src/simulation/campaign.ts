@@ -18,6 +18,9 @@ export async function runCampaign({ seeds, workers, onResult }: CampaignOptions)
   await Promise.all(Array.from({ length: count }, startWorker));
 }
 
+/** Most objects of a run die young, so a larger young generation saves garbage collections. */
+const resourceLimits = { maxYoungGenerationSizeMb: 192 };
+
 interface WorkerOptions {
   readonly next: () => number | undefined;
   readonly onResult: (result: ScenarioResult) => void;
@@ -26,7 +29,9 @@ interface WorkerOptions {
 function runWorker({ next, onResult }: WorkerOptions): Promise<void> {
   // The worker has the same extension as this file, both in the source and in the bundle.
   const extension = extname(import.meta.url);
-  const worker = new Worker(new URL(`./campaign-worker${extension}`, import.meta.url));
+  const worker = new Worker(new URL(`./campaign-worker${extension}`, import.meta.url), {
+    resourceLimits,
+  });
   return new Promise<void>((resolve, reject) => {
     const sendNextSeed = () => {
       const seed = next();

@@ -149,19 +149,15 @@ export class SimulatedE2dProcess implements E2dProcess {
   #endpoint(url: string): EtcdEndpoint {
     const { world, address } = this.machine;
     const endpoint = world.etcd.endpoint(address, url);
-    return new Proxy(endpoint, {
-      get: (target, name: keyof EtcdEndpoint) => {
-        const property = target[name];
-        if (typeof property !== 'function' || name === 'close') return property;
-        if (name === 'watch') return (options: WatchOptions) => this.#watch(target, options);
-        const call = property.bind(target) as (...args: unknown[]) => Promise<unknown>;
-        return (...args: unknown[]) =>
-          this.reach(
-            () => this.#callWithFaults(() => call(...args)),
-            mutatingMethods.includes(name),
-          );
-      },
+    const calls = Object.entries(endpoint).flatMap(([name, method]: [string, unknown]) => {
+      if (typeof method !== 'function' || name === 'close') return [];
+      const isEffect = mutatingMethods.some((mutating) => mutating === name);
+      const call = (...args: unknown[]) =>
+        this.reach(() => this.#callWithFaults(() => method(...args)), isEffect);
+      return [[name, call] as const];
     });
+    const watch = (options: WatchOptions) => this.#watch(endpoint, options);
+    return { ...endpoint, ...Object.fromEntries(calls), watch };
   }
 
   /** Each watch response is subject to the same faults as the answer to a call. */

@@ -21,8 +21,7 @@ export class VirtualTime {
   setTimeout(run: () => void, delayMs: number): unknown {
     this.#sequence += 1;
     const timer = { dueMs: this.#nowMs + Math.max(0, delayMs), order: this.#sequence, run };
-    this.#heap.push(timer);
-    this.#siftUp(this.#heap.length - 1);
+    this.#push(timer);
     return timer;
   }
 
@@ -47,48 +46,37 @@ export class VirtualTime {
     this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
 
-  #pop(): void {
-    const last = this.#heap.pop();
-    if (last === undefined || this.#heap.length === 0) return;
-    this.#heap[0] = last;
-    this.#siftDown(0);
-  }
-
-  #siftUp(from: number): void {
-    let at = from;
+  #push(timer: Timer): void {
+    const heap = this.#heap;
+    let at = heap.length;
     while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (!this.#swapIfEarlier(at, parent)) return;
-      at = parent;
+      const parent = heap[(at - 1) >> 1];
+      if (parent === undefined || isEarlier(parent, timer)) break;
+      heap[at] = parent;
+      at = (at - 1) >> 1;
     }
+    heap[at] = timer;
   }
 
-  #siftDown(from: number): void {
-    let at = from;
-    for (;;) {
-      const left = 2 * at + 1;
-      if (left >= this.#heap.length) return;
-      const right = left + 1;
-      const child = right < this.#heap.length && this.#isEarlier(right, left) ? right : left;
-      if (!this.#swapIfEarlier(child, at)) return;
-      at = child;
+  #pop(): void {
+    const heap = this.#heap;
+    const last = heap.pop();
+    if (last === undefined || heap.length === 0) return;
+    let at = 0;
+    for (let next = 1; next < heap.length; next = 2 * at + 1) {
+      if (isEarlier(heap[next + 1], heap[next])) next += 1;
+      const child = heap[next];
+      if (child === undefined || isEarlier(last, child)) break;
+      heap[at] = child;
+      at = next;
     }
+    heap[at] = last;
   }
+}
 
-  #swapIfEarlier(lower: number, upper: number): boolean {
-    if (!this.#isEarlier(lower, upper)) return false;
-    const [a, b] = [this.#heap[lower], this.#heap[upper]];
-    if (a === undefined || b === undefined) return false;
-    this.#heap[lower] = b;
-    this.#heap[upper] = a;
-    return true;
-  }
-
-  #isEarlier(first: number, second: number): boolean {
-    const [a, b] = [this.#heap[first], this.#heap[second]];
-    if (a === undefined || b === undefined) return false;
-    return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
-  }
+function isEarlier(a: Timer | undefined, b: Timer | undefined): boolean {
+  if (a === undefined || b === undefined) return false;
+  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
 }
 
 /** Resolves once the promise queue is drained. */

@@ -1,3 +1,4 @@
+import { memoize } from '../../../machines/memoize.ts';
 import type { CallOptions, LeaseId } from '../../etcd/client/endpoint.ts';
 import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Calls } from './endpoint.ts';
@@ -26,6 +27,12 @@ export interface CallerOptions {
 
 const defaultTimeoutMs = 2_000;
 
+// Errors are reused, because a stack trace costs more than the rest of a call.
+const cancelled = new EtcdError('aborted', 'The request was cancelled.');
+const timedOut = new EtcdError('deadline', 'The request timed out.');
+const refused = new EtcdError('unavailable', 'The connection was refused.');
+const errorsByUrl = memoize((_: EtcdError) => new Map<string, EtcdError>());
+
 /** One client's connection to one member's client URL. */
 export class Caller implements Calls {
   readonly url: string;
@@ -44,7 +51,7 @@ export class Caller implements Calls {
 
   readonly call = <T>(handler: RequestHandler<T>, options: CallOptions = {}): Promise<T> => {
     return new Promise((resolve, reject) => {
-      const call = new Call<T>({ ...this.#options, host: this.#host, service: handler, options });
+      const call = new Call<T>({ host: this.#host, service: handler, options, ...this.#options });
       const untypedCall = call as Call<unknown>;
       this.#inFlight.add(untypedCall);
       call.settle = (outcome) => {
@@ -97,7 +104,7 @@ class Call<T> {
   }
 
   abort(): void {
-    this.#finish(new EtcdError('aborted', 'The request was cancelled.'));
+    this.#finish(cancelled);
   }
 
   /** Runs the next step of the call after a delay, unless the deadline comes first. */
@@ -114,7 +121,7 @@ class Call<T> {
   #armDeadline(): void {
     const { clock } = this.#input.world;
     clock.clearTimeout(this.#timer);
-    const fail = () => this.#finish(new EtcdError('deadline', 'The request timed out.'));
+    const fail = () => this.#finish(timedOut);
     this.#timer = clock.setTimeout(fail, Math.max(0, this.#deadlineMs - clock.nowMs()));
   }
 
@@ -135,7 +142,7 @@ class Call<T> {
 
   /** The connection is refused or closed. */
   #replyRefused(): void {
-    this.#sendReply(0, new EtcdError('unavailable', 'The connection was refused.'));
+    this.#sendReply(0, refused);
   }
 
   #onAnswer({ clusterId }: RaftMember, answer: Answer<T> | EtcdError): void {
@@ -172,6 +179,9 @@ class Call<T> {
   }
 }
 
-function withUrl({ code, message }: EtcdError, url: string): EtcdError {
-  return new EtcdError(code, `${url}: ${message}`);
+function withUrl(cause: EtcdError, url: string): EtcdError {
+  const errors = errorsByUrl(cause);
+  const error = errors.get(url) ?? new EtcdError(cause.code, `${url}: ${cause.message}`);
+  errors.set(url, error);
+  return error;
 }

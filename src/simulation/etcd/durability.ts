@@ -35,7 +35,11 @@ function clusterLogs(logs: readonly DataDir[], clusterId: ClusterId): readonly D
 /** Returns the member list at the highest commit index in any of these logs. */
 export function latestMembers(logs: readonly DataDir[]): readonly Member[] {
   const [latest] = [...logs].sort((a, b) => b.commit - a.commit || compareLogs(b, a));
-  return latest === undefined ? [] : replayLog(latest, 'committed').config.members;
+  const machine = new StateMachine();
+  for (const { command } of latest?.log.slice(0, latest.commit) ?? []) {
+    if (command.kind === 'config' || command.kind === 'publish') machine.apply(command);
+  }
+  return machine.config.members;
 }
 
 /** Returns the log that a quorum of the current voters would elect, or null if none is left. */
