@@ -1,15 +1,16 @@
 /**
  * Measures the longest gap in acknowledged writes when a follower or the leader is lost. Also
- * compares a requested rolling restart with one manual leadership transfer.
+ * compares planned operations with one manual leadership transfer, and a restart of e2d with an
+ * undisturbed etcd.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { largest } from '../machines/largest.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
-import { runE2d } from '../test/support/test-node.ts';
 import { waitUntil } from '../test/support/wait-until.ts';
-import { measureAlternately, parseRuns, printTable, type Row } from './compare.ts';
+import { runOrThrow } from './command.ts';
+import { measureAlternately, parseRuns, printTable, type Row, secondsOf } from './compare.ts';
 import { PlainCluster, transferLeadershipByScript } from './plain-cluster.ts';
 import { findNodeWithRole, type Role } from './roles.ts';
 import { e2dTuningFlags } from './tuning.ts';
@@ -18,6 +19,8 @@ const flags = await e2dTuningFlags();
 const runs = parseRuns(process.argv, 15);
 const writeEveryMs = 10;
 const writeTimeoutMs = 500;
+/** With the first writes, this covers the 5 s in which a new cluster rejects membership changes. */
+const warmUpMs = 4_000;
 
 /**
  * Starts a write every 10 ms, round-robin over the endpoints, without waiting for the previous one.
@@ -121,50 +124,97 @@ async function compare(role: Role): Promise<Row> {
   }
 }
 
-/**
- * e2d does a rolling restart, while the reference only transfers leadership once. Both are watched
- * equally long, because a longer observation catches longer stalls of the machine itself.
- */
-async function compareRestarts(): Promise<Row> {
-  const cluster = new TestCluster({ size: 3, defaultTimeouts: true });
-  const reference = new PlainCluster(3, flags);
-  const endpointsOf = (nodes: readonly { readonly gateway: EtcdGateway }[]) =>
-    nodes.map(({ gateway }) => gateway.endpoint);
-  let rollingRestartMs = 10_000;
-  try {
-    await cluster.startHealthy();
-    await reference.startHealthy();
-    const measurements = await measureAlternately(runs, {
-      e2d: async () => {
-        await cluster.isHealthy();
-        return gapMs(endpointsOf(cluster.nodes), async () => {
-          const startedAt = performance.now();
-          const args = ['restart', '--all', '--wait', '--data-dir', cluster.node(0).dataDir];
-          const { code, stderr } = await runE2d(...args);
-          if (code !== 0) throw new Error(`e2d restart exited with ${code}: ${stderr}`);
-          rollingRestartMs = performance.now() - startedAt;
-        });
-      },
-      reference: async () => {
-        await reference.isHealthy();
-        return gapMs(endpointsOf(reference.nodes), async () => {
-          const observationEnded = pause(rollingRestartMs);
-          await transferLeadershipByScript(reference);
-          await observationEnded;
-        });
-      },
-    });
-    return {
-      measure: 'longest gap in acknowledged writes, every etcd restarts',
-      unit: 'ms',
-      ...measurements,
-      goal: 'at most 1.1 times one leadership transfer',
-      met: (e2d, other) => e2d <= 1.1 * other,
-    };
-  } finally {
-    await cluster.destroy();
-    await reference.destroy();
-  }
+interface PlannedOperation {
+  readonly name: string;
+  readonly nodeFlags?: readonly string[];
+  readonly movesLeader: boolean;
+  readonly run: (cluster: TestCluster) => Promise<unknown>;
 }
 
-printTable([await compare('follower'), await compare('leader'), await compareRestarts()]);
+const stopLeader = async (cluster: TestCluster) => (await cluster.leader()).stop();
+
+const plannedOperations: readonly PlannedOperation[] = [
+  {
+    name: 'every etcd restarts',
+    movesLeader: true,
+    run: (cluster) => runOrThrow(cluster.node(0), 'restart', '--all', '--wait'),
+  },
+  { name: 'the leader stops', movesLeader: true, run: stopLeader },
+  {
+    name: 'the leader leaves on exit',
+    nodeFlags: ['--on-exit', 'leave'],
+    movesLeader: true,
+    run: stopLeader,
+  },
+  {
+    name: 'the leader leaves on request',
+    movesLeader: true,
+    run: async (cluster) => runOrThrow(await cluster.leader(), 'node', 'leave', '--yes', '--wait'),
+  },
+  {
+    name: 'every e2d is killed and restarted',
+    movesLeader: false,
+    async run(cluster) {
+      await Promise.all(cluster.nodes.map((node) => node.killE2d()));
+      cluster.start();
+      await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+    },
+  },
+];
+
+function endpointsOf(nodes: readonly { readonly gateway: EtcdGateway }[]): string[] {
+  return nodes.map(({ gateway }) => gateway.endpoint);
+}
+
+/**
+ * Both sides are watched equally long, because a longer observation catches longer stalls of the
+ * machine itself. Each run has a new cluster, because an operation may remove a member.
+ */
+async function comparePlanned({
+  name,
+  nodeFlags = [],
+  movesLeader,
+  run,
+}: PlannedOperation): Promise<Row> {
+  let operationSeconds = 0;
+  const measurements = await measureAlternately(runs, {
+    async e2d() {
+      const cluster = new TestCluster({ size: 3, defaultTimeouts: true, flags: nodeFlags });
+      try {
+        await cluster.startHealthy();
+        await Promise.all(cluster.nodes.map((node) => node.isSettled()));
+        await pause(warmUpMs);
+        return await gapMs(endpointsOf(cluster.nodes), async () => {
+          operationSeconds = await secondsOf(() => run(cluster));
+        });
+      } finally {
+        await cluster.destroy();
+      }
+    },
+    async reference() {
+      const cluster = new PlainCluster(3, flags);
+      try {
+        await cluster.startHealthy();
+        await pause(warmUpMs);
+        return await gapMs(endpointsOf(cluster.nodes), async () => {
+          const observationEnded = pause(operationSeconds * 1_000);
+          if (movesLeader) await transferLeadershipByScript(cluster);
+          await observationEnded;
+        });
+      } finally {
+        await cluster.destroy();
+      }
+    },
+  });
+  return {
+    measure: `longest gap in acknowledged writes, ${name}`,
+    unit: 'ms',
+    ...measurements,
+    goal: `at most 1.1 times ${movesLeader ? 'one leadership transfer' : 'an undisturbed etcd'}`,
+    met: (e2d, other) => e2d <= 1.1 * other,
+  };
+}
+
+const rows = [await compare('follower'), await compare('leader')];
+for (const operation of plannedOperations) rows.push(await comparePlanned(operation));
+printTable(rows);
