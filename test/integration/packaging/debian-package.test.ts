@@ -25,7 +25,8 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
     return machine.run('dpkg --force-depends --install /opt/e2d.deb 2>&1');
   };
   const property = (name: string) => machine.run(`systemctl show --value --property ${name} e2d`);
-  const etcdPid = () => machine.run('pgrep --exact etcd');
+  /** Soon after etcd serves, e2d also runs "etcd --version" to keep a copy of the binary. */
+  const etcdPid = () => machine.run("pgrep -f '^[^ ]*etcd .*--data-dir=/'");
 
   /**
    * Waits for a new e2d to be ready, and returns its process ID. One query reads both properties.
