@@ -227,6 +227,15 @@ describe.skipIf(!hasKubernetes)('a point-in-time restore', () => {
     // A client that resumes its watch must list again, or it would keep the discarded objects.
     const resume = `${path}?watch=true&timeoutSeconds=5&resourceVersion=${resourceVersion}`;
     await expect.poll(async () => (await api.send('GET', resume)).text).toContain('"code":410');
+    // Each resource's cache reconnects to etcd separately, and controllers start from those caches.
+    for (const workloads of [
+      `/apis/apps/v1/namespaces/${namespace}/deployments`,
+      `/apis/apps/v1/namespaces/${namespace}/replicasets`,
+      `/api/v1/namespaces/${namespace}/pods`,
+    ]) {
+      const restored = await api.list(workloads);
+      await expect.poll(() => api.list(`${workloads}?resourceVersion=0`)).toEqual(restored);
+    }
     await plane.startControllerManager();
     expect(await podUids(namespace)).toEqual(pods);
     await scale(namespace, 3);
