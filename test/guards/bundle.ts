@@ -32,7 +32,7 @@ export async function bundleTest(test: string, guard: Guard | null, output: stri
     tsconfig: false,
     logLevel: 'silent',
     external: /^(?!(xstate|zod|rxjs|tslib)$)[^./]/,
-    plugins: [sources, originalLocations, fixedRandomInputs],
+    plugins: [sources, originalLocations, fixedRandomInputs, watchedCatchBlocks],
     output: { file: output, codeSplitting: false },
   });
   if (notLoaded.size > 0) throw new Error(`${test} does not load ${[...notLoaded].join(' or ')}`);
@@ -73,4 +73,14 @@ const fixedRandomInputs: Plugin = {
       fixSeed({ seed: 1, endOnFailure: true });
       ${source}`,
   },
+};
+
+/** Reports every caught error to `watch-test.ts`. */
+const watchedCatchBlocks: Plugin = {
+  name: 'watched-catch-blocks',
+  renderChunk: (code) =>
+    code.replaceAll(
+      /\} catch (?:\(([\w$]+)\) )?\{/g,
+      (_, name = 'unnamedError') => `} catch (${name}) { globalThis.noteCaught?.(${name});`,
+    ),
 };

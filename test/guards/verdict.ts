@@ -16,7 +16,7 @@ export interface TestRun {
   readonly crashes: readonly string[];
 }
 
-/** Whether the first line of an error's stack shows a programming error or an endless chart. */
+/** Whether an error's name and message show a programming error or an endless chart. */
 export function isCrash(headline: string): boolean {
   return /^(Type|Reference|Range|Syntax)Error\b|never settles|Infinite loop/.test(headline);
 }

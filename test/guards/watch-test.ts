@@ -1,6 +1,10 @@
-/** Runs before a bundled test file. It records crashes, and stops at the first failed test. */
-import { Session } from 'node:inspector';
-import { beforeEach } from 'vitest';
+/**
+ * Runs before a bundled test file. It records crashes, and stops at the first failed test.
+ *
+ * The driver, the simulation and `expect` all catch errors, so a crash can end as an ordinary
+ * failed assertion. Every error is therefore checked where it is caught.
+ */
+import { beforeEach, chai } from 'vitest';
 import { isCrash } from './verdict.ts';
 
 declare module 'vitest' {
@@ -12,16 +16,40 @@ declare module 'vitest' {
 const crashes = new Set<string>();
 let hasFailed = false;
 
-// The driver, the simulation and `expect` all catch errors, so a crash can end as an ordinary
-// failed assertion. The debugger sees each error where it is thrown.
-const session = new Session();
-session.connect();
-session.on('Debugger.paused', ({ params: { data } }) => {
-  const [headline = ''] = String(Reflect.get(data ?? {}, 'description')).split('\n', 1);
-  if (isCrash(headline)) crashes.add(headline);
+function noteCaught(error: unknown): unknown {
+  if (error instanceof Error && isCrash(String(error))) crashes.add(String(error));
+  return error;
+}
+
+// The bundler adds a call to every `catch` block.
+Object.assign(globalThis, { noteCaught });
+
+// biome-ignore lint/suspicious/noThenProperty: `catch`, `allSettled` and `rejects` all call this.
+Promise.prototype.then = new Proxy(Promise.prototype.then, {
+  apply: (then, promise, [onValue, onError]) =>
+    then.call(promise, onValue, onError && ((error) => onError(noteCaught(error)))),
 });
-session.post('Debugger.enable');
-session.post('Debugger.setPauseOnExceptions', { state: 'all' });
+
+function callWatched(subject: () => unknown): unknown {
+  try {
+    return subject();
+  } catch (error) {
+    throw noteCaught(error);
+  }
+}
+
+for (const matcher of ['toThrow', 'toThrowError']) {
+  chai.Assertion.overwriteMethod(
+    matcher,
+    (original: () => unknown) =>
+      function (this: object, ...expected: unknown[]) {
+        const subject = chai.util.flag(this, 'object');
+        if (typeof subject === 'function')
+          chai.util.flag(this, 'object', () => callWatched(subject));
+        return Reflect.apply(original, this, expected);
+      },
+  );
+}
 
 beforeEach(({ task, skip, onTestFinished }) => {
   if (hasFailed) skip();

@@ -97,15 +97,22 @@ test('a real run counts only the mutation that an assertion detects', async () =
   const guard = named('S11-quorum-now');
   const { caughtBy } = guard;
   const caughtCrash = '(() => { try { evidence.no.field(); } catch {} })() ??';
+  const rejection = 'void (async () => evidence.no.field())().catch(() => {}) ??';
+  const expectsError = {
+    ...named('S27-blocker'),
+    without: `null.field(); ${named('S27-blocker').find}`,
+  };
   const cases: readonly [Guard, string][] = [
     [{ ...guard, without: `null ?? ${guard.find}` }, 'it survives'],
     [{ ...guard, without: caughtCrash }, 'it crashes: TypeError'],
+    [{ ...guard, without: rejection }, 'it crashes: TypeError'],
     [{ ...guard, without: 'gone ??' }, 'it does not compile'],
     [{ ...named('S2-data-seen-late'), without: "guard: 'gone',", caughtBy }, 'has no guard gone'],
     [{ ...named('S10-lock'), caughtBy }, 'does not load'],
+    [expectsError, 'it crashes: TypeError'],
   ];
-  expect(await problemsOf([...cases.map(([mutation]) => mutation), guard])).toEqual([
-    ...cases.map(([, problem]) => expect.stringContaining(problem)),
+  expect(await problemsOf([guard, ...cases.map(([mutation]) => mutation)])).toEqual([
     null,
+    ...cases.map(([, problem]) => expect.stringContaining(problem)),
   ]);
 });
