@@ -1,4 +1,4 @@
-import type { Guard } from './guard.ts';
+import { type Guard, inCorpus } from './guard.ts';
 
 const file = 'machines/lifecycle/decide.ts';
 const admission = 'machines/lifecycle/admission.ts';
@@ -36,6 +36,7 @@ export const lifecycleGuards: readonly Guard[] = [
     find: "(facts.data.kind === 'readable' ? decideWithData(facts) : null) ??",
     without: '',
     caughtBy: caughtBy('S2, S9: nothing is created or restored over this node’s data'),
+    alsoCaughtBy: inCorpus('A disk that was read-only for some seconds'),
   },
   {
     id: 'S2-unreadable-data',

@@ -1,4 +1,4 @@
-import type { Guard } from './guard.ts';
+import { type Guard, inCorpus } from './guard.ts';
 
 const caughtBy = (test: string) => ({ file: 'test/unit/machines/node/machine.test.ts', test });
 const inLooking = (test: string) => ({
@@ -164,6 +164,7 @@ export const nodeGuards: readonly Guard[] = [
     find: "return identity.plan?.stage === 'launched';",
     without: 'return identity.plan !== null;',
     caughtBy: caughtBy('bootstrap-new: every step is on disk before the next'),
+    alsoCaughtBy: inCorpus('Machines that were cloned after e2d had run'),
   },
   {
     id: 'S8-member-is-remembered',
