@@ -18,7 +18,8 @@ export interface TestRun {
 
 /** Whether an error's name and message show a programming error or an endless chart. */
 export function isCrash(headline: string): boolean {
-  return /^(Type|Reference|Range|Syntax)Error\b|never settles|Infinite loop/.test(headline);
+  // A SyntaxError at run time comes from parsing data. Code that does not parse never gets to run.
+  return /^(Type|Reference|Range)Error\b|never settles|Infinite loop/.test(headline);
 }
 
 /** Returns why this run of the unchanged code cannot serve as the test's baseline, or null. */

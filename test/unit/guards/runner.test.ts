@@ -43,7 +43,7 @@ describe('the verdict', () => {
 
   test('tells crashes from errors that e2d throws on purpose', () => {
     const crashes = ['TypeError: x', 'ReferenceError: x', 'Error: view.changed never settles'];
-    expect([...crashes, 'E2dError: refused', 'Error: ENOENT'].filter(isCrash)).toEqual(crashes);
+    expect([...crashes, 'E2dError: refused', 'SyntaxError: JSON'].filter(isCrash)).toEqual(crashes);
   });
 
   test('needs a test that passes on unchanged code', () => {
