@@ -29,7 +29,7 @@ export const shutdownGuards: readonly Guard[] = [
     file: recording,
     find: 'stored?.revision !== record.revision',
     without: 'false',
-    caughtBy: simulated('when the last writes could not be stored'),
+    caughtBy: simulated('when a member reports writes that an intact backup lacks'),
   },
   {
     id: 'S29-conditional-writes',

@@ -1,5 +1,6 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { dataKey } from '../../../src/backup/catalogue/layout.ts';
+import { ShutdownLog } from '../../../src/shutdown/shutdown-log.ts';
 import { ShutdownChecker } from '../../../src/simulation/checkers/shutdowns.ts';
 import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
 import { clientOf, machineAt } from './checkers/run-world.ts';
@@ -127,6 +128,23 @@ describe('S29: new machines wait without a valid record', () => {
     await run.stop(run.old);
     expect(run.shutdownFiles()).toEqual([expect.stringContaining('member-')]);
     await expectWait(run);
+  });
+
+  test('when a member reports writes that an intact backup lacks', async () => {
+    const run = await shutdownWorld({ size: 1 }, {});
+    const { reportsOf } = ShutdownLog.prototype;
+    const reading = vi.spyOn(ShutdownLog.prototype, 'reportsOf');
+    onTestFinished(() => reading.mockRestore());
+    reading.mockImplementation(async function (this: ShutdownLog, latest) {
+      return (await reportsOf.call(this, latest)).map((report) => ({
+        ...report,
+        acknowledgedRevision: 1_000,
+        loggedRevision: 1_000,
+      }));
+    });
+    await run.stop(run.old);
+    expect(reading).toHaveBeenCalled();
+    expect(run.shutdownFiles()).toEqual([expect.stringContaining('member-')]);
   });
 
   test('when the last snapshot is damaged', async () => {
