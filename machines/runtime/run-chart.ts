@@ -5,6 +5,7 @@ import {
   createActor,
   createMachine,
   type ExecutableActionObject,
+  type InspectionEvent,
 } from 'xstate';
 import { delayNameOf, timerEvent } from './timers.ts';
 
@@ -26,15 +27,18 @@ export type Action = ExecutableActionObject;
 let onMicrostep: ((snapshot: AnyMachineSnapshot) => void) | null = null;
 
 // XState's pure functions create an actor for each call, which costs more than most events do.
-const idleActor = createActor(createMachine({}), {
-  inspect: (report) => {
+const idleActor = createActor(createMachine({}));
+// An `inspect` option would get the same reports, but XState first makes a slow copy of each.
+const system = {
+  ...idleActor.system,
+  _sendInspectionEvent: (report: InspectionEvent) => {
     if (report.type === '@xstate.microstep') onMicrostep?.(report.snapshot as AnyMachineSnapshot);
   },
-});
+};
 const noop = () => {};
 const scope: AnyActorScope = {
   self: idleActor,
-  system: idleActor.system,
+  system,
   id: '',
   sessionId: '',
   logger: noop,

@@ -37,6 +37,9 @@ type PublishRequest = NodeEffects['publishEndpoints']['input'];
 /** The interval at which the real publisher checks the published endpoints. */
 const publishIntervalMs = 60_000;
 
+/** The operator reads the context of a restore's past steps. */
+const restoring = { active: 'restoringFromSnapshot' } as const;
+
 /** The delay of a late answer. */
 const lateReplyMs = { least: 50, most: 3_000 };
 
@@ -49,6 +52,7 @@ export class SimulatedE2dProcess implements E2dProcess {
   readonly time: ProcessTime;
   readonly settings: NodeSettings;
   readonly node: ComposedNode;
+  /** Past entries in one state share its first snapshot, except during a restore. */
   readonly entries: DriverEntry[] = [];
   #transport: SimulatedTransport | null = null;
 
@@ -75,7 +79,7 @@ export class SimulatedE2dProcess implements E2dProcess {
       isTerminated: async () => false,
       toErrorInfo,
       record: (entry) => {
-        this.entries.push(entry);
+        this.#record(entry);
         if (machine.resultsTwice) this.#duplicateResult(entry);
         onStep(entry);
       },
@@ -121,6 +125,20 @@ export class SimulatedE2dProcess implements E2dProcess {
       };
       this.time.whenRunning(deliver);
     });
+  }
+
+  /** Keeping every context until the replay would make garbage collection much slower. */
+  #record(entry: DriverEntry): void {
+    const { entries } = this;
+    const [earlier, last] = [entries.at(-2), entries.at(-1)];
+    if (
+      earlier &&
+      last?.snapshot.value === earlier.snapshot.value &&
+      !last.snapshot.matches(restoring)
+    ) {
+      entries[entries.length - 1] = { ...last, snapshot: earlier.snapshot };
+    }
+    entries.push(entry);
   }
 
   #duplicateResult({ event }: DriverEntry): void {
