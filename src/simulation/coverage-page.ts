@@ -37,7 +37,7 @@ export function renderCoveragePage(totals: CampaignTotals, command: string): str
       ['State', 'Reached'],
       stateNames().map((name) => [
         `\`${name}\``,
-        coverage.states[name] ?? (injectedCoverage.states.has(name) ? 'injected' : 'by a test'),
+        coverage.states[name] ?? (injectedCoverage.states.has(name) ? 'injected' : 0),
       ]),
     ),
     table(
@@ -45,8 +45,7 @@ export function renderCoveragePage(totals: CampaignTotals, command: string): str
       ['Transition', 'Taken'],
       transitionNames().map((name) => [
         `\`${name}\``,
-        coverage.transitions[name] ??
-          (injectedCoverage.transitions.has(name) ? 'injected' : 'by a test'),
+        coverage.transitions[name] ?? (injectedCoverage.transitions.has(name) ? 'injected' : 0),
       ]),
     ),
     table(
@@ -68,7 +67,6 @@ export function renderCoveragePage(totals: CampaignTotals, command: string): str
       'then sent to',
     'the statechart directly. These events are failures or hangs of effects that only a bug ' +
       'could cause.',
-    '*By a test* means that `test/unit/simulation/coverage.test.ts` covers it.',
     '',
     ...sections.flat(),
   ].join('\n');

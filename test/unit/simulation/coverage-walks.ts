@@ -20,6 +20,7 @@ import {
 } from '../../support/chart-run.ts';
 import { failed, registeringAddress, undoingRestore } from '../../support/chart-walks.ts';
 import { newMachine, shutdownScenarios, storeRead } from '../../support/shutdown-walks.ts';
+import { rareWalks } from './rare-walks.ts';
 
 const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
@@ -37,6 +38,52 @@ const voters = [member('a'), member('b'), member('c')];
 
 /** Walks over transitions that no seed takes, each with the state that it ends in. */
 export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, string]>> = {
+  ...rareWalks,
+  'etcd exits while a rollback chooses its snapshot': [
+    () => rollingBack().send(killed),
+    'restoringFromSnapshot.faltering',
+  ],
+  'etcd exits while the coordinator of a rollback stages its snapshot': [
+    () => {
+      const choice = { id: 's1', sha256: '1'.repeat(64), revision: 9 };
+      const run = rollingBack().done('chooseSnapshot', { choice, passedOver: [] });
+      return run
+        .done('vouchForOrder', { planId: run.input('vouchForOrder').plan.id })
+        .writes('pinRestore')
+        .send(killed);
+    },
+    'restoringFromSnapshot.withdrawing',
+  ],
+  'a restore cannot confirm that the cluster is lost': [
+    () => {
+      const run = proposing();
+      const planId = run.input('stageSnapshot').plan.id;
+      return run.done('stageSnapshot', { planId }).fails('confirmLoss');
+    },
+    'restoringFromSnapshot.withdrawing',
+  ],
+  'the disk check after a second signal takes too long': [
+    () => killedFirstLaunch().elapse('leaveDeadline'),
+    'stopped',
+  ],
+  'a member without quorum restarts for new CAs without the lock': [
+    () =>
+      settledVoter()
+        .send(probed({ linearizable: unavailableError }))
+        .send(read({ inFiles: 'y' }))
+        .elapse('cutOffPause')
+        .elapse('handOverDeadline')
+        .done('stopEtcd', null, 'endBeforeRestart'),
+    'etcd.launching',
+  ],
+  'the disk check after a second signal fails': [
+    () => killedFirstLaunch().fails('surveyHost'),
+    'stopped',
+  ],
+  'that check finds data': [
+    () => killedFirstLaunch().looks(hostCheck({ data: { kind: 'readable', member: null } })),
+    'stopped',
+  ],
   'the cloud provider cannot report whether missing machines are gone': [
     () => newMachine().send(storeRead(null)).fails('awaitMachinesGone'),
     'deciding.presuming',
@@ -497,4 +544,18 @@ function stoppingFirstLaunch(): ChartRun {
   const run = launchedSingleNode();
   run.host = hostCheck();
   return run.send(stop).done('handOverLeadership', { moved: false });
+}
+
+function killedFirstLaunch(): ChartRun {
+  const run = stoppingFirstLaunch().send(forceStop);
+  run.answersDiskChecks = false;
+  return run.done('stopEtcd', null, 'killEtcd');
+}
+
+function rollingBack(): ChartRun {
+  const order = { kind: 'goBack', snapshotId: 's1', lineage: 'l1' } as const;
+  return settledVoter()
+    .send(peersGossip())
+    .send({ type: 'operator.restore.requested', order })
+    .done('takeSnapshot', finalSnapshot, 'secureBeforeRestore');
 }

@@ -1,0 +1,47 @@
+import { firstStep, nextStep } from '../../machines/runtime/step.ts';
+import {
+  Coverage,
+  instrumentedCharts,
+  stateNames,
+  transitionCounter,
+  transitionNames,
+} from '../../src/simulation/coverage.ts';
+import { faultKinds } from '../../src/simulation/faults.ts';
+import { coverByInjectedEvents } from '../../src/simulation/injected-event-coverage.ts';
+import type { ScenarioResult } from '../../src/simulation/run-scenario.ts';
+import { walks } from '../unit/simulation/coverage-walks.ts';
+import { unreachable, walkedByChartTests } from './coverage-exceptions.ts';
+
+/** Returns what neither these runs, nor events injected into their states, nor a walk reached. */
+export function coverageGaps(results: readonly ScenarioResult[]) {
+  const coverage = new Coverage();
+  for (const result of results) coverage.add(result.coverage);
+  const notSimulated = transitionNames().filter((name) => !coverage.transitions.has(name));
+  coverage.add(coverByInjectedEvents(coverage.data().samples, notSimulated).data());
+  coverage.add(walkCoverage().data());
+  return {
+    faults: faultKinds.filter((kind) => !results.some(({ faults }) => faults[kind])),
+    states: stateNames().filter((name) => !coverage.states.has(name) && !isExcepted(name)),
+    transitions: notSimulated.filter(
+      (name) => !coverage.transitions.has(name) && !isExcepted(name),
+    ),
+    /** The share of all transitions that the runs did not take themselves. */
+    notSimulatedShare: notSimulated.length / transitionNames().length,
+  };
+}
+
+function isExcepted(name: string): boolean {
+  return unreachable.includes(name) || walkedByChartTests.includes(name.split(' ', 2).join(' '));
+}
+
+function walkCoverage(): Coverage {
+  const coverage = new Coverage();
+  const machines = instrumentedCharts(coverage);
+  for (const walk of Object.values(walks)) {
+    const run = walk();
+    let { snapshot } = firstStep(run.context.settings, machines);
+    for (const event of run.events)
+      ({ snapshot } = nextStep(snapshot, event, transitionCounter(coverage)));
+  }
+  return coverage;
+}

@@ -1,3 +1,0 @@
-import { testSeeds } from './hold-seeds.ts';
-
-testSeeds(1, 15);

@@ -1,3 +1,0 @@
-import { testSeeds } from './hold-seeds.ts';
-
-testSeeds(16, 15);
