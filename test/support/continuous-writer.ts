@@ -6,6 +6,7 @@ import { waitUntil } from './wait-until.ts';
 export interface Acknowledged {
   readonly sequence: number;
   readonly revision: number;
+  readonly atMs: number;
 }
 
 const writeTimeoutMs = 750;
@@ -25,7 +26,7 @@ export class ContinuousWriter {
   readonly acknowledged: Acknowledged[] = [];
   /**
    * The errors of each request that failed although it was retried on every endpoint. One failed
-   * attempt is normal: a member may be stopping, and raft drops writes during a leadership transfer.
+   * attempt is normal: a member may be stopping, and raft drops writes during a handover.
    */
   readonly failedRequests: string[][] = [];
   readonly #gateways: EtcdGateway[];
@@ -97,7 +98,7 @@ export class ContinuousWriter {
       try {
         const timeoutMs = underLoad(writeTimeoutMs);
         const revision = await gateway.put(this.#keyOf(sequence), String(sequence), timeoutMs);
-        this.acknowledged.push({ sequence, revision });
+        this.acknowledged.push({ sequence, revision, atMs: performance.now() });
         errors = [];
         const ageMs = performance.now() - startedMs;
         if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedIntervalMs;
