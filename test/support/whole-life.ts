@@ -7,6 +7,8 @@ import type { TestNode } from './test-node.ts';
 import { expectRestored, fillAndSnapshot, loseAll } from './total-loss.ts';
 
 const flags = ['--health-check-timeout', '5s', '--max-removals-per-hour', '100'];
+/** A client writes all the time, and only the last stage waits for a snapshot. */
+const fewerSnapshots = ['--snapshot-interval', '4s'];
 
 /** Takes a cluster from its first start through every kind of loss, in sequence. */
 export class ClusterLifecycle {
@@ -16,7 +18,7 @@ export class ClusterLifecycle {
 
   constructor(backups: BackupStoreView, options: TestClusterOptions) {
     this.#backups = backups;
-    const all = [...flags, ...backups.flags, ...(options.flags ?? [])];
+    const all = [...flags, ...backups.flags, ...fewerSnapshots, ...(options.flags ?? [])];
     this.cluster = new TestCluster({ ...options, flags: all });
   }
 

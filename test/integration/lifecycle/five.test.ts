@@ -24,17 +24,6 @@ describe('five nodes', () => {
 
   afterAll(() => cluster.destroy());
 
-  test('recover after three, including the leader, are killed and restarted', async () => {
-    const leader = await cluster.leader();
-    const others = cluster.nodes.filter((node) => node !== leader);
-    const killed = [leader, ...others.slice(0, 2)];
-    await Promise.all(killed.map((node) => node.killBoth()));
-    for (const node of killed) node.start();
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-    expectNoMembershipChange(before, witnesses.recorder);
-  });
-
   test('have all acknowledged writes once one of three killed nodes is back', async () => {
     const { writer } = witnesses;
     await writer.hasWritten(51);
@@ -49,13 +38,6 @@ describe('five nodes', () => {
     await waitUntil(read, { what, withinMs: 30_000, everyMs: 20 });
     expect(await writer.assertAllAcknowledged(survivor.gateway)).toBeGreaterThan(50);
     for (const node of [leader, another]) node.start();
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
-  });
-
-  test('recover after all lose power', async () => {
-    await Promise.all(cluster.nodes.map((node) => node.killBoth()));
-    cluster.start();
     const view = await expectNothingLost(cluster, witnesses);
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);

@@ -5,7 +5,12 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { type BackupStoreView, fileTestStore, s3TestStore } from '../../support/shelf.ts';
 import { presumeLost } from '../../support/snapshot-library.ts';
-import { expectRestored, fillAndSnapshot, loseAll } from '../../support/total-loss.ts';
+import {
+  expectRestored,
+  fillAndSnapshot,
+  loseAll,
+  waitForMarkers,
+} from '../../support/total-loss.ts';
 
 function createCluster(shelf: BackupStoreView, size: number): TestCluster {
   const cluster = new TestCluster({ size, flags: shelf.flags });
@@ -13,23 +18,14 @@ function createCluster(shelf: BackupStoreView, size: number): TestCluster {
   return cluster;
 }
 
-function tempFileStore(flags: readonly string[] = []) {
-  const shelf = fileTestStore(flags);
+function tempFileStore() {
+  const shelf = fileTestStore();
   onTestFinished(shelf.remove);
   return shelf;
 }
 
 describe('a cluster that loses every process and disk is restored automatically', () => {
-  test.each([3, 1, 5])('with size %i, from a directory', async (size) => {
-    const { shelf } = tempFileStore();
-    const cluster = createCluster(shelf, size);
-    await cluster.startHealthy();
-    const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
-    cluster.start();
-    await expectRestored(cluster, shelf, lost);
-  });
-
-  test('with unnamed nodes, as docs/install.md starts them', async () => {
+  test('twice, with unnamed nodes as docs/install.md starts them', async () => {
     const { shelf } = tempFileStore();
     const cluster = createCluster(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
@@ -42,7 +38,7 @@ describe('a cluster that loses every process and disk is restored automatically'
     const machines = cluster.nodes.map(({ dataDir }) => join(dataDir, '../machine'));
     for (const machine of machines) cpSync(machine, `${machine}.old`, { recursive: true });
     cluster.start();
-    await expectRestored(cluster, shelf, lost);
+    const lineage = await expectRestored(cluster, shelf, lost);
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
     await Promise.all(cluster.nodes.map((node) => node.killBoth()));
     // Simulates reverting the root disk to an older image while the data disk stays current.
@@ -52,52 +48,36 @@ describe('a cluster that loses every process and disk is restored automatically'
     }
     cluster.start();
     await cluster.isHealthy();
+
+    const more = await fillAndSnapshot(cluster, shelf, 60);
+    expect(more.snapshot.lineage).toBe(lineage);
+    await waitForMarkers(cluster, more.snapshot);
+    const lostAgain = await loseAll(cluster, shelf, more);
+    cluster.start();
+    await expectRestored(cluster, shelf, lostAgain);
   });
 
-  test.each([3, 1])('with size %i, from S3, encrypted with a key file', async (size) => {
+  test('from S3, compressed and encrypted, from one node into three and back', async () => {
     const { directory } = tempFileStore();
     const keyFile = join(directory, 'key');
     writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
     const encrypted = ['--snapshot-encryption', '--snapshot-encryption-key-file', keyFile];
-    const { server, shelf } = await s3TestStore(encrypted);
+    const flags = ['--snapshot-compression', ...encrypted, ...presumeLost];
+    const { server, shelf } = await s3TestStore(flags);
     onTestFinished(() => server.close());
-    const cluster = createCluster(shelf, size);
+    let cluster = createCluster(shelf, 1);
     await cluster.startHealthy();
-    const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
-    expect(lost.snapshot.encryptionKeyId).not.toBeNull();
-    const requestCount = server.requests.length;
-    cluster.start();
-    await expectRestored(cluster, shelf, lost);
-    const fetches = server.requests
-      .slice(requestCount)
-      .filter(({ key }) => key.endsWith(`${lost.snapshot.id}/etcd.backup.gz`));
-    expect(fetches, 'each node fetched it once').toHaveLength(size);
-  });
-
-  test.each([
-    { from: 1, to: 3 },
-    { from: 3, to: 1 },
-  ])('from a cluster of $from into a cluster of $to', async ({ from, to }) => {
-    const { shelf } = tempFileStore(['--snapshot-compression', ...presumeLost]);
-    const before = createCluster(shelf, from);
-    await before.startHealthy();
-    const lost = await loseAll(before, shelf, await fillAndSnapshot(before, shelf));
-    const after = createCluster(shelf, to);
-    after.start();
-    await expectRestored(after, shelf, lost);
-  });
-
-  test('twice, the second time from the restored cluster’s backups', async () => {
-    const { shelf } = tempFileStore();
-    const cluster = createCluster(shelf, 3);
-    await cluster.startHealthy();
-    const first = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
-    cluster.start();
-    const lineage = await expectRestored(cluster, shelf, first);
-    const more = await fillAndSnapshot(cluster, shelf, 60);
-    expect(more.snapshot.lineage).toBe(lineage);
-    const second = await loseAll(cluster, shelf, more);
-    cluster.start();
-    await expectRestored(cluster, shelf, second);
+    for (const size of [3, 1]) {
+      const lost = await loseAll(cluster, shelf, await fillAndSnapshot(cluster, shelf));
+      expect(lost.snapshot.encryptionKeyId).not.toBeNull();
+      const requestCount = server.requests.length;
+      cluster = createCluster(shelf, size);
+      cluster.start();
+      await expectRestored(cluster, shelf, lost);
+      const fetches = server.requests
+        .slice(requestCount)
+        .filter(({ key }) => key.endsWith(`${lost.snapshot.id}/etcd.backup.gz`));
+      expect(fetches, 'each node fetched it once').toHaveLength(size);
+    }
   });
 });

@@ -3,9 +3,8 @@ import { fileTestStore } from '../../support/shelf.ts';
 import { ClusterLifecycle } from '../../support/whole-life.ts';
 
 const cases = [
-  { size: 1, tls: { separatePeers: true } },
-  { size: 3, tls: { separatePeers: true } },
-  { size: 5, tls: {} },
+  { size: 1, tls: {} },
+  { size: 5, tls: { separatePeers: true } },
 ];
 
 test.each(cases)(
