@@ -43,6 +43,7 @@ export class TestCluster {
   readonly #bootstrapAddresses: readonly string[];
   readonly #block = new LoopbackBlock();
   readonly #watchers: { stop(): Promise<void> }[] = [];
+  #addedCount = 0;
   readonly #destroyNow = (): void => {
     for (const node of this.nodes) node.destroy();
   };
@@ -74,7 +75,8 @@ export class TestCluster {
       directory?: string;
     } = {},
   ): TestNode {
-    const number = this.nodes.length + 1;
+    this.#addedCount += 1;
+    const number = this.#addedCount;
     const directory = options.directory ?? join(this.directory, `n${number}`);
     mkdirSync(directory, { recursive: true });
     const place = options.place ?? { host: this.#block.next() };

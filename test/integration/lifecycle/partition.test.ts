@@ -88,7 +88,7 @@ describe('a network partition', () => {
     expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
   });
 
-  test('longer than the timeout: the isolated node of three stays a member, and the cluster recovers', async () => {
+  test('longer than the timeout: one isolated node of three stays a member, and so do all three', async () => {
     await startNodes(3, '5s');
     const { minority, majority } = await isolateMinority(1);
     await majority[0]!.hasLogged(/member\.kept/, 45_000);
@@ -98,15 +98,12 @@ describe('a network partition', () => {
     expect(view.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);
     expect(await cluster.node(0).gateway.list('minority')).toEqual([]);
-  });
 
-  test('that isolates every node: nothing changes, and the cluster recovers', async () => {
-    await startNodes(3, '5s');
     network.cut(...cluster.nodes.map((node) => node.host));
     await expectNoProgressAt(cluster.nodes, 15_000);
     network.heal(...cluster.nodes.map((node) => node.host));
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(view.members).toEqual(before.members);
+    const after = await expectNothingLost(cluster, witnesses);
+    expect(after.members).toEqual(before.members);
     expectNoMembershipChange(before, witnesses.recorder);
   });
 });

@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import {
   type ClusterMonitors,
@@ -16,17 +16,27 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
   let witnesses: ClusterMonitors;
   let before: HealthyView;
 
-  async function startCluster(...extraFlags: string[]): Promise<void> {
-    const flags = ['--health-check-timeout', `${timeoutMs}ms`, ...extraFlags];
+  /** The tests run in order on one cluster. The first four removals use up the hourly limit. */
+  beforeAll(() => {
+    const flags = ['--health-check-timeout', `${timeoutMs}ms`, '--max-removals-per-hour', '4'];
     cluster = new TestCluster({ size: 3, flags });
-    before = await cluster.startHealthy();
+    cluster.start();
+  });
+
+  afterAll(() => cluster.destroy());
+
+  beforeEach(async () => {
+    before = await cluster.isHealthy();
     await Promise.all(cluster.nodes.map((node) => node.isSettled()));
-    witnesses = { writer: cluster.writer(), recorder: cluster.recorder() };
+    witnesses = { writer: witnesses?.writer ?? cluster.writer(), recorder: cluster.recorder() };
     await witnesses.writer.hasWritten(50);
     await witnesses.recorder.hasLooked();
-  }
+  });
 
-  afterEach(() => cluster.destroy());
+  afterEach(() => witnesses.recorder.stop());
+
+  /** Drops a killed node that will not return. */
+  const forget = (node: TestNode) => cluster.nodes.splice(cluster.nodes.indexOf(node), 1);
 
   const memberOf = (view: HealthyView, node: TestNode) =>
     view.members.find((member) => member.peerUrls.includes(node.peerUrl));
@@ -55,44 +65,7 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
       forMs: 3 * timeoutMs,
     });
 
-  test('it stays a member, and later forms a quorum with the last survivor', async () => {
-    await startCluster();
-    const downNode = await cluster.follower();
-    const lost = cluster.nodes.find((node) => node !== downNode)!;
-    await downNode.killBoth();
-    await expectNoRemoval();
-    await lost.killBoth();
-    await lost.loseDisk();
-    downNode.start();
-    await witnesses.writer.hasWritten(50);
-    lost.start();
-    const view = await expectNothingLost(cluster, witnesses);
-    expect(memberOf(view, downNode)).toEqual(memberOf(before, downNode));
-    expect(await downNode.movedAside()).toEqual([]);
-  });
-
-  test('a spare node replaces it after the timeout, and it later replaces the spare', async () => {
-    await startCluster();
-    const downNode = await cluster.follower();
-    const successor = cluster.addNode();
-    successor.start();
-    await downNode.killE2d();
-    // The timeout runs from the kill, and this process may notice the exit much later.
-    const killedAt = performance.now();
-    await downNode.killEtcd();
-    await waitUntilRemoved(downNode);
-    expect(performance.now() - killedAt).toBeGreaterThan(timeoutMs - 500);
-    await cluster.isHealthy(cluster.nodes.filter((node) => node !== downNode));
-    downNode.start();
-    await successor.killBoth();
-    const rest = cluster.nodes.filter((node) => node !== successor);
-    const view = await expectNothingLost(cluster, witnesses, rest);
-    expect(memberOf(view, downNode)?.id).not.toBe(memberOf(before, downNode)?.id);
-    expect(await downNode.movedAside()).toHaveLength(1);
-  });
-
   test('it is frozen, and is the same member after it resumes', async () => {
-    await startCluster();
     const downNode = await cluster.leader();
     downNode.freeze();
     await expectNoRemoval();
@@ -102,7 +75,6 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
   });
 
   test('only its e2d is frozen: etcd responds, so no member is removed', async () => {
-    await startCluster();
     const node = await cluster.follower();
     process.kill(node.e2dPid!, 'SIGSTOP');
     await staysTrue(() => expectNoMembershipChange(before, witnesses.recorder), {
@@ -114,21 +86,7 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
     expect(view.members).toEqual(before.members);
   });
 
-  test('it never returns, and a node at a new address replaces it', async () => {
-    await startCluster();
-    const downNode = await cluster.leader();
-    const rest = cluster.nodes.filter((node) => node !== downNode);
-    await downNode.killBoth();
-    await downNode.loseDisk();
-    const successor = cluster.addNode();
-    successor.start();
-    const view = await expectNothingLost(cluster, witnesses, [...rest, successor]);
-    expect(memberOf(view, downNode)).toBeUndefined();
-    for (const node of rest) expect(memberOf(view, node)).toEqual(memberOf(before, node));
-  });
-
   test('two of three are down: nothing changes, and the cluster recovers when they return', async () => {
-    await startCluster();
     const [survivor, ...downNodes] = cluster.nodes;
     await Promise.all(downNodes.map((node) => node.killBoth()));
     await staysTrue(
@@ -144,23 +102,64 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
     expectNoMembershipChange(before, witnesses.recorder);
   });
 
+  test('it stays a member, and later forms a quorum with the last survivor', async () => {
+    const downNode = await cluster.follower();
+    const lost = cluster.nodes.find((node) => node !== downNode)!;
+    await downNode.killBoth();
+    await expectNoRemoval();
+    await lost.killBoth();
+    await lost.loseDisk();
+    downNode.start();
+    await witnesses.writer.hasWritten(50);
+    lost.start();
+    const view = await expectNothingLost(cluster, witnesses);
+    expect(memberOf(view, downNode)).toEqual(memberOf(before, downNode));
+    expect(await downNode.movedAside()).toEqual([]);
+  });
+
+  test('a spare node replaces it after the timeout, and it later replaces the spare', async () => {
+    const downNode = await cluster.follower();
+    const successor = cluster.addNode();
+    successor.start();
+    await downNode.killE2d();
+    // The timeout runs from the kill, and this process may notice the exit much later.
+    const killedAt = performance.now();
+    await downNode.killEtcd();
+    await waitUntilRemoved(downNode);
+    expect(performance.now() - killedAt).toBeGreaterThan(timeoutMs - 500);
+    await cluster.isHealthy(cluster.nodes.filter((node) => node !== downNode));
+    downNode.start();
+    await successor.killBoth();
+    forget(successor);
+    const view = await expectNothingLost(cluster, witnesses);
+    expect(memberOf(view, downNode)?.id).not.toBe(memberOf(before, downNode)?.id);
+    expect(await downNode.movedAside()).toHaveLength(1);
+  });
+
+  test('it never returns, and a node at a new address replaces it', async () => {
+    const downNode = await cluster.leader();
+    const rest = cluster.nodes.filter((node) => node !== downNode);
+    await downNode.killBoth();
+    await downNode.loseDisk();
+    const successor = cluster.addNode();
+    successor.start();
+    forget(downNode);
+    const view = await expectNothingLost(cluster, witnesses);
+    expect(memberOf(view, downNode)).toBeUndefined();
+    for (const node of rest) expect(memberOf(view, node)).toEqual(memberOf(before, node));
+  });
+
   test('no member is removed beyond the hourly limit', async () => {
-    await startCluster('--max-removals-per-hour', '1');
-    const first = await cluster.follower();
-    await first.killBoth();
-    await first.loseDisk();
-    first.start();
-    const replaced = await expectNothingLost(cluster, witnesses);
-    const second = await cluster.follower();
-    await second.killBoth();
-    await second.loseDisk();
-    second.start();
-    const rest = cluster.nodes.filter((node) => node !== second);
+    const lost = await cluster.follower();
+    await lost.killBoth();
+    await lost.loseDisk();
+    lost.start();
+    const rest = cluster.nodes.filter((node) => node !== lost);
     await staysTrue(
       async () => {
         const { members } = await membersAt(rest[0]!, true);
         expect(members.map((member) => member.id)).toEqual(
-          expect.arrayContaining(replaced.members.map((member) => member.id)),
+          expect.arrayContaining(before.members.map((member) => member.id)),
         );
       },
       { forMs: 2 * timeoutMs },

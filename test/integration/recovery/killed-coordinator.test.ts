@@ -27,16 +27,13 @@ const killSteps = [
   ['having installed', /"xstate.done.actor.installSnapshot"/, 'gone back'],
 ] as const;
 
-test.each(['gone back', 'one or the other', 'as before'])(
-  'killing the coordinator’s e2d during a rollback gives the outcome "%s"',
-  async (outcome) => {
-    const fixture = await startKillFixture();
-    const selected = killPoints(
-      killSteps.filter(([, , expectedOutcome]) => expectedOutcome === outcome),
-    );
-    for (const [name, moment] of selected) {
+test('if the coordinator’s e2d is killed during a rollback, the step decides the outcome', async () => {
+  const fixture = await startKillFixture();
+  for (const outcome of ['as before', 'one or the other', 'gone back']) {
+    const steps = killSteps.filter(([, , expectedOutcome]) => expectedOutcome === outcome);
+    for (const [name, moment] of killPoints(steps)) {
       const actual = await rollBackWithKill(fixture, { victim: 0, moment });
       expect([actual, 'one or the other'], name).toContain(outcome);
     }
-  },
-);
+  }
+});

@@ -82,17 +82,6 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     },
   );
 
-  test('the backup store is down while three nodes start, and then recovers', async () => {
-    const { server, cluster, comesBack } = await prepare(3);
-    await server.goDown();
-    cluster.start();
-    await Promise.all(cluster.nodes.map((node) => node.isInState(/deciding/)));
-    await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
-    for (const node of cluster.nodes) await expectWaitingForStore(node);
-    await server.comeUp();
-    await comesBack();
-  });
-
   const downloadFaults: readonly { readonly what: string; readonly fault: Fault }[] = [
     {
       what: 'resets the connection',
@@ -119,13 +108,6 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     expect(downloads.length, 'it was asked again').toBeGreaterThan(1);
   });
 
-  test('three nodes get truncated downloads for a while, and no older snapshot is used', async () => {
-    const { server, cluster, comesBack } = await prepare(3);
-    server.faults.add({ ...snapshotDownload, times: 5, truncateToBytes: 5_000 });
-    cluster.start();
-    await comesBack();
-  });
-
   test('the oldest snapshot’s record is unreadable, and three nodes keep taking snapshots', async () => {
     const { server, shelf, cluster, comesBack } = await prepare(3);
     const { id } = library.older.snapshot;
@@ -148,17 +130,23 @@ describe('a restore from S3 onto empty disks succeeds when', () => {
     expect(listed.out).toContain(library.newer.snapshot.id);
   });
 
-  test('the backup store goes down during the download for three nodes, and then recovers', async () => {
+  test('the backup store of three nodes is down at startup and during the download, and then truncates it', async () => {
     const { server, cluster, comesBack } = await prepare(3);
     const unthrottle = server.faults.add({ ...snapshotDownload, bytesPerSecond: 10_000 });
+    await server.goDown();
     cluster.start();
+    await Promise.all(cluster.nodes.map((node) => node.isInState(/deciding/)));
+    await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
+    for (const node of cluster.nodes) await expectWaitingForStore(node);
+    await server.comeUp();
     await waitUntil(
       () => cluster.nodes.some(({ log }) => log.includes('restoringFromSnapshot.choosing')),
-      { what: 'a node downloads', withinMs: 20_000, explain: () => cluster.explain() },
+      { what: 'a node downloads', withinMs: 45_000, explain: () => cluster.explain() },
     );
     await server.goDown();
     await staysTrue(() => expectEmpty(cluster), { forMs: 3_000 });
     unthrottle();
+    server.faults.add({ ...snapshotDownload, times: 5, truncateToBytes: 5_000 });
     await server.comeUp();
     await comesBack();
   });
