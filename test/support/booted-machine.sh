@@ -35,6 +35,8 @@ if [ ! -d old ]; then
   mkdir old
   systemd-id128 new > etc/machine-id
   rm -f etc/fstab
+  # Otherwise each package installation indexes all manual pages again.
+  rm -f var/lib/man-db/auto-update
   # Nothing of this machine is to start, but for what any service needs.
   rm -rf etc/systemd/system/*.wants
   for unit in apt-daily.timer apt-daily-upgrade.timer systemd-networkd-wait-online.service; do

@@ -76,8 +76,10 @@ export class BootedMachine {
 
   /** Copies parts of a directory to the machine, which has its own `/tmp` and cannot see ours. */
   async copyParts(from: string, parts: readonly string[], to: string): Promise<void> {
-    const packed = execFileSync('tar', ['-cz', '-C', from, ...parts], { maxBuffer: 2 ** 28 });
-    await this.run(`mkdir -p ${to}; base64 --decode | tar -xz -C ${to}`, packed.toString('base64'));
+    const packed = execFileSync('tar', ['-c', '--exclude=*.map', '-C', from, ...parts], {
+      maxBuffer: 2 ** 28,
+    });
+    await this.run(`mkdir -p ${to}; base64 --decode | tar -x -C ${to}`, packed.toString('base64'));
   }
 
   async end(): Promise<void> {
