@@ -87,6 +87,7 @@ export default defineConfig({
           ...sharedProcess,
           name: 'simulation',
           include: simulationTests,
+          execArgv: ['--max-semi-space-size=64'],
           exclude: mockingTests,
         },
       },

@@ -1,15 +1,28 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Files that take several minutes. If one started last, the run would wait for it alone. */
+/** The longest files of each queue. If one started last, the run would wait for it alone. */
 const slowest = [
   'docs/printed-lines',
   'lifecycle/version-walks',
-  'recovery/remedies',
-  'recovery/refusals',
-  'linearizability/cluster-operations',
+  'simulation/corpus',
   'tls/whole-life',
+  'linearizability/cluster-operations',
+  'recovery/remedies',
+  'recovery/damaged-data',
+  'recovery/version-copy',
+  'restore/download-trouble',
+  'lifecycle/removal',
+  'restore/former-disks',
+  'restore/model',
+  'recovery/rebuild',
+  'lifecycle/size-faults',
   'adoption/bare-etcd',
-  'recovery/killed-coordinator',
+  'kubernetes/control-plane',
+  'restore/waiting',
+  'recovery/refusals',
+  'packaging/npm-package',
+  'compatibility/stored-data',
+  'lifecycle/five-paths',
 ];
 
 export default class SlowestFirst extends BaseSequencer {

@@ -13,7 +13,7 @@ const cloudVariable =
 /** Variables that configure the developer's own e2d or etcd, or lead to their files. */
 const personalVariable = /^(ETCD|ETCDCTL|XDG|E2D)_/;
 /** These choose what the tests run, so they stay. */
-const testSetting = /^E2D_(BIN|ETCD_BIN_DIR|GUARD_SEED|KEEP_TEST_FOLDERS|TEST_VERBOSE)$/;
+const testSetting = /^E2D_(BIN|ETCD_BIN_DIR|KEEP_TEST_FOLDERS|TEST_VERBOSE)$/;
 
 /** Points every cloud endpoint and metadata service, and etcd's download site, at one server. */
 export function mockEndpoints(url: string): Record<string, string> {
