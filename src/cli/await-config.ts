@@ -3,6 +3,9 @@ import type { HostEnvironment } from '../config/host-environment.ts';
 import type { CommandLine } from '../config/load-config.ts';
 import { missingAddress } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import { hasNodeData } from '../config/node-data.ts';
+import type { Paths } from '../config/paths.ts';
+import { markerPathOf } from '../disk/machine-marker.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { loadNodeConfig } from './load-node-config.ts';
 
@@ -61,7 +64,10 @@ async function configOrMissing(
   const isWithinGrace = waitedMs < addressGraceMs;
   let config: NodeConfig;
   try {
-    config = await loadNodeConfig(flags, environment, { awaitsKnown: isWithinGrace });
+    config = await loadNodeConfig(flags, environment, {
+      awaitsKnown: isWithinGrace,
+      isNewNode: async (paths) => !(await isExistingNode(paths, environment)),
+    });
   } catch (problem) {
     if (problem instanceof E2dError && problem.code === 'E2D_NOT_READY') return problem.message;
     throw problem;
@@ -69,4 +75,15 @@ async function configOrMissing(
   const missing = await missingAddress(config);
   if (missing === null || isWithinGrace) return missing ?? config;
   throw new E2dError(missing, { code: 'E2D_NOT_READY' });
+}
+
+/** The marker file identifies an existing node even while its data disk is not mounted yet. */
+async function isExistingNode(paths: Paths, environment: HostEnvironment): Promise<boolean> {
+  if (hasNodeData(paths, environment)) return true;
+  const location = { dataDir: paths.dataDir, env: environment.env };
+  // The node itself reports a marker that cannot be read.
+  return markerPathOf(location).then(
+    (path) => path !== null,
+    () => true,
+  );
 }

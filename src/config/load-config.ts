@@ -36,6 +36,8 @@ export interface CommandLine extends Findings {
 export interface LoadOptions extends TlsUse {
   /** Makes each `ToleratedProblem` an error, for a configuration that e2d is about to write. */
   readonly isStrict?: boolean;
+  /** Given when a node starts. Tells whether it has never had data. */
+  readonly isNewNode?: (paths: Paths) => Promise<boolean>;
 }
 
 /**
@@ -46,12 +48,24 @@ export interface LoadOptions extends TlsUse {
 export async function loadConfig(
   commandLine: CommandLine,
   environment: HostEnvironment,
-  { isStrict = false, ...tlsUse }: LoadOptions = {},
+  { isStrict = false, isNewNode, ...tlsUse }: LoadOptions = {},
 ): Promise<NodeConfig> {
-  const { config, findings, earlyWarnings } = await examineConfig(commandLine, environment, tlsUse);
+  const { config, values, findings, earlyWarnings } = await examineConfig(
+    commandLine,
+    environment,
+    tlsUse,
+  );
   const { tolerated, missing } = findings;
+  // S7: such a node can neither join nor restore, so it would serve an empty second cluster.
+  const mayCreateSecondCluster =
+    missing.length === 0 &&
+    values['required-cluster-size'] === 1 &&
+    values['snapshot-backup-url'] === undefined &&
+    tolerated.some(({ mayHideCluster }) => mayHideCluster) &&
+    (await isNewNode?.(resolvePaths(values, environment)));
   // A tolerated problem may explain a fatal one, so the error lists both.
-  const refused = isStrict || findings.problems.length > 0 ? tolerated : [];
+  const refused =
+    isStrict || mayCreateSecondCluster || findings.problems.length > 0 ? tolerated : [];
   const problems = [...refused.map(({ problem }) => problem), ...findings.problems];
   throwOnConfigProblems({ problems, missing, warnings: earlyWarnings }, help);
   if (config === null) throw new Error('no listen address was found, but no problem was reported');

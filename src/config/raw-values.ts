@@ -36,6 +36,8 @@ export interface ToleratedProblem {
   readonly effect: string;
   /** Set if a command could act on the wrong node or backups because of it. */
   readonly stopsCommands?: true;
+  /** Set if it may be the reason why a node has no peers and no backup store. */
+  readonly mayHideCluster?: boolean;
 }
 
 export function toleratedWarning({ problem, effect }: ToleratedProblem): string {

@@ -34,7 +34,14 @@ export function fromVariables(env: Environment, findings: MutableFindings): read
     if (suggestion === '') findings.warnings.push(`${message} and is ignored.`);
     else {
       const [problem, effect] = [`${message}.${suggestion}`, 'It is ignored.'];
-      findings.tolerated.push({ option: variable, problem, effect, stopsCommands: true });
+      const mayHideCluster = /BACKUP_URL|CLUSTER_SIZE|DATA_DIR|CONFIG/.test(suggestion);
+      findings.tolerated.push({
+        option: variable,
+        problem,
+        effect,
+        mayHideCluster,
+        stopsCommands: true,
+      });
     }
   }
   return given;

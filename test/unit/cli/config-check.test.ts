@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { newIdentity } from '../../../machines/lifecycle/identity-at-start.ts';
 import { awaitConfig } from '../../../src/cli/await-config.ts';
 import { realHostEnvironment } from '../../../src/config/host-environment.ts';
+import { writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -202,6 +203,28 @@ test('compares the options with a node’s data, and tolerates no mistake', asyn
     expect.stringContaining('known to its cluster with --name n1'),
     expect.stringContaining('has no value'),
   ]);
+});
+
+test.each([
+  { E2D_SNAPSHOT_BACKUP_ULR: 'file:///backups' },
+  { E2D_REQUIRED_CLUSTER_SIZ: '3' },
+  { E2D_BOOTSTRAP_ADDRS: '127.0.0.6,127.0.0.7' },
+])('S7: %j stops a new node that could only create an empty cluster', async (variables) => {
+  const { file } = await check('host: 127.0.0.5\n');
+  const dataDir = `${file}.data`;
+  const env = { ...variables, STATE_DIRECTORY: `${file}.machine` };
+  const start = () =>
+    awaitConfig(
+      commandLine({ config: file, 'data-dir': dataDir }),
+      { ...realHostEnvironment(), env },
+      {
+        stop: new AbortController().signal,
+        onMissing: (message) => Promise.reject(new Error(message)),
+      },
+    );
+  await expect(start()).rejects.toMatchObject({ code: 'E2D_BAD_CONFIG' });
+  await writeMachineMarker({ dataDir, env }, { mountPoint: dataDir });
+  expect(await start()).toMatchObject({ requiredSize: 1 });
 });
 
 test('a node without data starts with a warning about a mistake that the check reports', async () => {
