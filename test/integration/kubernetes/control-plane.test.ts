@@ -172,6 +172,8 @@ function restore(...args: readonly string[]) {
  */
 function restorePoint(namespace: string): Promise<string> {
   return plane.waitUntil('a restore point is in the backup', async () => {
+    // A change gets the time at which e2d receives it, which can be after the client's answer.
+    await plane.isBackedUp();
     const time = new Date().toISOString();
     const account = { namespace, name: `after-${Date.now()}` };
     await plane.api.apply({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: account });
