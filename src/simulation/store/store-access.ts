@@ -34,11 +34,7 @@ export class StoreAccess implements OpenStore {
         this.#call((caller) => store.list(prefix, bounds, caller), { signal: bounds.signal }),
       read: async (key, bounds) => readableOf(encodeObject(await this.read(key, bounds))),
       create: (key, body, bounds) => this.#upload(key, body, bounds),
-      remove: (key, { signal }) => {
-        const isUndo = this.#uploads.has(directoryOf(key));
-        const options = { lineage: this.#lineage, signal };
-        return this.#call((caller) => store.remove(key, { ...caller, isUndo }), options);
-      },
+      remove: (key, bounds) => this.#remove(key, bounds),
       replace: () => Promise.reject(new Error('Control files are not simulated.')),
       close: () => undefined,
     };
@@ -70,6 +66,18 @@ export class StoreAccess implements OpenStore {
     await this.create(key, decodeObject(key, bytes), { lineage, signal });
     if (key === metaKey(id)) this.#uploads.delete(id);
     return true;
+  }
+
+  async #remove(key: string, { signal }: Bounds): Promise<void> {
+    const isUndo = this.#uploads.has(directoryOf(key));
+    const options = { lineage: this.#lineage, signal };
+    try {
+      await this.#call((caller) => this.#store.remove(key, { ...caller, isUndo }), options);
+    } catch (error) {
+      // An undo stops at its first failure, so a later removal of this snapshot is pruning.
+      this.#uploads.delete(directoryOf(key));
+      throw error;
+    }
   }
 
   get #lineage(): string {
