@@ -12,7 +12,7 @@ import type { FileTime } from './times.ts';
 const name = 'queued';
 const sampleEveryMs = 1_000;
 
-/** Vitest's pool of processes, except that each file waits for a slot and adds itself to `times`. */
+/** Vitest's process pool, except that each file waits for a slot and adds itself to `times`. */
 export function queuedPool(times: FileTime[]): PoolRunnerInitializer {
   const slots = new Slots();
 

@@ -29,6 +29,8 @@ export class ContinuousWriter {
    * attempt is normal: a member may be stopping, and raft drops writes during a handover.
    */
   readonly failedRequests: string[][] = [];
+  /** The error of every failed attempt. There is none while all members keep running. */
+  readonly failedAttempts: string[] = [];
   readonly #gateways: EtcdGateway[];
   readonly #intervalMs: number | undefined;
   readonly #prefix: string;
@@ -104,6 +106,7 @@ export class ContinuousWriter {
         if (this.acknowledged.length < this.#awaitedCount) pauseMs = awaitedIntervalMs;
         else pauseMs = this.#intervalMs ?? Math.min(fullPaceMs + ageMs / 100, slowPaceMs);
       } catch (error) {
+        this.failedAttempts.push(String(error));
         errors.push(String(error));
         if (errors.length === attempts) this.failedRequests.push(errors.splice(0));
         preferred += 1;

@@ -15,7 +15,6 @@ import type { TestNode } from './test-node.ts';
 export async function watchForDisruption(cluster: TestCluster, writer: ContinuousWriter) {
   const firstTerm = await raftTermOf(cluster);
   const failedBefore = writer.failedRequests.length;
-  const logOffsets = cluster.nodes.map((node) => node.log.length);
 
   return async (expected: { readonly leadership: 'transferred' | 'kept' }): Promise<void> => {
     // A write after the operation shows that any election is over.
@@ -27,16 +26,12 @@ export async function watchForDisruption(cluster: TestCluster, writer: Continuou
       leadership: endedTerms.length === 0 ? 'kept' : 'transferred',
       termsEndedByTimeout: endedTerms.filter((term) => !transferredTerms.includes(term)),
       stoppedAsLeader: cluster.nodes
-        .filter((node, index) => !transferTimedOut.test(node.log.slice(logOffsets[index])))
         .filter((node) => termsStoppedAsLeader(node).some((term) => term >= firstTerm))
         .map(({ host }) => host),
       failedRequests: writer.failedRequests.slice(failedBefore),
     }).toEqual({ ...expected, termsEndedByTimeout: [], stoppedAsLeader: [], failedRequests: [] });
   };
 }
-
-/** If a stalled etcd does not answer e2d in time, etcd transfers leadership itself as it stops. */
-const transferTimedOut = /"effect":"handOver.*"code":"deadline"|xstate\.after\.handOverDeadline/;
 
 /** Opens new connections, because the operation may have changed the certificates. */
 async function raftTermOf({ nodes }: TestCluster): Promise<number> {
@@ -57,7 +52,9 @@ function termsStoppedAsLeader(node: TestNode): number[] {
   const runs = etcdLogOf(node).split('received signal; shutting down').slice(0, -1);
   return runs.flatMap((log) => {
     const [, role, term] = [...log.matchAll(/became (\S+) at term (\d+)/g)].at(-1) ?? [];
-    return role === 'leader' ? [Number(term)] : [];
+    // A slow etcd may finish the transfer as it stops, but e2d must have requested it before.
+    const wasAsked = log.includes(`[term ${term}] starts to transfer leadership`);
+    return role === 'leader' && !wasAsked ? [Number(term)] : [];
   });
 }
 

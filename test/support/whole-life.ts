@@ -52,9 +52,13 @@ export class ClusterLifecycle {
 
   async survivesLossOfPower(): Promise<void> {
     const before = await this.#waitUntilSettled();
+    const { recorder } = this.#activeMonitors;
+    await recorder.hasLooked();
+    const everSeen = new Set(recorder.memberIds);
     await Promise.all(this.cluster.nodes.map((node) => node.killBoth()));
     this.cluster.start();
     await this.#expectSameMembers(before);
+    expect(recorder.memberIds, 'no member was added meanwhile').toEqual(everSeen);
   }
 
   /** Stops all nodes gracefully, and starts them again. */

@@ -48,7 +48,7 @@ describe.each(binDirs)('the etcd of %s', (binDir) => {
     expect(await adopt(first)).toContain('etcd keeps running without a restart');
     expect(await adopt(second)).toContain('etcd keeps running without a restart');
     expect([first.etcdPid, second.etcdPid]).toEqual(pids);
-    expect(witnesses.writer.failedRequests).toEqual([]);
+    expect(witnesses.writer.failedAttempts).toEqual([]);
     for (const { gateway } of cluster.nodes) await witnesses.writer.assertAllAcknowledged(gateway);
   });
 

@@ -154,6 +154,7 @@ describe('three nodes, one of which is down for longer than the timeout', () => 
     await lost.killBoth();
     await lost.loseDisk();
     lost.start();
+    await lost.isInState(/replacingSelf\.capped/, 45_000);
     const rest = cluster.nodes.filter((node) => node !== lost);
     await staysTrue(
       async () => {

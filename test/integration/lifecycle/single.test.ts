@@ -40,7 +40,7 @@ describe('a single node', () => {
     await node.isSettled();
     await expectUnchanged();
     expect(node.etcdPid).toBe(etcdPid);
-    expect(witnesses.writer.failedRequests).toEqual([]);
+    expect(witnesses.writer.failedAttempts).toEqual([]);
   });
 
   test('restarts its etcd only after confirmation, because that interrupts writes', async () => {

@@ -18,15 +18,20 @@ function createCluster(shelf: BackupStoreView, size: number): TestCluster {
   return cluster;
 }
 
-function tempFileStore() {
-  const shelf = fileTestStore();
-  onTestFinished(shelf.remove);
-  return shelf;
+async function encryptedBucket(...flags: string[]) {
+  const { directory, remove } = fileTestStore();
+  onTestFinished(remove);
+  const keyFile = join(directory, 'key');
+  writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
+  const encrypted = ['--snapshot-encryption', '--snapshot-encryption-key-file', keyFile];
+  const { server, shelf } = await s3TestStore([...encrypted, ...flags]);
+  onTestFinished(() => server.close());
+  return { server, shelf };
 }
 
-describe('a cluster that loses every process and disk is restored automatically', () => {
+describe('a cluster that loses every process and disk is restored from encrypted S3', () => {
   test('twice, with unnamed nodes as docs/install.md starts them', async () => {
-    const { shelf } = tempFileStore();
+    const { shelf } = await encryptedBucket();
     const cluster = createCluster(shelf, 3);
     for (const node of cluster.nodes) node.name = null;
     await cluster.startHealthy();
@@ -57,14 +62,8 @@ describe('a cluster that loses every process and disk is restored automatically'
     await expectRestored(cluster, shelf, lostAgain);
   });
 
-  test('from S3, compressed and encrypted, from one node into three and back', async () => {
-    const { directory } = tempFileStore();
-    const keyFile = join(directory, 'key');
-    writeFileSync(keyFile, randomBytes(32).toString('base64'), { mode: 0o600 });
-    const encrypted = ['--snapshot-encryption', '--snapshot-encryption-key-file', keyFile];
-    const flags = ['--snapshot-compression', ...encrypted, ...presumeLost];
-    const { server, shelf } = await s3TestStore(flags);
-    onTestFinished(() => server.close());
+  test('with compression, from one node into three and back', async () => {
+    const { server, shelf } = await encryptedBucket('--snapshot-compression', ...presumeLost);
     let cluster = createCluster(shelf, 1);
     await cluster.startHealthy();
     for (const size of [3, 1]) {

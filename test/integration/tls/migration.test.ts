@@ -68,12 +68,16 @@ test('a cluster of 3 migrates from plain HTTP to TLS while clients write', async
     await restartAt(node, '--tls-migration', 'switch');
     await waitUntilListed(cluster, (one) => one.clientUrls.join().startsWith('https:'), [node]);
     await waitForTls(new EtcdGateway(node.endpoint));
+    await tlsWriter.hasWritten(1);
+    // No member serves TLS clients until the first one has switched.
+    if (node === first) tlsWriter.failedRequests.length = 0;
   }
   await waitForWarning(first, /switched to peer TLS\. Clients can still use plain HTTP/);
   await expectNoDisruption({ leadership: 'transferred' });
   await plainWriter.stop();
 
   await tlsWriter.hasWritten(5);
+  expect(tlsWriter.failedRequests).toEqual([]);
   const expectNoTlsDisruption = await watchForDisruption(cluster, tlsWriter);
   for (const node of cluster.nodes) {
     await restartAt(node);
