@@ -47,11 +47,10 @@ describe('adoption', () => {
   test('S27: is blocked by a backup key that the service cannot read', async () => {
     const { url, keyFile } = createKey(32);
     const plan = await planWith(url, keyFile);
-    const keyOwner = { ...root, uid: process.getuid() };
-    expect(await checkBackup({ ...plan, owner: keyOwner }, signal)).toEqual([]);
-    const owner = { uid: 54_321, gid: 54_321, groups: [] };
+    expect(await checkBackup(plan, signal)).toEqual([]);
+    const owner = { uid: process.getuid() + 1, gid: 54_321, groups: [] };
     expect(await checkBackup({ ...plan, owner }, signal)).toMatchObject([
-      { severity: 'blocker', remedy: `Run "chown 54321 ${keyFile}".` },
+      { severity: 'blocker', remedy: `Run "chown ${owner.uid} ${keyFile}".` },
     ]);
   });
 
