@@ -12,9 +12,6 @@ const reportPath = 'coverage/guards.json';
 
 /**
  * Removes each guard of the safety rules in turn, and checks that an assertion in its test fails.
- *
- *   npm run test:guards -- [--sample N [--seed TEXT]] [ID or RULE ...]
- *
  * The seed defaults to the current commit. Exits 1 if a mutation is not detected.
  */
 async function main(): Promise<number> {
@@ -79,5 +76,6 @@ try {
   process.exitCode = await main();
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);
+  console.error(`Usage: ${command} [--sample N [--seed TEXT]] [ID or RULE ...]`);
   process.exitCode = 2;
 }
