@@ -36,18 +36,18 @@ export function queuedPool(times: FileTime[]): PoolRunnerInitializer {
 
     override send(message: WorkerRequest): void {
       if (message.type === 'run') {
+        const stopListening = this.#project.vitest.onCancel(() => this.#skipFile());
         this.#freeSlot = slots.request(() => {
+          stopListening();
           this.#measure(message.context.files.map(({ filepath }) => filepath));
           super.send(message);
         });
-      } else if (message.type === 'cancel' && this.#recordTime === null) {
-        // The process has not got its file yet, so it has nothing to cancel.
-        this.#freeSlot();
-        this['fork'].emit('message', {
-          __vitest_worker_response__: true,
-          type: 'testfileFinished',
-        });
       } else super.send(message);
+    }
+
+    /** Answers for the process, which has not got its file yet and so cannot cancel it. */
+    #skipFile(): void {
+      this['fork'].emit('message', { __vitest_worker_response__: true, type: 'testfileFinished' });
     }
 
     #measure(paths: readonly string[]): void {
