@@ -47,7 +47,7 @@ function checkSeeds(values: OptionValues, origins: Origins, findings: MutableFin
         'is 1. Set -n to 3, 5 or 7 on every node, or omit --bootstrap-addrs for a single-node ' +
         'cluster.',
       effect: `${keepsSizeMessage} A node without data may create a separate cluster.`,
-      mayHideCluster: true,
+      mayHideCluster: seeds.some(({ host }) => host !== values.host),
     });
   }
 }

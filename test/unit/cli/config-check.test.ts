@@ -205,6 +205,16 @@ test('compares the options with a node’s data, and tolerates no mistake', asyn
   ]);
 });
 
+test('a new single node may list itself as its bootstrap address', async () => {
+  const { file } = await check('host: 127.0.0.5\nbootstrap-addrs: 127.0.0.5\n');
+  const flags = commandLine({ config: file, 'data-dir': `${file}.data` });
+  const config = await awaitConfig(flags, realHostEnvironment(), {
+    stop: new AbortController().signal,
+    onMissing: (message) => Promise.reject(new Error(message)),
+  });
+  expect(config?.warnings[0]).toContain('the cluster size is 1');
+});
+
 test.each([
   { E2D_SNAPSHOT_BACKUP_ULR: 'file:///backups' },
   { E2D_REQUIRED_CLUSTER_SIZ: '3' },
