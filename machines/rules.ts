@@ -48,6 +48,10 @@ export const rules = {
   S29:
     'After a clean shutdown, new machines may take over. Whichever side claims the shutdown ' +
     'record first may start.',
+  S30:
+    'The backup runs for as long as etcd accepts writes, and restore points last for their ' +
+    'whole retention window.',
+  S31: 'A replaced key is kept, because backups or other nodes may still need it.',
 } as const;
 
 export type RuleId = keyof typeof rules;
