@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { rules } from '../../machines/rules.ts';
 import { commands } from '../../src/cli/commands.ts';
@@ -27,15 +27,20 @@ function findBrokenLinks(path: string, markdown: string): readonly string[] {
     .map((target) => `${path}: ${target}`);
 }
 
-/** Returns the anchors that the headings get when the Markdown is rendered. */
+/** Returns the anchors of the rendered Markdown: its headings and its `<a id>` elements. */
 function anchorsOf(path: string): readonly string[] {
-  return (proseOf(readProjectFile(path)).match(/^#+ .+$/gm) ?? []).map((heading) =>
-    heading
-      .replace(/^#+ /, '')
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N} _-]/gu, '')
-      .replaceAll(' ', '-'),
-  );
+  const prose = proseOf(readProjectFile(path));
+  return [
+    ...[...prose.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => anchorOf(heading)),
+    ...[...prose.matchAll(/<a id="([^"]+)">/g)].map(([, id = '']) => id),
+  ];
+}
+
+function anchorOf(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N} _-]/gu, '')
+    .replaceAll(' ', '-');
 }
 
 /** Returns the words of each line of fenced shell code. */
@@ -177,7 +182,21 @@ describe('docs/safety.md', () => {
   });
 });
 
-describe('docs/runbooks.md', () => {
+describe('the runbooks', () => {
+  test('keep every anchor that alerts and bookmarks may link to', () => {
+    const released = readProjectFile('test/architecture/released-runbook-anchors.txt');
+    expect(anchorsOf('docs/runbooks.md')).toEqual(
+      expect.arrayContaining(released.trim().split('\n')),
+    );
+  });
+
+  test('are all listed in the index', () => {
+    const index = readProjectFile('docs/runbooks.md');
+    const pages = readFiles(/^docs\/runbooks\/.*\.md$/).map(({ path }) => relative('docs', path));
+    expect(pages).not.toEqual([]);
+    expect(pages.filter((page) => !index.includes(`](${page})`))).toEqual([]);
+  });
+
   const [n1, n2] = degraded.members;
   if (n1 === undefined || n2 === undefined) throw new Error('the example has changed');
   const n3 = { ...n2, name: 'n3', leader: false, health: 'unhealthy', silentMs: 240_000 } as const;
@@ -195,9 +214,9 @@ describe('docs/runbooks.md', () => {
     ['Members have different data', { etcd: { ...etcd, alarms: ['corrupt'] } }],
     ['Backups are failing', { snapshots: { ...snapshots, health: behind } }],
     ['A restore test failed', { snapshots: { ...snapshots, proof: failed } }],
-  ])('quotes the status word for word: %s', (heading, change) => {
-    const [, section = ''] = readProjectFile('docs/runbooks.md').split(`\n## ${heading}\n`);
-    const [, symptom = ''] = /\*\*Symptom\.\*\*(.*)/.exec(section) ?? [];
+  ])('quote the status word for word: %s', (heading, change) => {
+    const page = readProjectFile(`docs/runbooks/${anchorOf(heading)}.md`);
+    const [, symptom = ''] = /\*\*Symptom\.\*\*(.*)/.exec(page) ?? [];
     const quotes = symptom.split('`').filter((text, at) => at % 2 === 1 && text.includes(' '));
     expect(quotes).not.toEqual([]);
     const statusText = renderStatus({ ...degraded, ...change });

@@ -68,11 +68,13 @@ const exempt: Readonly<Record<string, string>> = {
     'test/integration/cli/snapshot-restore.test.ts does the same',
   'docs/restore/without-e2d.md: Encrypted snapshot':
     'test/integration/cli/snapshot-stock-tools.test.ts runs it',
-  'docs/runbooks.md: A clock is wrong': 'sets the clock of the whole machine',
-  'docs/runbooks.md: A key was deleted': 'test/integration/restore/moment.test.ts does the same',
-  'docs/runbooks.md: A key was deleted, 2':
+  'docs/runbooks/a-clock-is-wrong.md: A clock is wrong': 'sets the clock of the whole machine',
+  'docs/runbooks/a-key-was-deleted.md: A key was deleted':
+    'test/integration/restore/moment.test.ts does the same',
+  'docs/runbooks/a-key-was-deleted.md: A key was deleted, 2':
     'test/integration/restore/restore-keys.test.ts does the same',
-  'docs/runbooks.md: A key was deleted, 3': 'test/integration/restore/moment.test.ts does the same',
+  'docs/runbooks/a-key-was-deleted.md: A key was deleted, 3':
+    'test/integration/restore/moment.test.ts does the same',
   'docs/security/gossip.md: Encrypt gossip':
     'needs the e2d user, and only creates and copies a file',
   'docs/security/users.md: The JSON gateway': 'omits the options of the node',

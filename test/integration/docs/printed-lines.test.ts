@@ -195,7 +195,10 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/backup/snapshots.md: Manage snapshots'),
         'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
         `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/restore/without-e2d.md: Unencrypted snapshot')}cd ..`,
-        printed('docs/runbooks.md: The encryption key is missing').replace('/safe/', ''),
+        printed('docs/runbooks/all-disks-are-lost.md: The encryption key is missing').replace(
+          '/safe/',
+          '',
+        ),
         ...['a', 'b', 'c'].map(
           (to, at) => `gunzip -c ${recorded}/n${at + 1}.jsonl.gz > ${to}.jsonl`,
         ),
@@ -214,17 +217,17 @@ describe.skipIf(partitionBlocker() !== null)(
           ...threeMachines,
           printed('docs/runbooks.md: Find etcdctl'),
           printed('docs/operations/maintenance.md: Transfer leadership'),
-          printed('docs/runbooks.md: A restore test failed'),
+          printed('docs/runbooks/a-restore-test-failed.md: A restore test failed'),
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
           'cd /var/lib',
-          withSnapshotId(printed('docs/runbooks.md: Bad data was written')),
-          withSnapshotId(printed('docs/runbooks.md: Bad data was written, 2')),
-          printed('docs/runbooks.md: The database is full'),
-          printed('docs/runbooks.md: The database is full, 2'),
+          withSnapshotId(printed('docs/runbooks/bad-data-was-written.md: Bad data was written')),
+          withSnapshotId(printed('docs/runbooks/bad-data-was-written.md: Bad data was written, 2')),
+          printed('docs/runbooks/the-database-is-full.md: The database is full'),
+          printed('docs/runbooks/the-database-is-full.md: The database is full, 2'),
           'kill -9 $(ip netns pids m5) $(ip netns pids m6); rm -r 5 6',
           // While gossip shows one of them as alive, "e2d recover" correctly proposes nothing.
           `until [ "$(e2d status --json | grep -o '"liveness": *"failed"' | wc -l)" = 2 ]; do sleep 1; done`,
-          printed('docs/runbooks.md: Quorum is lost permanently'),
+          printed('docs/runbooks/quorum-is-lost-permanently.md: Quorum is lost permanently'),
           start(5),
           start(6),
           'e2d status --wait',
@@ -245,7 +248,7 @@ describe.skipIf(partitionBlocker() !== null)(
           ...loseAllDisks,
           ...startAll,
           waitForOperatorPrompt('S4'),
-          printed('docs/runbooks.md: A restore needs approval'),
+          printed('docs/runbooks/all-disks-are-lost.md: A restore needs approval'),
           // Wait until a machine has recorded a snapshot of the new lineage, which has higher
           // revisions.
           'until grep Z-001 /var/lib/e2d/mark-*; do sleep 0.1; done',
@@ -254,14 +257,16 @@ describe.skipIf(partitionBlocker() !== null)(
           'taken=$(ls /var/lib/snapshots/e2d | grep Z- | tail -n 1)',
           ...startAll,
           waitForOperatorPrompt('S1'),
-          withSnapshotId(printed('docs/runbooks.md: The newest backup is missing')),
+          withSnapshotId(
+            printed('docs/runbooks/all-disks-are-lost.md: The newest backup is missing'),
+          ),
           'e2d status --wait',
           ...loseAllDisks,
           // Delete the machines' own records too, so that they look like new machines.
           'rm -r /var/lib/e2d',
           ...startAll,
           waitForOperatorPrompt('S2'),
-          printed('docs/runbooks.md: An old member is missing'),
+          printed('docs/runbooks/all-disks-are-lost.md: An old member is missing'),
           'e2d status --wait',
         ],
         join(projectDir, 'docs/deploy'),
@@ -280,31 +285,30 @@ describe.skipIf(partitionBlocker() !== null)(
           printed('docs/operations/maintenance.md: Restart etcd').replace('n2 ', ''),
           printed('docs/operations/defragmentation.md: Defragment the database'),
           'kill -9 "$(cat "$folder/e2d.pid")"',
-          printed('docs/runbooks.md: e2d is down'),
+          printed('docs/runbooks/e2d-is-down.md: e2d is down'),
           waitHealthy,
-          printed('docs/runbooks.md: Nodes cannot find each other').replace(
-            '10.0.0.1, 10.0.0.2, 10.0.0.3',
-            '10.0.0.4, 10.0.0.5, 10.0.0.6',
-          ),
+          printed(
+            'docs/runbooks/nodes-cannot-find-each-other.md: Nodes cannot find each other',
+          ).replace('10.0.0.1, 10.0.0.2, 10.0.0.3', '10.0.0.4, 10.0.0.5, 10.0.0.6'),
           waitHealthy,
           'systemctl stop e2d',
-          printed('docs/runbooks.md: A node is down'),
+          printed('docs/runbooks/a-node-is-down.md: A node is down'),
           printed('docs/runbooks.md: Move data aside'),
-          printed('docs/runbooks.md: A disk was rolled back'),
+          printed('docs/runbooks/a-disk-was-rolled-back.md: A disk was rolled back'),
           // The distribution's own etcd has taken the port first.
           'node -e "net.createServer().listen(2379)" & echo $! > "$folder/etcd.pid"',
           'systemctl start e2d',
           'until e2d status | grep S22; do sleep 1; done',
-          printed("docs/runbooks.md: etcd's port is in use"),
+          printed("docs/runbooks/etcds-port-is-in-use.md: etcd's port is in use"),
           waitHealthy,
           `systemctl stop e2d; mv ${disk} /var/lib/disk; mkdir ${disk}`,
           `echo "/var/lib/disk ${disk} none bind 0 0" >> /etc/fstab`,
           'systemctl start e2d',
           `{ e2d status || true; } 2>&1 | grep 'To fix this: mount ${disk}[.]'`,
-          printed('docs/runbooks.md: A disk is not mounted'),
+          printed('docs/runbooks/a-disk-is-not-mounted.md: A disk is not mounted'),
           waitHealthy,
           `systemctl stop e2d; umount ${disk}; rm -r /var/lib/disk/*; systemctl start e2d`,
-          asRoot(printed('docs/runbooks.md: A disk is lost')),
+          asRoot(printed('docs/runbooks/a-disk-is-lost.md: A disk is lost')),
           waitHealthy,
         ],
         join(projectDir, 'docs/deploy'),
@@ -326,7 +330,9 @@ describe.skipIf(partitionBlocker() !== null)(
           ...startAll,
           waitForOperatorPrompt('S6'),
           'taken=$(ls /var/lib/before | grep Z- | tail -n 1)',
-          withSnapshotId(printed('docs/runbooks.md: The backup store holds several clusters')),
+          withSnapshotId(
+            printed('docs/runbooks/all-disks-are-lost.md: The backup store holds several clusters'),
+          ),
           'e2d status --wait',
         ],
         join(projectDir, 'docs/deploy'),
@@ -335,7 +341,7 @@ describe.skipIf(partitionBlocker() !== null)(
 
     test('the runbooks reset a lost root password without TLS', async () => {
       // The service runs as root here, and the password cannot be typed interactively.
-      const reset = printed('docs/runbooks.md: The root password is lost')
+      const reset = printed('docs/runbooks/the-root-password-is-lost.md: The root password is lost')
         .replace('e2d:e2d', 'root:root')
         .replace('passwd root', 'passwd root --interactive=false <<< new');
       const output = await run(
@@ -371,7 +377,7 @@ describe.skipIf(partitionBlocker() !== null)(
         'chown root:root /var/lib/e2d/etcd/member/snap/db',
         serve,
         waitForOperatorPrompt('S1'),
-        printed('docs/runbooks.md: Files belong to another user'),
+        printed('docs/runbooks/files-belong-to-another-user.md: Files belong to another user'),
         'e2d status --wait',
       ]);
     });
@@ -400,10 +406,9 @@ describe.skipIf(partitionBlocker() !== null)(
           'e2d status --wait',
           'echo "etcd-version: 3.4" >> /etc/e2d.yaml',
           'minor=$("$E2D_ETCD_BIN_DIR/etcd" --version | sed -n "s/^etcd Version: \\([0-9]*[.][0-9]*\\).*/\\1/p")',
-          printed('docs/runbooks.md: The etcd version is incompatible').replace(
-            '3.6',
-            `'"$minor"'`,
-          ),
+          printed(
+            'docs/runbooks/the-etcd-version-is-incompatible.md: The etcd version is incompatible',
+          ).replace('3.6', `'"$minor"'`),
           'e2d status --wait',
           'systemctl stop e2d',
           ...[5, 6].flatMap((host) => [
@@ -415,7 +420,7 @@ describe.skipIf(partitionBlocker() !== null)(
           'sed -i "s/10[.]0[.]0[.]/10.0.1./g" /etc/e2d.yaml',
           'systemctl start e2d',
           'until e2d status | grep "expect this member at its old address"; do sleep 1; done',
-          printed('docs/runbooks.md: All addresses changed')
+          printed('docs/runbooks/all-addresses-changed.md: All addresses changed')
             .replaceAll('10.0.0.1', '10.0.0.4')
             .replace('eth0', 'lan'),
           'e2d status --wait',
