@@ -56,6 +56,6 @@ export const adoptCommands: readonly Command[] = [
       { does: 'Release etcd; run this on one machine at a time', line: 'e2d release' },
       { does: 'On the last machine', line: 'e2d release --remove-keys' },
     ],
-    load: () => import('../release/release.ts'),
+    load: () => import('./release.ts'),
   },
 ];

@@ -1,12 +1,13 @@
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { memberName } from '../../../machines/quorum.ts';
+import { startCommand } from '../../adoption/own-service.ts';
+import type { AdoptionPlan } from '../../adoption/plan.ts';
+import type { BackupPlan } from '../../adoption/preflight.ts';
+import { disabledManifestPath } from '../../adoption/supervisor.ts';
+import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { options as known, type OptionName, optionOf } from '../../config/options.ts';
 import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
 import { countOf } from '../output/amounts.ts';
-import { describeBackup } from './backup.ts';
-import { startCommand } from './own-service.ts';
-import type { AdoptionPlan } from './plan.ts';
-import { disabledManifestPath } from './take-over.ts';
 
 /** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */
 export function renderPlan(plan: AdoptionPlan, seen: ClusterObservation | null): string {
@@ -114,4 +115,28 @@ function describeResult(plan: AdoptionPlan, seen: ClusterObservation | null): st
       : ' Adopt the other members one at a time, until "e2d status" shows e2d on all of them: ' +
         `${others.join(', ')}.`;
   return `e2d now manages ${config.name}.${next}`;
+}
+
+/** Says whether the member will have encrypted backups, and what the operator must do for that. */
+export function describeBackup({ config: { snapshots }, file }: BackupPlan): string {
+  const applyStep = `in ${file} on every node, and restart e2d on one node at a time.`;
+  const keyAdvice = 'Keep a copy of the key outside these machines and outside the backup store';
+  if (snapshots === null) {
+    return (
+      'Warning: no backup store is configured. If all disks are lost, the data is lost. Set ' +
+      `snapshot-backup-url and snapshot-encryption-key-file ${applyStep}`
+    );
+  }
+  const { place } = parseStoreUrl(snapshots.url);
+  if (snapshots.encryptionKeyFile === null) {
+    return (
+      `Warning: backups are not encrypted. Anyone who can read ${place} can read all values, ` +
+      'including Kubernetes Secrets. Create a key with "(umask 077; openssl rand -out FILE 32)", ' +
+      `set snapshot-encryption-key-file ${applyStep} ${keyAdvice}.`
+    );
+  }
+  return (
+    `Backup: to ${place}, encrypted with ${snapshots.encryptionKeyFile.path}. ${keyAdvice}. ` +
+    'You cannot restore without it.'
+  );
 }

@@ -1,15 +1,16 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { runTool } from '../../backup/restore/offline/run-tool.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
-import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
-import { readPublishedUrls } from '../../etcd/data-dir/published-urls.ts';
-import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import { allPids, readCommandLine, readProcessLink } from '../../etcd/process/proc.ts';
-import { readStartedFlags, type StartedFlags } from '../../etcd/process/started-flags.ts';
-import { type OwnCluster, refused } from './node-options.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { runTool } from '../backup/restore/offline/run-tool.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import { readDatabaseMembers } from '../etcd/data-dir/database-members.ts';
+import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
+import { readPublishedUrls } from '../etcd/data-dir/published-urls.ts';
+import { readOwner } from '../etcd/data-dir/wal-owner.ts';
+import { allPids, readCommandLine, readProcessLink } from '../etcd/process/proc.ts';
+import { readStartedFlags, type StartedFlags } from '../etcd/process/started-flags.ts';
+import { refused } from './errors.ts';
+import type { OwnCluster } from './node-options.ts';
 
 /** An etcd on this machine. The paths in its flags are translated to host paths. */
 export interface FoundEtcd {

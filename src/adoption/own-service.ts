@@ -1,18 +1,17 @@
 import { chmod, chown, mkdir, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
-import { shellQuote } from '../../../machines/shell-quote.ts';
-import { parseStoreUrl } from '../../backup/store/store-url.ts';
-import { chooseConfigFile, defaultConfigFile } from '../../config/choose-config-file.ts';
-import type { HostEnvironment } from '../../config/host-environment.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { createFindings } from '../../config/raw-values.ts';
-import { fromVariables } from '../../config/variables.ts';
-import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
-import type { Credentials } from '../../etcd/process/proc.ts';
-import type { Invocation } from '../command.ts';
-import { hasSystemd, propertyOf, systemctl } from '../systemd/systemctl.ts';
-import { unitPathWord } from '../systemd/unit-text.ts';
-import { refused } from './node-options.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
+import { parseStoreUrl } from '../backup/store/store-url.ts';
+import { chooseConfigFile, defaultConfigFile } from '../config/choose-config-file.ts';
+import type { HostEnvironment } from '../config/host-environment.ts';
+import type { CommandLine } from '../config/load-config.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { createFindings } from '../config/raw-values.ts';
+import { fromVariables } from '../config/variables.ts';
+import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
+import type { Credentials } from '../etcd/process/proc.ts';
+import { refused } from './errors.ts';
+import { hasSystemd, propertyOf, systemctl, unitPathWord } from './systemd.ts';
 
 /** `ProtectHome` and `PrivateTmp` hide these directories from the service. */
 const hiddenDirectories = ['/root', '/home', '/run/user', '/tmp', '/var/tmp'];
@@ -61,7 +60,7 @@ export async function refuseHiddenPaths({
 
 /** Returns the path of the selected node's config file, which may not exist yet. */
 export function configFileOf(
-  { flags }: Pick<Invocation, 'flags'>,
+  flags: CommandLine,
   { env, cwd }: Pick<HostEnvironment, 'env' | 'cwd'>,
 ): string {
   const findings = createFindings();

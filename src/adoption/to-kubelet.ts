@@ -1,20 +1,19 @@
 import { readFile, rename } from 'node:fs/promises';
-import { shellWords } from '../../../machines/shell-quote.ts';
-import { versionConflictOfMember } from '../../../machines/versions/version-conflicts.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { type EtcdCluster, probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { shellWords } from '../../machines/shell-quote.ts';
+import { versionConflictOfMember } from '../../machines/versions/version-conflicts.ts';
+import { systemClock } from '../clock/clock.ts';
+import { pause } from '../clock/pause.ts';
+import { type EtcdCluster, probeCluster } from '../etcd/membership/transfer-leadership.ts';
+import { releaseRefused, unfinishedError } from './errors.ts';
 import {
   acquireRestartLock,
-  disabledManifestPath,
+  type HandOverHost,
   neverAborts,
   refuseWithoutMargin,
   serveTimeoutMs,
-  unfinishedError,
-  uninterrupted,
-} from '../adopt/take-over.ts';
-import { systemctl } from '../systemd/systemctl.ts';
+} from './restart.ts';
+import { disabledManifestPath } from './supervisor.ts';
+import { systemctl } from './systemd.ts';
 
 /** An etcd that is being handed back to the kubelet. */
 export interface ReturningEtcd {
@@ -36,14 +35,14 @@ export async function refuseReturn(
 ): Promise<void> {
   const disabledPath = disabledManifestPath(manifest);
   if (service === null) {
-    throw refused(
+    throw releaseRefused(
       'e2d does not run as a service on this node, so it would keep running alongside the kubelet.',
       `Stop e2d yourself, then restore the manifest: mv ${shellWords([disabledPath, manifest])}`,
     );
   }
   const text = await readFile(disabledPath, 'utf8').catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
-    throw refused(
+    throw releaseRefused(
       `Cannot restore ${manifest}: ${disabledPath}, where "e2d adopt" would have moved it, does not exist.`,
       'Pass the original path of the manifest with --manifest.',
     );
@@ -60,7 +59,7 @@ export async function refuseReturn(
   );
   const [conflict = null] = conflicts;
   if (conflict !== null && !conflicts.includes(null)) {
-    throw refused(
+    throw releaseRefused(
       `${disabledPath} would start an incompatible etcd version: ${conflict.sentence} (S23).`,
       `First edit it to use the running version, ${version}.`,
     );
@@ -72,12 +71,12 @@ export async function refuseReturn(
 export async function returnToKubelet(
   { name, manifest, service }: ReturningEtcd,
   cluster: EtcdCluster,
-  signal: AbortSignal,
+  { signal, uninterrupted }: HandOverHost,
 ): Promise<void> {
   const { own } = cluster;
   const probe = () => probeCluster(cluster, signal);
   const lock = await acquireRestartLock({ own, name, probe }, signal);
-  await uninterrupted(signal, async (waiting) => {
+  await uninterrupted(async (waiting) => {
     if (service !== null) await systemctl(['disable', '--now', service], neverAborts);
     await rename(disabledManifestPath(manifest), manifest);
     const untilMs = systemClock.nowMs() + serveTimeoutMs;
@@ -94,9 +93,4 @@ export async function returnToKubelet(
     }
     await lock.release(own);
   });
-}
-
-/** Returns the error for a refused release. */
-export function refused(message: string, remedy: string): E2dError {
-  return new E2dError(message, { code: 'E2D_ADOPT_REFUSED', remedy });
 }

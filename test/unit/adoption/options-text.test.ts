@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { withOptions } from '../../../../src/cli/adopt/options-text.ts';
-import { fromFile } from '../../../../src/config/config-file.ts';
-import { createFindings } from '../../../../src/config/raw-values.ts';
+import { withOptions } from '../../../src/adoption/node-options.ts';
+import { fromFile } from '../../../src/config/config-file.ts';
+import { createFindings } from '../../../src/config/raw-values.ts';
 
 const restart = 'systemctl restart e2d';
 

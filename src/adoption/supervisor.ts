@@ -1,11 +1,11 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { shellWords } from '../../../machines/shell-quote.ts';
-import { readCommandLine } from '../../etcd/process/proc.ts';
-import { readText } from '../../files/text.ts';
-import { hasSystemd, propertyOf } from '../systemd/systemctl.ts';
-import { refused } from './node-options.ts';
+import { basename, dirname, join } from 'node:path';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { shellWords } from '../../machines/shell-quote.ts';
+import { readCommandLine } from '../etcd/process/proc.ts';
+import { readText } from '../files/text.ts';
+import { refused } from './errors.ts';
+import { hasSystemd, propertyOf } from './systemd.ts';
 
 /** Whatever restarts an etcd when it exits. */
 export type Supervisor =
@@ -123,4 +123,9 @@ async function parentOf(pid: number): Promise<number> {
 async function childrenOf(pid: number): Promise<readonly string[]> {
   const children = await readFile(`/proc/${pid}/task/${pid}/children`, 'latin1').catch(() => '');
   return children.split(' ').filter(Boolean);
+}
+
+/** Returns the path to which a manifest is moved so that the kubelet no longer reads it. */
+export function disabledManifestPath(path: string): string {
+  return join(dirname(dirname(path)), `${basename(path)}.before-e2d`);
 }

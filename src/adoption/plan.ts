@@ -1,46 +1,35 @@
 import { stat } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
-import { isSameAddress } from '../../../machines/quorum.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { nodeSelectorOptions } from '../../config/choose-config-file.ts';
-import { fromFile } from '../../config/config-file.ts';
-import type { HostEnvironment } from '../../config/host-environment.ts';
-import { loadConfig } from '../../config/load-config.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { findOption, type OptionName, optionOf } from '../../config/options.ts';
-import { createFindings } from '../../config/raw-values.ts';
-import { fromVariables } from '../../config/variables.ts';
-import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
-import { flagValue } from '../../etcd/process/adopt.ts';
+import { dirname, join } from 'node:path';
+import { isSameAddress } from '../../machines/quorum.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
+import { badConfig } from '../config/bad-config.ts';
+import { fromFile } from '../config/config-file.ts';
+import type { HostEnvironment } from '../config/host-environment.ts';
+import { loadConfig } from '../config/load-config.ts';
+import type { NodeConfig } from '../config/node-config.ts';
+import { createFindings } from '../config/raw-values.ts';
+import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
+import { flagValue } from '../etcd/process/adopt.ts';
 import {
   type Credentials,
   readCommandLine,
   readCredentials,
   readProcessLink,
-} from '../../etcd/process/proc.ts';
-import { pathExists } from '../../files/is-file.ts';
-import { nullIfMissing } from '../../files/missing.ts';
-import { readText } from '../../files/text.ts';
-import { outdatedFlags } from '../../tls-migration/outdated-flags.ts';
-import type { Invocation } from '../command.ts';
-import { commandFlag, helpOf } from '../own-flags.ts';
+} from '../etcd/process/proc.ts';
+import { pathExists } from '../files/is-file.ts';
+import { nullIfMissing } from '../files/missing.ts';
+import { readText } from '../files/text.ts';
+import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
+import { refused } from './errors.ts';
 import { type FoundEtcd, findLocalEtcd, readClusterFromData } from './find-etcd.ts';
 import {
   defaultCaKeyPath,
   type NodeOptions,
   nodeOptions,
-  refused,
   refuseUnknownTls,
+  withOptions,
 } from './node-options.ts';
-import { withOptions } from './options-text.ts';
-import {
-  configFileOf,
-  isActive,
-  refuseHiddenPaths,
-  restartCommand,
-  serviceOf,
-} from './own-service.ts';
+import { isActive, refuseHiddenPaths, restartCommand, serviceOf } from './own-service.ts';
 import {
   findDormantUnit,
   findSupervisor,
@@ -70,14 +59,28 @@ export interface AdoptionPlan {
   readonly isOurs: boolean;
 }
 
+/** What the operator asked for. All paths are absolute. */
+export interface AdoptionRequest {
+  /** The node's config file, which may not exist yet. */
+  readonly file: string;
+  /** Null selects the data directory in that file, or else that of the only running etcd. */
+  readonly dataDir: string | null;
+  /** The static pod manifest of etcd, or null to detect its supervisor. */
+  readonly manifest: string | null;
+  /** Options that override those derived from etcd's flags. */
+  readonly options: NodeOptions;
+}
+
 /** Finds the etcd to adopt and plans its adoption. Throws `E2D_ADOPT_REFUSED`. */
 export async function planAdoption(
-  invocation: Invocation,
+  request: AdoptionRequest,
   environment: HostEnvironment,
   signal: AbortSignal,
 ): Promise<AdoptionPlan> {
-  const { file, before, known, named } = await readSelectedConfigFile(invocation, environment);
-  const found = await findLocalEtcd(named);
+  const { file } = request;
+  const { before, known } = await readConfigFile(file);
+  // An interrupted adoption continues with the same data directory.
+  const found = await findLocalEtcd(request.dataDir ?? known);
   if (found === null) {
     throw refused('no etcd is running on this machine', 'Pass its data directory with --data-dir.');
   }
@@ -94,7 +97,7 @@ export async function planAdoption(
     ...nodeOptions(found.flags, cluster),
     ...(await caKeyOption(found)),
     ...(await etcdBinaryOptions(found, unit)),
-    ...givenOptions(invocation, environment),
+    ...request.options,
   };
   const text = withOptions(before, options, restartCommand(file, unit));
   const config = await parseConfigText(file, text, environment);
@@ -107,7 +110,7 @@ export async function planAdoption(
   if (config.tls === null) refuseUnknownTls(cluster);
   const isOurs = known !== null && (await isActive(unit, signal));
   if (unit !== null && !isOurs) await refuseHiddenPaths(config);
-  const supervisor = await supervisorOf(invocation, found, signal);
+  const supervisor = await supervisorOf(request.manifest, found, signal);
   const waiting = supervisor.kind === 'nobody' ? await findDormantUnit(dataDir, signal) : null;
   const disabled = supervisor.kind === 'unit' ? supervisor.name : waiting;
   if (disabled !== null) await refuseDependents(disabled, signal);
@@ -136,49 +139,21 @@ async function ownerOf({ pid, dataDir }: FoundEtcd): Promise<Credentials> {
   return { uid, gid, groups: [] };
 }
 
-interface SelectedConfigFile {
-  readonly file: string;
+interface ConfigFile {
   /** The current text of the file, or null if it does not exist yet. */
   readonly before: string | null;
   /** The data directory set in the file, if it holds a member's data. Otherwise null. */
   readonly known: string | null;
-  /** The data directory to adopt. Null means that of the only running etcd. */
-  readonly named: string | null;
 }
 
-/** Returns the node's config file, its text, and the data directory to adopt. */
-async function readSelectedConfigFile(
-  { command, flags }: Invocation,
-  { env, cwd }: HostEnvironment,
-): Promise<SelectedConfigFile> {
-  const findings = createFindings();
-  const variables = fromVariables(env, findings);
-  const file = configFileOf({ flags }, { env, cwd });
+async function readConfigFile(file: string): Promise<ConfigFile> {
   const before = await readText(file).catch(nullIfMissing);
-  const given = [...flags.given, ...variables].find(({ option }) => option === 'data-dir')?.text;
-  const fileFindings = createFindings();
-  const fileOptions = before === null ? [] : fromFile(file, before, fileFindings);
-  if (fileFindings.problems.length > 0) throw badConfig(fileFindings, helpOf(command));
-  const configuredDataDir = fileOptions.find(({ option }) => option === 'data-dir')?.text;
-  const hasData =
-    configuredDataDir !== undefined &&
-    (await inspectDataDir(configuredDataDir)).data.kind === 'readable';
-  const known = hasData ? configuredDataDir : null;
-  // An interrupted adoption continues with the same data directory.
-  return { file, before, known, named: given === undefined ? known : resolve(cwd, given) };
-}
-
-/** Returns the node options that were passed on the command line. */
-function givenOptions({ flags }: Invocation, { cwd }: HostEnvironment): NodeOptions {
-  const nodeFlags = flags.given.filter(
-    ({ option }) =>
-      findOption(option) === option && ![...nodeSelectorOptions, 'verbose'].includes(option),
-  );
-  // Paths must be absolute, because the service has another working directory.
-  const isPath = (option: string) => optionOf(option as OptionName).kind.pathType !== undefined;
-  return Object.fromEntries(
-    nodeFlags.map(({ option, text }) => [option, isPath(option) ? resolve(cwd, text) : text]),
-  );
+  const findings = createFindings();
+  const options = before === null ? [] : fromFile(file, before, findings);
+  if (findings.problems.length > 0) throw badConfig(findings, 'e2d adopt --help');
+  const dataDir = options.find(({ option }) => option === 'data-dir')?.text;
+  const hasData = dataDir !== undefined && (await inspectDataDir(dataDir)).data.kind === 'readable';
+  return { before, known: hasData ? dataDir : null };
 }
 
 /** kubeadm keeps the CA key next to the CA certificate. */
@@ -226,12 +201,11 @@ function parseConfigText(
 }
 
 async function supervisorOf(
-  invocation: Invocation,
+  manifest: string | null,
   { pid, dataDir }: FoundEtcd,
   signal: AbortSignal,
 ): Promise<Supervisor> {
-  const path = commandFlag('manifest', invocation);
-  if (typeof path === 'string') return { kind: 'manifest', path: resolve(path) };
+  if (manifest !== null) return { kind: 'manifest', path: manifest };
   const supervisor = await findSupervisor({ pid, dataDir }, signal);
   if (supervisor.kind !== 'other') return supervisor;
   throw refused(

@@ -1,13 +1,14 @@
 import { dirname, join } from 'node:path';
-import type { Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
-import { hostPort, isUnspecified } from '../../config/address.ts';
-import type { OptionName } from '../../config/options.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
-import type { StartedFlags } from '../../etcd/process/started-flags.ts';
-import { hostOf } from '../../runtime/host-of.ts';
+import { Document, isMap, parseAllDocuments, parseDocument, visit } from 'yaml';
+import type { Member } from '../../machines/facts.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { isLoopbackPeerUrl, memberName } from '../../machines/quorum.ts';
+import { hostPort, isUnspecified } from '../config/address.ts';
+import type { OptionName } from '../config/options.ts';
+import { extraArgumentProblems } from '../etcd/flags/extra-arguments.ts';
+import type { StartedFlags } from '../etcd/process/started-flags.ts';
+import { hostOf } from '../runtime/host-of.ts';
+import { refused } from './errors.ts';
 
 /** A node's options, as written in its config file. */
 export type NodeOptions = Readonly<Partial<Record<OptionName, string | readonly string[]>>>;
@@ -169,15 +170,28 @@ export function refuseUnknownTls({ own }: Pick<OwnCluster, 'own'>): void {
   );
 }
 
-/** Returns the error for a refused adoption. `why` is a clause, not a full sentence. */
-export function refused(why: string, remedy: string): E2dError {
-  return new E2dError(`Cannot hand over etcd: ${why}.`, {
-    code: 'E2D_ADOPT_REFUSED',
-    remedy,
-  });
-}
-
 /** Returns the usual path of the CA key, next to the CA certificate. It may not exist. */
 export function defaultCaKeyPath(caCert: string): string {
   return join(dirname(caCert), 'ca.key');
+}
+
+/** `restart` is the command that applies a change to the file. */
+const introduction = (restart: string) =>
+  ` e2d configuration for this machine. "e2d run" and all other commands read it.
+ "e2d run --help" lists all options. To apply a change: ${restart}`;
+
+/** Sets these options in the text of a config file, and keeps its other options and comments. */
+export function withOptions(before: string | null, options: NodeOptions, restart: string): string {
+  const documents: readonly Document[] = parseAllDocuments(before ?? '', { schema: 'failsafe' });
+  const source: Document =
+    documents.find(({ contents }) => isMap(contents)) ??
+    parseDocument(before ?? '', { schema: 'failsafe' });
+  // Setting an option that has an anchor must not change the options that refer to it.
+  visit(source, { Alias: (_, alias) => source.createNode(alias.resolve(source)?.toJS(source)) });
+  const isEmpty = !isMap(source.contents);
+  const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : source;
+  if (isEmpty)
+    document.commentBefore = source.commentBefore ?? source.comment ?? introduction(restart);
+  for (const [name, value] of Object.entries(options)) document.set(name, value);
+  return document.toString({ lineWidth: 0 });
 }

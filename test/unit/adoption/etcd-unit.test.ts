@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commandOf, etcdUnit } from '../../../../src/cli/release/etcd-unit.ts';
+import { commandOf, etcdUnit } from '../../../src/adoption/etcd-unit.ts';
 
 const etcd = {
   name: 'n1',

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { shellWords } from '../../../machines/shell-quote.ts';
-import { flagValueRedactor } from '../../config/redact.ts';
-import { unitCommand, unitText, unitWord } from '../systemd/unit-text.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import { shellWords } from '../../machines/shell-quote.ts';
+import { flagValueRedactor } from '../config/redact.ts';
+import { unitCommand, unitText, unitWord } from './systemd.ts';
 
 /** How an etcd is running, so that a systemd unit can start it the same way. */
 export interface EtcdLaunch {

@@ -3,9 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { checkBackup, describeBackup } from '../../../../src/cli/adopt/backup.ts';
-import { refuseHiddenPaths, serviceDropIn } from '../../../../src/cli/adopt/own-service.ts';
-import { load } from '../../config/machine.ts';
+import { refuseHiddenPaths, serviceDropIn } from '../../../src/adoption/own-service.ts';
+import { checkBackup } from '../../../src/adoption/preflight.ts';
+import { describeBackup } from '../../../src/cli/adopt/render.ts';
+import { load } from '../config/machine.ts';
 
 const root = { uid: 0, gid: 0, groups: [] };
 const { signal } = new AbortController();

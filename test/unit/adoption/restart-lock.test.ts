@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { acquireRestartLock } from '../../../../src/cli/adopt/take-over.ts';
-import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
-import { pauseKey } from '../../../../src/etcd/membership/keys.ts';
-import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
+import { acquireRestartLock } from '../../../src/adoption/restart.ts';
+import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
+import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
+import { pauseKey } from '../../../src/etcd/membership/keys.ts';
+import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
 const { signal } = new AbortController();
 const value = JSON.stringify({ by: 'ann', why: 'moving racks' });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { nodeOptions, refuseUnknownTls } from '../../../../src/cli/adopt/node-options.ts';
-import { member } from '../../../support/builders.ts';
+import { nodeOptions, refuseUnknownTls } from '../../../src/adoption/node-options.ts';
+import { member } from '../../support/builders.ts';
 
 const ownFlags = { name: 'a', 'data-dir': '/var/lib/etcd' };
 
