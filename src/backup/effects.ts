@@ -1,9 +1,10 @@
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { SnapshotHost } from './host.ts';
 import { requireBackupStore } from './snapshots/require-backup-store.ts';
 import { takeSnapshot } from './snapshots/take-snapshot.ts';
 
-export function backupEffects(resources: NodeResources) {
+export function backupEffects(resources: NodeResources<SnapshotHost>) {
   const { host } = resources;
   return {
     takeSnapshot: (request, signal) => takeSnapshot(resources, request, signal),

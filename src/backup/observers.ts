@@ -2,14 +2,16 @@ import { isDeepStrictEqual } from 'node:util';
 import { catchError, distinctUntilChanged, map, merge, NEVER, type Observable, of } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import type { Observers } from '../runtime/driver.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { Observers } from '../runtime/effects.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 import { toErrorInfo } from '../runtime/to-error-data.ts';
+import type { HasShutdownHost } from '../shutdown/shutdown-host.ts';
 import { withCleanShutdown } from '../shutdown/take-over.ts';
+import type { ReadOnlySnapshotHost } from './host.ts';
 
 const storeReadEveryMs = 2_000;
 
-export function backupObservers(resources: ReadOnlyNodeResources) {
+export function backupObservers(resources: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>) {
   return {
     observeStore: ({ isNeeded, lineages }) =>
       isNeeded ? observeStore(resources, lineages) : NEVER,
@@ -22,7 +24,7 @@ export function backupObservers(resources: ReadOnlyNodeResources) {
  * as a reading and does not end the stream (S1).
  */
 function observeStore(
-  { host, clock, scheduler }: ReadOnlyNodeResources,
+  { host, clock, scheduler }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
   lineages: readonly string[],
 ): Observable<NodeEvent> {
   const { snapshots } = host;
@@ -42,7 +44,7 @@ function observeStore(
 }
 
 function followChanges(
-  { host, own, clock }: ReadOnlyNodeResources,
+  { host, own, clock }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
   snapshotId: string,
 ): Observable<NodeEvent> {
   const followed$ = host.snapshots?.followChanges(snapshotId, own) ?? NEVER;

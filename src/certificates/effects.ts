@@ -1,8 +1,9 @@
 import { rejectOnAbort } from '../clock/reject-on-abort.ts';
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { CertificateHost } from './host.ts';
 
-export function certificateEffects({ host: { certificates } }: NodeResources) {
+export function certificateEffects({ host: { certificates } }: NodeResources<CertificateHost>) {
   return {
     publishCertificates: ({ member }, signal) =>
       certificates?.publish(member, signal) ?? rejectOnAbort(signal),

@@ -10,8 +10,8 @@ import { deadline } from '../clock/deadline.ts';
 import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { exhaustMapThenLatest } from '../etcd/probes/repeat-probe.ts';
-import type { CertificateManager, OwnMember } from '../runtime/host.ts';
 import { isPermanentProblem, tlsProblems } from './check-tls.ts';
+import type { CertificateManager, OwnMember } from './host.ts';
 import { dueForRenewal, renewCertificates } from './renewal.ts';
 import type { RotationFollower } from './rotation/follow-rotation.ts';
 import {

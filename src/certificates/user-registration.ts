@@ -8,7 +8,7 @@ import { EtcdError, isEtcdAuthError } from '../etcd/client/etcd-error.ts';
 import { registerE2dUser } from '../etcd/users/e2d-users.ts';
 import type { Log } from '../log/create-log.ts';
 import { subjectFieldsOf } from '../pki/subject.ts';
-import type { OwnMember } from '../runtime/host.ts';
+import type { OwnMember } from './host.ts';
 
 /**
  * Returns the etcd user of a certificate (PEM), which is its CN. Returns '' unless the input is a

@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { ControlStep } from '../../machines/control-store/next-step.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import type { LogEvent } from '../runtime/log-events.ts';
 
 /** Returns a warning that explains why the control files are not being applied, or null. */

@@ -1,6 +1,7 @@
 import type { ClusterSpec, ControlCommand } from '../../machines/control-store/control-files.ts';
 import type { NodeEffects } from '../../machines/effects.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
+import type { SnapshotHost } from '../backup/host.ts';
 import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { writeAgreedSpec } from '../etcd/membership/agreed-spec.ts';
 import {
@@ -8,11 +9,11 @@ import {
   requestResize,
   requestSettings,
 } from '../etcd/membership/cluster-requests.ts';
+import type { EtcdHost, LaunchPlan } from '../member/host.ts';
 import { enforcePreflight } from '../preflight/enforce.ts';
 import { changeToVersion, planVersion } from '../rolling-restart/plan-version.ts';
 import { checkRestarts, checkSize } from '../rolling-restart/preflight/check-request.ts';
 import { versionRefused } from '../rolling-restart/version-refused.ts';
-import type { LaunchPlan } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import {
   markCreated,
@@ -21,6 +22,8 @@ import {
   writeOwner,
   writeSpec,
 } from './files/write-control.ts';
+
+type ControlHost = SnapshotHost & Pick<EtcdHost, 'preflight'>;
 
 type Request = NodeEffects['followControl']['input'];
 
@@ -31,7 +34,7 @@ const timeoutMs = 5_000;
  * After an interruption, the next check either finds both equal or asks an operator.
  */
 export async function followControl(
-  resources: NodeResources,
+  resources: NodeResources<ControlHost>,
   { step, lineage }: Request,
   signal: AbortSignal,
 ): Promise<null> {
@@ -97,7 +100,7 @@ const by = 'the control store';
 
 /** Sets the desired state, as "e2d cluster set" would. */
 async function setDesiredState(
-  { own: localEtcd, endpoints, clock, config, host }: NodeResources,
+  { own: localEtcd, endpoints, clock, config, host }: NodeResources<ControlHost>,
   { memberCount, etcdVersion }: Partial<ClusterSpec>,
   signal: AbortSignal,
 ): Promise<void> {

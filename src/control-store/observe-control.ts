@@ -5,11 +5,12 @@ import type { NodeObservers } from '../../machines/effects.ts';
 import { desiredSizeOf } from '../../machines/membership/size.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { lastRequestedSettings } from '../../machines/rolling-restart/next-settings.ts';
+import type { ReadOnlySnapshotHost } from '../backup/host.ts';
 import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { readAgreedSpec } from '../etcd/membership/agreed-spec.ts';
 import { readClusterRequests } from '../etcd/membership/cluster-requests.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 import { toErrorInfo } from '../runtime/to-error-data.ts';
 import { readControl } from './files/read-control.ts';
 
@@ -22,7 +23,7 @@ const timeoutMs = 5_000;
  * if that is shorter.
  */
 export function observeControl(
-  resources: ReadOnlyNodeResources,
+  resources: NodeResources<ReadOnlySnapshotHost>,
   { lineage }: NodeObservers['observeControl'],
 ): Observable<NodeEvent> {
   const { clock, config, scheduler } = resources;
@@ -38,7 +39,7 @@ export function observeControl(
 }
 
 async function readControlAndCluster(
-  { own: localEtcd, host }: ReadOnlyNodeResources,
+  { own: localEtcd, host }: NodeResources<ReadOnlySnapshotHost>,
   lineage: string,
   signal: AbortSignal,
 ): Promise<ControlReading> {

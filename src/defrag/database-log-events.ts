@@ -14,7 +14,7 @@ import type { QuotaUsageReport } from '../../machines/status-report.ts';
 import { formatWholeSeconds } from '../backup/reports/snapshot-status.ts';
 import { truncateText } from '../errors/sanitize.ts';
 import { memberReports, namesOf } from '../membership/member-reports.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import type { LogEvent } from '../runtime/log-events.ts';
 
 /** Keys come from clients, and can be of any length. */

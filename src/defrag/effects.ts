@@ -1,13 +1,15 @@
 import type { NodeDisk } from '../../machines/defrag/disk-space.ts';
+import type { DiskHost } from '../disk/host.ts';
 import { readmitClients } from '../etcd/membership/client-lockout.ts';
+import type { LockHost } from '../membership/host.ts';
 import { type LockRequest, lockDeps } from '../membership/lock-deps.ts';
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
 import { defragment, findFragmentedDatabases } from './defragment.ts';
 import { freeSpace } from './free-space.ts';
 
 /** All of these go through the local etcd. */
-export function defragEffects(resources: NodeResources) {
+export function defragEffects(resources: NodeResources<LockHost & Pick<DiskHost, 'disk'>>) {
   const depsOf = (request: LockRequest, signal: AbortSignal) => ({
     ...lockDeps(resources, request, { endpoint: resources.own, signal }),
     disks: async () => disksOf(resources),
@@ -25,7 +27,7 @@ export function defragEffects(resources: NodeResources) {
   } satisfies Partial<Effects>;
 }
 
-function disksOf(resources: NodeResources): readonly NodeDisk[] {
+function disksOf(resources: NodeResources<LockHost & Pick<DiskHost, 'disk'>>): readonly NodeDisk[] {
   const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = resources.config.urls;
   const diskFreeBytes = resources.host.disk?.freeBytes() ?? null;
   if (diskFreeBytes === null) return peersOf(resources);

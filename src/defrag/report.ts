@@ -5,7 +5,7 @@ import type { DefragmentationOutcome } from '../../machines/defrag/outcomes.ts';
 import { joinWithAnd } from '../../machines/join-with-and.ts';
 import { mebibytes } from '../../machines/mebibytes.ts';
 import { formatDuration } from '../config/durations.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import type { LogEvent } from '../runtime/log-events.ts';
 import { skippedDefragmentations } from './disk-space.ts';
 

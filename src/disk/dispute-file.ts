@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
-import type { DisputeStore } from '../runtime/host.ts';
+import type { DisputeStore } from './host.ts';
 
 const disputeSchema = z.object({ copies: z.array(z.string()) });
 

@@ -1,9 +1,10 @@
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { expireMovedAside } from './expire-moved-aside.ts';
+import type { DiskHost } from './host.ts';
 import { rememberReach } from './record-log-position.ts';
 
-export function diskEffects(resources: NodeResources) {
+export function diskEffects(resources: NodeResources<DiskHost>) {
   const { host } = resources;
   return {
     writeIdentity: async ({ identity }) => {

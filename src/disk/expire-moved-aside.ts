@@ -1,5 +1,6 @@
 import { pause } from '../clock/pause.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { DiskHost } from './host.ts';
 
 /** Frequent, because a disk can fill up at any time. */
 const expireEveryMs = 5 * 60_000;
@@ -9,7 +10,7 @@ const expireEveryMs = 5 * 60_000;
  * the data that was moved aside.
  */
 export async function expireMovedAside(
-  { host, clock }: NodeResources,
+  { host, clock }: NodeResources<DiskHost>,
   signal: AbortSignal,
 ): Promise<never> {
   for (;;) {

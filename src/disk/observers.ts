@@ -1,7 +1,8 @@
 import { distinctUntilChanged, from, map, type Observable, of, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
+import { knownPlace, type NodeResources } from '../runtime/resources.ts';
+import type { ReadOnlyDiskHost } from './host.ts';
 import { withCheck$ } from './with-data-check.ts';
 
 const hostCheckIntervalMs = 1_000;
@@ -11,7 +12,7 @@ const hostCheckIntervalMs = 1_000;
  * means that etcd has rejected the data, which is then checked in full.
  */
 export function surveyHost(
-  resources: ReadOnlyNodeResources,
+  resources: NodeResources<ReadOnlyDiskHost>,
   isRejected: boolean,
 ): Observable<NodeEvent> {
   const { host, clock, scheduler } = resources;

@@ -14,12 +14,12 @@ import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { hasLastEtcdEnded } from '../etcd/process/last-etcd-exited.ts';
 import type { Log } from '../log/create-log.ts';
 import type { EtcdSelector } from '../member/etcd-selector.ts';
-import type { Host } from '../runtime/host.ts';
 import { unknownDataResult } from './disk-inspector.ts';
 import { withDiskTimeout } from './disk-timeout.ts';
 import { DiskWatch } from './disk-watch.ts';
 import { disputeFile } from './dispute-file.ts';
 import { withDuplicateMember } from './duplicate-member.ts';
+import type { DiskHost } from './host.ts';
 import type { LogPositionRecorder } from './log-position-recorder.ts';
 import type { MarkerLocation } from './machine-marker.ts';
 import { recordDisk } from './missing-disk.ts';
@@ -73,7 +73,7 @@ export function realDiskHost(config: NodeConfig, deps: DiskHostDeps) {
           `Cannot check whether data that was moved aside has expired: ${textOf(problem)}.`,
         );
       }),
-  } satisfies Partial<Host>;
+  } satisfies Partial<DiskHost>;
 }
 
 async function inspectHost(

@@ -8,6 +8,7 @@ import {
 import { runsWithQuorum } from '../../machines/quorum.ts';
 import { pause } from '../clock/pause.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
+import type { DiskHost } from './host.ts';
 
 /**
  * Kept short, because an older copy of the disk goes undetected if it lacks only writes since the
@@ -23,7 +24,7 @@ const readTimeoutMs = 10_000;
  * cluster has continued without.
  */
 export async function rememberReach(
-  resources: NodeResources,
+  resources: NodeResources<DiskHost>,
   { requiredSize, servedWithout = [] }: NodeEffects['rememberReach']['input'],
   signal: AbortSignal,
 ): Promise<never> {
@@ -71,7 +72,7 @@ function oddSizeFor(voters: number): number {
   return voters % 2 === 0 ? voters + 1 : voters;
 }
 
-function runningVoters(resources: NodeResources, { memberId, clusterId }: DataOwner) {
+function runningVoters(resources: NodeResources<DiskHost>, { memberId, clusterId }: DataOwner) {
   const runningPeers = peersOf(resources).filter(
     (peer) => runsWithQuorum(peer) && peer.clusterId === clusterId,
   );

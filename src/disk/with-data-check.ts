@@ -13,7 +13,7 @@ import {
 import type { HostCheck } from '../../machines/disk-facts.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { abortable$ } from '../etcd/probes/repeat-probe.ts';
-import type { ReadOnlyHost } from '../runtime/host.ts';
+import type { DiskHost } from './host.ts';
 
 const firstRetryMs = 1_000;
 const maxRetryMs = 60_000;
@@ -28,7 +28,7 @@ type Progress = Pick<HostCheck, 'check' | 'checkError'>;
  */
 export function withCheck$(
   hostCheck: HostCheck,
-  { host, scheduler }: { host: Pick<ReadOnlyHost, 'checkData'>; scheduler: SchedulerLike },
+  { host, scheduler }: { host: Pick<DiskHost, 'checkData'>; scheduler: SchedulerLike },
   isRejected: boolean,
 ): Observable<HostCheck> {
   const { kind } = hostCheck.data;

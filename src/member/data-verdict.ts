@@ -5,7 +5,7 @@ import {
   matchesMajorityHash,
 } from '../../machines/membership/compare-data-hashes.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
-import type { Host } from '../runtime/host.ts';
+import type { DiskHost } from '../disk/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { compareMembers } from './compare-members.ts';
 
@@ -22,7 +22,7 @@ type ComparisonResources = Pick<
   NodeResources,
   'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'
 > & {
-  readonly host: Pick<Host, 'dispute'>;
+  readonly host: Pick<DiskHost, 'dispute'>;
 };
 
 /**

@@ -1,12 +1,13 @@
 import { EtcdError } from '../etcd/client/etcd-error.ts';
 import { transferOwnLeadership } from '../etcd/membership/transfer-leadership.ts';
-import type { Effects } from '../runtime/driver.ts';
-import type { EtcdProcess } from '../runtime/host.ts';
-import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
+import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
+import type { Effects } from '../runtime/effects.ts';
+import { trackPendingWork } from '../runtime/resources.ts';
+import type { MemberResources } from './host.ts';
 import { endHungEtcd } from './hung-etcd.ts';
 import { launchOwnEtcd } from './launch-own-etcd.ts';
 
-export function memberEffects(resources: NodeResources) {
+export function memberEffects(resources: MemberResources) {
   return {
     launchEtcd: (request, signal) => {
       const launch = launchOwnEtcd(resources, request, { before: resources.underWay, signal });
@@ -31,7 +32,7 @@ export function memberEffects(resources: NodeResources) {
 }
 
 /** Finds the etcd that a previous e2d left running, if this node stops before adopting it. */
-async function leftRunning({ host, config }: NodeResources): Promise<EtcdProcess | null> {
+async function leftRunning({ host, config }: MemberResources): Promise<EtcdProcess | null> {
   const identity = await host.readIdentity();
   return identity === null ? null : host.adoptEtcd(config.name ?? identity.name);
 }

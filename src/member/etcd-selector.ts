@@ -20,7 +20,6 @@ import { progressLines } from '../etcd/binaries/progress-lines.ts';
 import { readDataVersion } from '../etcd/data-dir/data-version.ts';
 import { ensureLastEtcd, readLastEtcd, writeLastEtcd } from '../etcd/data-dir/last-etcd.ts';
 import type { Log } from '../log/create-log.ts';
-import type { FoundEtcd } from '../runtime/host.ts';
 import { refuseOldEtcd } from '../tls-migration/refuse-old-etcd.ts';
 import {
   cannotFallBack,
@@ -28,6 +27,7 @@ import {
   dataVersionFor,
   type LaunchData,
 } from './data-version-guard.ts';
+import type { FoundEtcd } from './host.ts';
 import { LastWorkingEtcd, type WatchedEtcd } from './last-working-etcd.ts';
 
 export interface PreviewedEtcd {

@@ -5,8 +5,8 @@ import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import { attemptLock, stepTimeoutMs } from '../etcd/membership/locked-work.ts';
 import { releaseLock } from '../etcd/membership/membership-lock.ts';
-import type { ProcessActivity } from '../runtime/host.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+import type { ProcessActivity } from '../etcd/process/etcd-process.ts';
+import type { MemberResources } from './host.ts';
 
 type Effect = NodeEffects['endHungEtcd'];
 
@@ -27,7 +27,7 @@ const lockSeconds = 30;
  * as a crash, so etcd is restarted. Returns the reason if it was left running, or null.
  */
 export async function endHungEtcd(
-  resources: NodeResources,
+  resources: MemberResources,
   request: Effect['input'],
   signal: AbortSignal,
 ): Promise<Effect['output']> {
@@ -61,7 +61,7 @@ type Finding =
   | { readonly kind: 'halted' | 'hangs' | 'unresponsive' };
 
 async function diagnose(
-  resources: NodeResources,
+  resources: MemberResources,
   { hasServed, ...lockRequest }: Effect['input'],
   signal: AbortSignal,
 ): Promise<Finding> {
@@ -110,7 +110,7 @@ export function reasonNotToKill(
 
 /** S14: takes the restart lock, so that two hung etcds are not restarted at once. */
 async function requestRestartLock(
-  { endpoints, config, gossip }: NodeResources,
+  { endpoints, config, gossip }: MemberResources,
   { endpoints: urls, clusterId }: Pick<Effect['input'], 'endpoints' | 'clusterId'>,
   signal: AbortSignal,
 ): Promise<Finding> {

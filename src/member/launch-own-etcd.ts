@@ -4,7 +4,7 @@ import { refuseNeedlessRebuild, refuseSecondCluster } from '../backup/restore/se
 import { E2dError } from '../errors/e2d-error.ts';
 import { firstWithQuorum } from '../etcd/client/require-quorum.ts';
 import { cancelDowngrade } from '../rolling-restart/downgrade.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+import type { MemberResources } from './host.ts';
 import { arePeersServing } from './peers-serving.ts';
 
 /** Short, because no client has used that etcd yet. */
@@ -15,7 +15,7 @@ const abandonedGraceMs = 5_000;
  * `before` is the previous pending operation.
  */
 export async function launchOwnEtcd(
-  resources: NodeResources,
+  resources: MemberResources,
   { launch: spec, name, premise, joins }: NodeEffects['launchEtcd']['input'],
   { before, signal }: { readonly before: Promise<unknown> | null; readonly signal: AbortSignal },
 ): Promise<{ readonly pid: number }> {
@@ -43,7 +43,7 @@ export async function launchOwnEtcd(
 
 /** etcd rejects new members during a downgrade, so cancel it. The members restart it afterwards. */
 async function cancelDowngradeForJoin(
-  { endpoints }: NodeResources,
+  { endpoints }: MemberResources,
   { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
   signal: AbortSignal,
 ): Promise<void> {
@@ -56,7 +56,7 @@ async function cancelDowngradeForJoin(
  * S2: records which member this machine now runs, before etcd can acknowledge anything as that
  * member. This lets it recognize an older disk that comes back.
  */
-async function recordMember({ host }: NodeResources, { data }: HostCheck): Promise<void> {
+async function recordMember({ host }: MemberResources, { data }: HostCheck): Promise<void> {
   const owner = data.kind === 'readable' ? data.member : await host.readIdentity();
   const { memberId = null, clusterId = null } = owner ?? {};
   if (memberId !== null && clusterId !== null) await host.rememberMember({ memberId, clusterId });

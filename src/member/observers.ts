@@ -15,21 +15,25 @@ import {
 import { roundFreeBytes } from '../../machines/defrag/disk-space.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { OwnProbe } from '../../machines/probe-facts.ts';
+import type { ReadOnlySnapshotHost } from '../backup/host.ts';
+import type { ReadOnlyDiskHost } from '../disk/host.ts';
 import { probeOwn$ } from '../etcd/probes/probe-local-etcd.ts';
 import { watchClusterKeys$ } from '../etcd/probes/watch-cluster-keys.ts';
-import type { Observers } from '../runtime/driver.ts';
+import type { Observers } from '../runtime/effects.ts';
 import { probeTiming } from '../runtime/probe-timing.ts';
-import { knownPlace, type ReadOnlyNodeResources } from '../runtime/resources.ts';
+import { knownPlace, type NodeResources } from '../runtime/resources.ts';
 import { dataVerdicts } from './data-verdict.ts';
 
-export function memberObservers(resources: ReadOnlyNodeResources) {
+export function memberObservers(resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>) {
   return {
     observeEtcd: () => observeEtcd(resources),
     watchEtcd: ({ pid }) => watchEtcd(resources, pid),
   } satisfies Partial<Observers>;
 }
 
-function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
+function observeEtcd(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+): Observable<NodeEvent> {
   const dataVerdictFor = dataVerdicts(resources);
   const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
   const probes$ = resources.ownEveryMs$.pipe(
@@ -57,7 +61,9 @@ function observeEtcd(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
 }
 
 /** The fields of a probe that come from the host and not from etcd. */
-function hostFacts(resources: ReadOnlyNodeResources): Partial<OwnProbe> {
+function hostFacts(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+): Partial<OwnProbe> {
   const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
   const freeBytes = resources.host.disk?.freeBytes() ?? null;
   return {
@@ -68,7 +74,10 @@ function hostFacts(resources: ReadOnlyNodeResources): Partial<OwnProbe> {
   };
 }
 
-function watchEtcd(resources: ReadOnlyNodeResources, pid: number): Observable<NodeEvent> {
+function watchEtcd(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+  pid: number,
+): Observable<NodeEvent> {
   const { etcd, clock } = resources;
   if (pid === 0) return NEVER;
   if (etcd?.pid !== pid)

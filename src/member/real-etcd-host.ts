@@ -6,18 +6,20 @@ import { etcdTlsFlags } from '../certificates/tls.ts';
 import { readTrustedCas } from '../certificates/trusted-cas.ts';
 import { missingAddressFinder } from '../config/missing-address.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import type { DiskHost } from '../disk/host.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { overriddenOptionWarnings, withClusterSettings } from '../etcd/flags/cluster-settings.ts';
 import { etcdArguments } from '../etcd/flags/etcd-arguments.ts';
 import { etcdEnvironment } from '../etcd/flags/etcd-environment.ts';
 import { adoptEtcd } from '../etcd/process/adopt.ts';
+import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
 import { launchEtcd } from '../etcd/process/launch.ts';
 import { conditionOf, respondsTo } from '../etcd/process/process-condition.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
 import type { Log } from '../log/create-log.ts';
-import type { EtcdProcess, Host } from '../runtime/host.ts';
 import type { EtcdSelector } from './etcd-selector.ts';
+import type { EtcdHost } from './host.ts';
 import { withRedactedExit, wrapAdoptedEtcd } from './redacted-exit.ts';
 
 const probeTimeoutMs = 3_000;
@@ -27,7 +29,7 @@ interface EtcdHostDeps {
   readonly log: Log;
   readonly endpoints: EndpointPool;
   readonly chosen: EtcdSelector;
-  readonly disk: Pick<Host, 'readIdentity' | 'readOwner' | 'rememberMember'>;
+  readonly disk: Pick<DiskHost, 'readIdentity' | 'readOwner' | 'rememberMember'>;
   readonly staging: Pick<RestoreStaging, 'discard'>;
   readonly inspectDisk: () => Promise<HostCheck>;
   readonly warnOnce: (message: string) => void;
@@ -61,7 +63,7 @@ export function realEtcdHost(deps: EtcdHostDeps) {
       // An etcd that listens on all addresses responds locally even if its advertised one is gone.
       return { condition, responds: missing === null ? responds : false, serves };
     },
-  } satisfies Partial<Host>;
+  } satisfies EtcdHost;
 }
 
 async function adopt(deps: EtcdHostDeps, name: string): Promise<EtcdProcess | null> {

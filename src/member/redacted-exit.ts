@@ -1,8 +1,8 @@
 import type { NodeConfig } from '../config/node-config.ts';
 import { flagValueRedactor } from '../config/redact.ts';
 import type { Adoption } from '../etcd/process/adopt.ts';
+import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
 import type { RunningEtcd } from '../etcd/process/running-etcd.ts';
-import type { EtcdProcess } from '../runtime/host.ts';
 import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
 
 /**

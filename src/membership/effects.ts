@@ -9,16 +9,16 @@ import { concludeSize } from '../etcd/membership/complete-requests.ts';
 import { leaderTimeoutMs, type MembershipDeps } from '../etcd/membership/locked-work.ts';
 import { writeRestoredRecord } from '../etcd/membership/restored-record.ts';
 import { cancelRestoredDowngrade } from '../rolling-restart/downgrade.ts';
-import type { Effects } from '../runtime/driver.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+import type { Effects } from '../runtime/effects.ts';
 import { toErrorInfo } from '../runtime/to-error-data.ts';
+import type { MembershipResources } from './host.ts';
 import { leaveCluster } from './leave-cluster.ts';
 import { type LockRequest, lockDeps, lockHolderName } from './lock-deps.ts';
 import { keepRecord, recordCluster } from './maintain-cluster-record.ts';
 
 type Change = (deps: MembershipDeps) => Promise<ChangeOutcome>;
 
-export function membershipEffects(resources: NodeResources) {
+export function membershipEffects(resources: MembershipResources) {
   const { host, own: localEtcd, clock } = resources;
   return {
     addLearner: ({ peerUrl, ...request }, signal) =>
@@ -54,7 +54,7 @@ export function membershipEffects(resources: NodeResources) {
 
 /** Makes a change that adds this node, after checking that it could start as a member. */
 function addSelf(
-  resources: NodeResources,
+  resources: MembershipResources,
   request: LockRequest,
   signal: AbortSignal,
   change: Change,
@@ -75,7 +75,7 @@ function addSelf(
 
 /** S23: returns a refusal if this node's version of etcd cannot join the cluster. */
 async function refuseVersion(
-  { host, endpoints }: NodeResources,
+  { host, endpoints }: MembershipResources,
   endpoint: MembershipDeps['endpoint'],
   signal: AbortSignal,
 ): Promise<Refusal | null> {
@@ -93,7 +93,7 @@ async function refuseVersion(
  * endpoint is tried.
  */
 async function changeWithQuorum(
-  resources: NodeResources,
+  resources: MembershipResources,
   request: LockRequest,
   signal: AbortSignal,
   change: Change,

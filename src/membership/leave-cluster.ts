@@ -3,6 +3,7 @@ import { pause } from '../clock/pause.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { readClusterRequests, storeDepartureRequest } from '../etcd/membership/cluster-requests.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { LockHost } from './host.ts';
 
 const pollIntervalMs = 250;
 
@@ -12,7 +13,7 @@ const pollIntervalMs = 250;
  * a new member. The last member is never removed.
  */
 export async function leaveCluster(
-  resources: NodeResources,
+  resources: NodeResources<LockHost>,
   name: string,
   signal: AbortSignal,
 ): Promise<null> {
@@ -30,7 +31,7 @@ interface Membership {
 }
 
 async function requestOwnDeparture(
-  { own: localEtcd, endpoints, clock, config }: NodeResources,
+  { own: localEtcd, endpoints, clock, config }: NodeResources<LockHost>,
   name: string,
   signal: AbortSignal,
 ): Promise<Membership> {
@@ -55,7 +56,7 @@ async function requestOwnDeparture(
 }
 
 async function waitUntilRemoved(
-  { clock }: NodeResources,
+  { clock }: NodeResources<LockHost>,
   { id, others }: Membership,
   signal: AbortSignal,
 ): Promise<null> {

@@ -1,6 +1,7 @@
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
+import type { LockHost } from './host.ts';
 
 /** The fields of every effect that works under the membership lock. */
 export type LockRequest = Pick<
@@ -9,13 +10,13 @@ export type LockRequest = Pick<
 >;
 
 /** The name under which this node holds the membership lock. */
-export function lockHolderName({ gossip, config }: NodeResources): string {
+export function lockHolderName({ gossip, config }: NodeResources<LockHost>): string {
   return gossip?.name ?? config.host;
 }
 
 /** Collects what work under the membership lock needs. */
 export function lockDeps(
-  resources: NodeResources,
+  resources: NodeResources<LockHost>,
   { requiredSize, policy, place: zone }: LockRequest,
   { endpoint, signal }: { readonly endpoint: EtcdEndpoint; readonly signal: AbortSignal },
 ) {

@@ -8,11 +8,12 @@ import { pause } from '../clock/pause.ts';
 import { repairClusterRecord, writeClusterRecord } from '../etcd/membership/cluster-record.ts';
 import { storeDepartureRequest } from '../etcd/membership/cluster-requests.ts';
 import { type NodeResources, peersOf } from '../runtime/resources.ts';
+import type { LockHost } from './host.ts';
 import { releaseAbandonedLock } from './release-abandoned-lock.ts';
 
 /** Writes the cluster record if there is none, and returns the authoritative one (S22). */
 export async function recordCluster(
-  resources: NodeResources,
+  resources: NodeResources<LockHost>,
   record: ClusterRecord,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {
@@ -51,7 +52,7 @@ const recordCheckIntervalMs = 5_000;
  * this node's previous process left behind.
  */
 export async function keepRecord(
-  resources: NodeResources,
+  resources: NodeResources<LockHost>,
   record: ClusterRecord,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {

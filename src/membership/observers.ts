@@ -9,15 +9,15 @@ import {
   probeClustersOnce$,
 } from '../etcd/probes/probe-cluster.ts';
 import { firstAvailableLister, probeMembers$ } from '../etcd/probes/probe-members.ts';
-import type { Observers } from '../runtime/driver.ts';
+import type { Observers } from '../runtime/effects.ts';
 import { probeIntervalFor } from '../runtime/probe-intervals.ts';
 import { probeTimeoutMs, probeTiming } from '../runtime/probe-timing.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 
 const probeDelayMs = 100;
 const successorProbeDelayMs = 3_000;
 
-export function membershipObservers(resources: ReadOnlyNodeResources) {
+export function membershipObservers(resources: NodeResources) {
   return {
     observeMembers: () => observeMembers(resources),
     surveyCluster: (requester) =>
@@ -40,7 +40,7 @@ export function membershipObservers(resources: ReadOnlyNodeResources) {
   } satisfies Partial<Observers>;
 }
 
-function observeMembers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
+function observeMembers(resources: NodeResources): Observable<NodeEvent> {
   const { endpoints } = resources;
   return resources.listFrom$.pipe(
     distinctUntilChanged((before, after) => before.join() === after.join()),
@@ -75,7 +75,7 @@ interface ProbePlan {
 
 /** Repeatedly asks the peers' etcds which cluster they belong to. */
 function probeClusters(
-  resources: ReadOnlyNodeResources,
+  resources: NodeResources,
   requester: ClusterQuery,
   { pauseMs, isTarget = () => true, isRelevant = () => true }: ProbePlan,
 ): Observable<NodeEvent> {
@@ -109,7 +109,7 @@ function targetsIn(peers: readonly Peer[]): readonly ClusterProbeTarget[] {
     });
 }
 
-function livenessChanges$(resources: ReadOnlyNodeResources): Observable<string> {
+function livenessChanges$(resources: NodeResources): Observable<string> {
   return peers$(resources).pipe(
     map((peers) => peers.map(({ name, liveness, status }) => `${name} ${liveness} ${status}`)),
     map((lines) => lines.join()),
@@ -117,6 +117,6 @@ function livenessChanges$(resources: ReadOnlyNodeResources): Observable<string> 
   );
 }
 
-function peers$({ gossip$ }: ReadOnlyNodeResources): Observable<readonly Peer[]> {
+function peers$({ gossip$ }: NodeResources): Observable<readonly Peer[]> {
   return gossip$.pipe(switchMap((gossip) => gossip?.peers$() ?? of([])));
 }

@@ -4,6 +4,7 @@ import { pause } from '../clock/pause.ts';
 import { findAbandonedLock } from '../etcd/membership/abandoned-lock.ts';
 import { lockKey } from '../etcd/membership/keys.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { LockHost } from './host.ts';
 
 const trialProbeMs = 1_000;
 
@@ -14,7 +15,7 @@ const trialProbeMs = 1_000;
  */
 export async function releaseAbandonedLock(
   resources: Pick<NodeResources, 'own' | 'clock' | 'etcd'> & {
-    readonly host: Pick<NodeResources['host'], 'processes'>;
+    readonly host: LockHost;
   },
   desired: ClusterDesiredState,
   signal: AbortSignal,

@@ -1,11 +1,12 @@
 import type { DriverOptions } from '../runtime/driver.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { createEffects } from './effects.ts';
+import type { Host } from './host.ts';
 import { createObservers } from './observers.ts';
 
 /** Returns the actors of a normal node, as opposed to one that only observes. */
 export function activeNodeActors(
-  resources: NodeResources,
+  resources: NodeResources<Host>,
 ): Pick<DriverOptions, 'effects' | 'observers'> {
   return { effects: createEffects(resources), observers: createObservers(resources) };
 }

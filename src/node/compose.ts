@@ -9,10 +9,10 @@ import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { hostPort } from '../config/address.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { withOwnEtcd } from '../etcd/client/own-endpoint.ts';
+import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
 import { FormerMembers } from '../peers/former-members.ts';
-import type { PeerGossip } from '../peers/peer-gossip.ts';
 import { Driver, type DriverOptions } from '../runtime/driver.ts';
-import type { EtcdProcess, Host, ReadOnlyHost } from '../runtime/host.ts';
+import type { NodeGossip } from '../runtime/gossip.ts';
 import { hostOf } from '../runtime/host-of.ts';
 import {
   memberListUrls,
@@ -20,7 +20,8 @@ import {
   ownProbeEveryMs,
   probeIntervalFor,
 } from '../runtime/probe-intervals.ts';
-import type { NodeResources, ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import type { Host, ReadOnlyHost } from './host.ts';
 
 /** The dependencies of a node. The host and the network may be real or simulated. */
 export interface NodeDeps<HostType extends ReadOnlyHost = Host>
@@ -79,7 +80,7 @@ export function composeNode<HostType extends ReadOnlyHost>(
     listFrom$,
     etcd: null,
     underWay: null,
-    gossip$: new BehaviorSubject<PeerGossip | null>(null),
+    gossip$: new BehaviorSubject<NodeGossip | null>(null),
     get gossip() {
       return this.gossip$.value;
     },
@@ -143,7 +144,7 @@ function ownerReader(host: ReadOnlyHost): (etcd: EtcdProcess | null) => Promise<
 }
 
 /** Returns a function that gossips this node's state whenever it changes. */
-function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) => void {
+function announcer(resources: NodeResources<ReadOnlyHost>): (snapshot: NodeSnapshot) => void {
   let lastAnnounced = '';
   let last: NodeSnapshot | null = null;
   return (snapshot) => {
@@ -166,7 +167,7 @@ function announcer(resources: ReadOnlyNodeResources): (snapshot: NodeSnapshot) =
  * one was restored from, in case they return. It assumes that all nodes use this node's gossip
  * port, which is nearly always true.
  */
-function memberTracker(resources: ReadOnlyNodeResources): {
+function memberTracker(resources: NodeResources<ReadOnlyHost>): {
   readonly follow: (snapshot: NodeSnapshot) => void;
   readonly stop: () => void;
 } {

@@ -8,13 +8,14 @@ import { memberEffects } from '../member/effects.ts';
 import { membershipEffects } from '../membership/effects.ts';
 import { peerEffects } from '../peers/effects.ts';
 import { rollingRestartEffects } from '../rolling-restart/effects.ts';
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
 import { shutdownEffects } from '../shutdown/effects.ts';
 import { tlsMigrationEffects } from '../tls-migration/effects.ts';
+import type { Host } from './host.ts';
 import { prepareNode } from './prepare.ts';
 
-export function createEffects(resources: NodeResources): Effects {
+export function createEffects(resources: NodeResources<Host>): Effects {
   return {
     prepare: (_, signal) => trackPendingWork(resources, prepareNode(resources, signal)),
     publishEndpoints: (request, signal) => resources.publishEndpoints(request, signal),

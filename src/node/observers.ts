@@ -5,12 +5,13 @@ import { surveyHost } from '../disk/observers.ts';
 import { memberObservers } from '../member/observers.ts';
 import { membershipObservers } from '../membership/observers.ts';
 import { observePeers } from '../peers/observers.ts';
-import type { Observers } from '../runtime/driver.ts';
+import type { Observers } from '../runtime/effects.ts';
 import { observeLoop } from '../runtime/observe-loop.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../runtime/resources.ts';
 import { claimOnReturn } from '../shutdown/claim-on-return.ts';
+import type { ReadOnlyHost } from './host.ts';
 
-export function createObservers(resources: ReadOnlyNodeResources): Observers {
+export function createObservers(resources: NodeResources<ReadOnlyHost>): Observers {
   return {
     observeLoop: () => observeLoop(resources),
     observePeers: () => observePeers(resources),

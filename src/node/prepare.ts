@@ -17,15 +17,16 @@ import type { Prepared } from '../../machines/node/prepared.ts';
 import { deadline } from '../clock/deadline.ts';
 import { explainDiskError } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
+import type { FoundEtcd } from '../member/host.ts';
 import { currentGossipState } from '../peers/peerless-etcds.ts';
-import type { FoundEtcd, Host } from '../runtime/host.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { Host } from './host.ts';
 
 /**
  * Reads the state of this machine. On failure, it releases everything, so that it can be retried.
  */
 export async function prepareNode(
-  resources: NodeResources,
+  resources: NodeResources<Host>,
   signal: AbortSignal,
 ): Promise<Prepared> {
   // Installing etcd may take minutes, and the chart does nothing else in that time.
@@ -45,7 +46,7 @@ export async function prepareNode(
 }
 
 /** Finds the identity of this node, its data, and the etcd that it can run or already runs. */
-async function readMachine(resources: NodeResources, signal: AbortSignal): Promise<Prepared> {
+async function readMachine(resources: NodeResources<Host>, signal: AbortSignal): Promise<Prepared> {
   const { host } = resources;
   await host.ensureDirectories();
   const [saved, hostCheck] = await Promise.all([host.readIdentity(), host.inspectData()]);
@@ -147,7 +148,7 @@ async function finishUndoingRestore(host: Host, identity: Identity): Promise<Ide
 }
 
 /** Starts gossip. A single-node cluster has no peers and needs none. */
-async function meetPeers(resources: NodeResources, identity: Identity): Promise<void> {
+async function meetPeers(resources: NodeResources<Host>, identity: Identity): Promise<void> {
   if (resources.config.requiredSize === 1 && desiredSizeOf(identity) === 1) return;
   const { host, ungossipedEtcds } = resources;
   for (const [url, etcd] of await host.ungossipedEtcds.read()) ungossipedEtcds.set(url, etcd);
@@ -158,7 +159,7 @@ async function meetPeers(resources: NodeResources, identity: Identity): Promise<
  * Returns this node's identity. Throws if its flags contradict the identity that its peers know.
  */
 function identify(
-  { config, host }: NodeResources,
+  { config, host }: NodeResources<Host>,
   saved: Identity | null,
   data: OwnData,
 ): Identity {

@@ -19,10 +19,10 @@ import type { Log } from '../log/create-log.ts';
 import { EtcdSelector } from '../member/etcd-selector.ts';
 import { realEtcdHost } from '../member/real-etcd-host.ts';
 import { ungossipedEtcdFile } from '../peers/peerless-etcds-file.ts';
-import type { Host } from '../runtime/host.ts';
 import { throttledLogger } from '../runtime/throttled-logger.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
 import { readTlsListing, writeTlsListing } from '../tls-migration/listing-file.ts';
+import type { Host } from './host.ts';
 
 export interface RealHostDeps {
   readonly clock: Clock;

@@ -25,7 +25,8 @@ import type { PeerGossip } from '../peers/peer-gossip.ts';
 import type { RealPeersOptions } from '../peers/real-peers.ts';
 import { prepareWhileGossiping, type WaitOptions } from '../peers/wait-in-gossip.ts';
 import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
-import type { Driver, DriverEntry } from '../runtime/driver.ts';
+import type { Driver } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import { knownClientUrls } from '../runtime/probe-intervals.ts';
 import { ResourceStack } from '../runtime/resource-stack.ts';
 import type { NodeResources } from '../runtime/resources.ts';
@@ -38,6 +39,7 @@ import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
 import { checkCondition } from './etcd-condition.ts';
 import { failureOf } from './failure.ts';
+import type { Host } from './host.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
@@ -294,7 +296,10 @@ function warningsOf(component: WarningSource): readonly string[] {
   return component?.warnings() ?? [];
 }
 
-function clusterMethods({ endpoints, own: etcd }: NodeResources, driver: Driver): ControlMethods {
+function clusterMethods(
+  { endpoints, own: etcd }: NodeResources<Host>,
+  driver: Driver,
+): ControlMethods {
   return {
     standing: () => readLogPosition(etcd),
     holdsKubernetes: async () =>
@@ -392,7 +397,7 @@ async function meetPeers(
 }
 
 type CloudOperations = Pick<
-  NodeResources,
+  NodeResources<Host>,
   'publishEndpoints' | 'awaitMachinesGone' | 'isTerminated' | 'ownPlace'
 >;
 

@@ -1,11 +1,8 @@
-import type { Effects } from '../runtime/driver.ts';
-import {
-  type NodeResources,
-  type ReadOnlyNodeResources,
-  trackPendingWork,
-} from '../runtime/resources.ts';
+import type { Effects } from '../runtime/effects.ts';
+import { type NodeResources, trackPendingWork } from '../runtime/resources.ts';
+import type { PeersHost } from './host.ts';
 
-export function peerEffects(resources: NodeResources) {
+export function peerEffects(resources: NodeResources<PeersHost>) {
   return {
     ...gossipEffects(resources),
     meetPeers: async ({ identity }) => {
@@ -16,7 +13,7 @@ export function peerEffects(resources: NodeResources) {
 }
 
 /** The effects that an observing e2d runs too. */
-export function gossipEffects(resources: ReadOnlyNodeResources) {
+export function gossipEffects(resources: NodeResources<PeersHost>) {
   return {
     useGossipKeys: async ({ ids }) => {
       resources.gossipKeys?.use(ids);

@@ -14,6 +14,7 @@ import { textOf } from '../errors/e2d-error.ts';
 import { repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
 import { Keyring } from '../gossip/wire/keyring.ts';
 import type { Log } from '../log/create-log.ts';
+import type { GossipKeyring } from '../runtime/gossip.ts';
 import {
   type GossipKey,
   type GossipKeyFile,
@@ -39,7 +40,7 @@ export interface GossipKeysDeps {
 }
 
 /** The gossip encryption keys. Changes to the key file take effect without interruption. */
-export class GossipKeys {
+export class GossipKeys implements GossipKeyring {
   /** This object is never replaced, so its holders always have the current keys. */
   readonly keyring: Keyring;
   /**

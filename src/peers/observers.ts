@@ -1,15 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { distinctUntilChanged, map, merge, NEVER, type Observable, switchMap } from 'rxjs';
 import type { NodeEvent } from '../../machines/node/events.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import type { PeersHost } from './host.ts';
 import { currentGossipState, probePeerlessEtcds$ } from './peerless-etcds.ts';
 
 /** Includes the gossip keys: a separate observer would break the replay of older event logs. */
-export function observePeers(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
+export function observePeers(resources: NodeResources<PeersHost>): Observable<NodeEvent> {
   return merge(observeGossip(resources), observeGossipKeys(resources));
 }
 
-function observeGossip(resources: ReadOnlyNodeResources): Observable<NodeEvent> {
+function observeGossip(resources: NodeResources<PeersHost>): Observable<NodeEvent> {
   const { clock, gossip$ } = resources;
   return gossip$.pipe(
     switchMap((gossip) =>
@@ -23,7 +24,7 @@ function observeGossip(resources: ReadOnlyNodeResources): Observable<NodeEvent> 
   );
 }
 
-function observeGossipKeys({ gossipKeys, clock }: ReadOnlyNodeResources): Observable<NodeEvent> {
+function observeGossipKeys({ gossipKeys, clock }: NodeResources<PeersHost>): Observable<NodeEvent> {
   const readings$ = gossipKeys?.readings$ ?? NEVER;
   return readings$.pipe(
     map((reading) => ({ type: 'gossipKeys.read', atMs: clock.nowMs(), reading })),

@@ -13,6 +13,7 @@ import type { Gossip } from '../gossip/gossip.ts';
 import type { GossipConfig } from '../gossip/gossip-config.ts';
 import type { GossipView, Member } from '../gossip/view.ts';
 import type { Log } from '../log/create-log.ts';
+import type { GossipSearch, NodeGossip } from '../runtime/gossip.ts';
 import { decodeAnnouncement, encodeAnnouncement } from './announcement-codec.ts';
 
 const leaveTimeoutMs = 1_500;
@@ -63,16 +64,6 @@ function plaintextPolicy({ tls }: NodeConfig): 'refused' | 'accepted' | 'sent' {
   }
 }
 
-/** The state of the search for other nodes, by gossip addresses. */
-export interface GossipSearch {
-  /** This node's advertised address. */
-  readonly own: string;
-  /** The addresses of `--bootstrap-addrs` at which no live peer is known. */
-  readonly silent: readonly string[];
-  /** True if `--bootstrap-addrs` is known to lead only to this node. */
-  readonly hasNoOtherSeeds: boolean;
-}
-
 interface PeerGossipOptions {
   /** The addresses (`host:port`) at which this node last saw its peers. */
   readonly known?: readonly string[];
@@ -80,7 +71,7 @@ interface PeerGossipOptions {
 }
 
 /** e2d's view of the gossip pool: the other nodes, each with its announcement. */
-export class PeerGossip {
+export class PeerGossip implements NodeGossip {
   readonly name: string;
   readonly #gossip: Gossip;
   /** The addresses at which peers were last seen before this start. */

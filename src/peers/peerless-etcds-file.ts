@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
-import type { UngossipedEtcdStore } from '../runtime/host.ts';
+import type { UngossipedEtcdStore } from './host.ts';
 
 const etcdsSchema = z.array(
   z.tuple([z.string(), z.object({ clusterId: z.string().min(1).nullable() })]),

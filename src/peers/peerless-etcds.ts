@@ -5,9 +5,9 @@ import { parseAddress } from '../config/address.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { isCertificateError, isEtcdAuthError, toEtcdError } from '../etcd/client/etcd-error.ts';
 import { abortable$, repeatProbe$ } from '../etcd/probes/repeat-probe.ts';
-import type { UngossipedEtcd } from '../runtime/host.ts';
 import { clientUrlAt } from '../runtime/host-of.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
+import type { NodeResources, UngossipedEtcd } from '../runtime/resources.ts';
+import type { PeersHost } from './host.ts';
 
 const probeIntervalMs = 1_000;
 const probeTimeoutMs = 1_000;
@@ -22,7 +22,7 @@ interface GossipState {
 }
 
 /** Includes etcds without gossip only once all required nodes are present, when they matter. */
-export function currentGossipState(resources: ReadOnlyNodeResources): GossipState {
+export function currentGossipState(resources: NodeResources<PeersHost>): GossipState {
   const { gossip, ungossipedEtcds: known } = resources;
   const undiscovered = gossip?.discoveryProblems() ?? [];
   const peers = gossip?.peers() ?? [];
@@ -37,7 +37,7 @@ export function currentGossipState(resources: ReadOnlyNodeResources): GossipStat
 
 function areAllNodesPresent(
   peers: readonly Peer[],
-  { config, requiredSize = config.requiredSize }: ReadOnlyNodeResources,
+  { config, requiredSize = config.requiredSize }: NodeResources<PeersHost>,
 ): boolean {
   return 1 + peers.filter(({ liveness }) => liveness === 'alive').length >= requiredSize;
 }
@@ -47,7 +47,7 @@ function areAllNodesPresent(
  * emits after each round. An etcd that stops answering may only be restarting, so it stays listed
  * until a peer appears at its address, even across a restart of this machine (S7).
  */
-export function probePeerlessEtcds$(resources: ReadOnlyNodeResources): Observable<unknown> {
+export function probePeerlessEtcds$(resources: NodeResources<PeersHost>): Observable<unknown> {
   const { endpoints, gossip, host, ungossipedEtcds, scheduler } = resources;
   const probed = new Set<string>();
   let written = JSON.stringify([...ungossipedEtcds]);
@@ -108,7 +108,7 @@ async function etcdAt(endpoint: EtcdEndpoint, signal: AbortSignal): Promise<Ungo
  */
 function stillRelevant(
   found: UngossipedEtcd | null | undefined,
-  { voters, belonging: { clusterId: ownId } }: Pick<ReadOnlyNodeResources, 'voters' | 'belonging'>,
+  { voters, belonging: { clusterId: ownId } }: Pick<NodeResources, 'voters' | 'belonging'>,
 ): UngossipedEtcd | null {
   if (found === null || found === undefined || voters.length > 0) return null;
   const isOtherCluster = ownId === null || (found.clusterId !== null && found.clusterId !== ownId);
@@ -116,7 +116,7 @@ function stillRelevant(
 }
 
 /** Returns the client URLs on the hosts where gossip sees no node. */
-function clientUrlsWithoutPeer({ gossip, config }: ReadOnlyNodeResources): readonly string[] {
+function clientUrlsWithoutPeer({ gossip, config }: NodeResources<PeersHost>): readonly string[] {
   const urls = (gossip?.search().silent ?? []).flatMap((address) => {
     const host = parseAddress(address)?.host ?? null;
     return host === null ? [] : [clientUrlAt(host, config.urls.clientAdvertise)];

@@ -1,16 +1,20 @@
 import type { NodeEffects } from '../../machines/effects.ts';
 import type { RestartLockOutcome } from '../../machines/rolling-restart/effects.ts';
 import { confirmRestoreRequest } from '../backup/restore/effects.ts';
+import type { CertificateHost, CertificateManager } from '../certificates/host.ts';
 import { concludeSettings } from '../etcd/membership/complete-requests.ts';
+import type { EtcdHost } from '../member/host.ts';
+import type { LockHost } from '../membership/host.ts';
 import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';
-import type { Effects } from '../runtime/driver.ts';
-import type { CertificateManager } from '../runtime/host.ts';
+import type { Effects } from '../runtime/effects.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { cancelDowngrade, lowerStorage } from './downgrade.ts';
 import { checkFetched, restartGate } from './preflight/before-restart.ts';
 import { acquireRestartLock, releaseRestartLock } from './restart-lock.ts';
 
-export function rollingRestartEffects(resources: NodeResources) {
+export function rollingRestartEffects(
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
+) {
   const { host, own, clock } = resources;
   const blockerOf = restartGate(resources);
   return {
@@ -46,7 +50,7 @@ export function rollingRestartEffects(resources: NodeResources) {
 
 /** Uses only the local etcd, so a node that cannot reach it does not get the lock. */
 async function takeRestartLock(
-  resources: NodeResources,
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
   request: NodeEffects['takeTurn']['input'],
   signal: AbortSignal,
 ): Promise<RestartLockOutcome> {

@@ -1,27 +1,35 @@
 import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
-import type { Identity, Member, Peer } from '../../machines/facts.ts';
+import type { ClusterId, Identity, Member, Peer } from '../../machines/facts.ts';
 import { type ClusterAffiliation, isForeignNode } from '../../machines/lifecycle/foreign-nodes.ts';
 import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import type { GossipKeys } from '../peers/gossip-keys.ts';
-import type { PeerGossip } from '../peers/peer-gossip.ts';
-import type { EtcdProcess, Host, ReadOnlyHost, UngossipedEtcd } from './host.ts';
+import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
+import type { GossipKeyring, NodeGossip } from './gossip.ts';
 
-/** The resources that a node holds while it runs, and must release when it ends. */
-export interface NodeResources<HostType extends ReadOnlyHost = Host> {
+/** An etcd at an address where gossip sees no node. */
+export interface UngossipedEtcd {
+  /** Null if that etcd refuses this node's requests. */
+  readonly clusterId: ClusterId | null;
+}
+
+/**
+ * The resources that a node holds while it runs, and must release when it ends. `HostType` names
+ * the parts of the machine that the code needs. Each subject declares its part in its `host.ts`.
+ */
+export interface NodeResources<HostType = unknown> {
   readonly config: NodeConfig;
   readonly clock: Clock;
   /** The same clock, for streams. */
   readonly scheduler: SchedulerLike;
   readonly host: HostType;
   /** The gossip keys. Null or absent if gossip is not encrypted. */
-  readonly gossipKeys?: Pick<GossipKeys, 'readings$' | 'use' | 'follow'> | null;
+  readonly gossipKeys?: GossipKeyring | null;
   /** Starts gossip under this identity. */
-  readonly meetPeers: (identity: Identity) => Promise<PeerGossip>;
+  readonly meetPeers: (identity: Identity) => Promise<NodeGossip>;
   /** See the effect of that name. Never resolves; rejects when it fails or is aborted. */
   readonly publishEndpoints: (
     request: NodeEffects['publishEndpoints']['input'],
@@ -52,9 +60,9 @@ export interface NodeResources<HostType extends ReadOnlyHost = Host> {
    * launch.
    */
   underWay: Promise<unknown> | null;
-  gossip: PeerGossip | null;
+  gossip: NodeGossip | null;
   /** `gossip` as a stream. A single-node cluster has no gossip until it is asked to grow. */
-  readonly gossip$: BehaviorSubject<PeerGossip | null>;
+  readonly gossip$: BehaviorSubject<NodeGossip | null>;
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */
@@ -75,25 +83,19 @@ export interface NodeResources<HostType extends ReadOnlyHost = Host> {
   voters: readonly Member[];
 }
 
-/** The same resources with a read-only host. */
-export type ReadOnlyNodeResources = NodeResources<ReadOnlyHost>;
-
 /** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
-export function peersOf({ gossip, belonging }: ReadOnlyNodeResources): readonly Peer[] {
+export function peersOf({ gossip, belonging }: NodeResources): readonly Peer[] {
   return (gossip?.peers() ?? []).filter((peer) => !isForeignNode(peer, belonging));
 }
 
 /** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */
-export function trackPendingWork<T>(
-  resources: ReadOnlyNodeResources,
-  work: Promise<T>,
-): Promise<T> {
+export function trackPendingWork<T>(resources: NodeResources, work: Promise<T>): Promise<T> {
   resources.underWay = Promise.allSettled([resources.underWay, work]).then(() => undefined);
   return work;
 }
 
 /** The location of this machine, as a field to spread. Empty until the cloud has identified it. */
-export function knownPlace({ ownPlace }: ReadOnlyNodeResources): {
+export function knownPlace({ ownPlace }: NodeResources): {
   readonly place?: MachinePlacement;
 } {
   const place = ownPlace?.();

@@ -4,8 +4,8 @@ import type { NodeObservers } from '../../machines/effects.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { ShutdownCheck } from '../../machines/shutdown/facts.ts';
 import { pause } from '../clock/pause.ts';
-import type { ReadOnlyNodeResources } from '../runtime/resources.ts';
-import type { ShutdownHost } from './shutdown-host.ts';
+import type { NodeResources } from '../runtime/resources.ts';
+import type { HasShutdownHost, ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';
 
 type Member = NodeObservers['claimShutdown'];
@@ -20,7 +20,7 @@ const laterRetryMs = 5_000;
  * unreachable, and keeps checking while new machines hold the claim, which an operator may delete.
  */
 export function claimOnReturn(
-  resources: ReadOnlyNodeResources,
+  resources: NodeResources<HasShutdownHost>,
   member: Member,
 ): Observable<NodeEvent> {
   const { clock, host } = resources;

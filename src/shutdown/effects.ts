@@ -1,9 +1,10 @@
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import type { NodeResources } from '../runtime/resources.ts';
 import { recordShutdown, reportStop } from './record-shutdown.ts';
+import type { HasShutdownHost } from './shutdown-host.ts';
 import { awaitSilence } from './take-over.ts';
 
-export function shutdownEffects(resources: NodeResources) {
+export function shutdownEffects(resources: NodeResources<HasShutdownHost>) {
   return {
     awaitSilence: (request, signal) => awaitSilence(resources, request, signal),
     reportStop: (request, signal) => reportStop(resources, request, signal),

@@ -5,11 +5,12 @@ import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts'
 import { E2dError } from '../errors/e2d-error.ts';
 import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { HasShutdownHost } from './shutdown-host.ts';
 import { readBackupEnd, type ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';
 
 type Effect<Name extends keyof NodeEffects> = (
-  resources: Pick<NodeResources, 'host' | 'etcd' | 'endpoints'>,
+  resources: Pick<NodeResources<HasShutdownHost>, 'host' | 'etcd' | 'endpoints'>,
   request: NodeEffects[Name]['input'],
   signal: AbortSignal,
 ) => Promise<NodeEffects[Name]['output']>;
@@ -50,7 +51,10 @@ export const reportStop: Effect<'reportStop'> = async (resources, request, signa
   );
 };
 
-async function reportOf(host: ShutdownHost, etcd: NodeResources['etcd']): Promise<StopReport> {
+async function reportOf(
+  host: ShutdownHost,
+  etcd: NodeResources<HasShutdownHost>['etcd'],
+): Promise<StopReport> {
   const exit = await etcd?.exited;
   const { revision, ...data } = await host.readStoppedData();
   // etcd flushes its database on a graceful exit. After a kill, only the log has the last writes.

@@ -48,3 +48,8 @@ export async function readBackupEnd(
   const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
   return { newest, revision, isRestorable: !hasFailed || ranges.length === 0 };
 }
+
+export interface HasShutdownHost {
+  /** Absent if no backup store is configured, and for an observing e2d. */
+  readonly shutdown?: ShutdownHost | undefined;
+}

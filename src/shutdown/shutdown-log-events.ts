@@ -1,6 +1,6 @@
 import { toErrorInfo } from '../../machines/runtime/params.ts';
 import { peersWithoutClaim } from '../../machines/shutdown/decisions.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import type { LogEvent } from '../runtime/log-events.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;

@@ -7,6 +7,7 @@ import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts'
 import { pause } from '../clock/pause.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { HasShutdownHost } from './shutdown-host.ts';
 import { readBackupEnd, type ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';
 
@@ -65,7 +66,7 @@ export async function awaitSilence(
  * Throws `E2D_DATA_AT_STAKE` if the restore would lose writes, or if others hold the claim.
  */
 export async function takeOver(
-  resources: Pick<NodeResources, 'host'>,
+  resources: Pick<NodeResources<HasShutdownHost>, 'host'>,
   { shutdown, nodes, revision }: NonNullable<NodeEffects['confirmLoss']['input']['takeover']>,
   signal: AbortSignal,
 ): Promise<void> {

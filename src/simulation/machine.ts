@@ -6,7 +6,7 @@ import type { FailedSettings } from '../../machines/rolling-restart/fallback.ts'
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { MachineMarker } from '../disk/machine-marker.ts';
-import type { UngossipedEtcd } from '../runtime/host.ts';
+import type { UngossipedEtcd } from '../runtime/resources.ts';
 import type { CertificateFiles } from './certificates/trust.ts';
 import type { EtcdDisk } from './etcd/disk.ts';
 import type { EtcdModel } from './etcd/model.ts';

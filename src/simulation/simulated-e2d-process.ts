@@ -11,7 +11,7 @@ import { activeNodeActors } from '../node/actors.ts';
 import { type ComposedNode, composeNode } from '../node/compose.ts';
 import { settingsOf } from '../node/node-settings.ts';
 import { PeerGossip, poolConfig } from '../peers/peer-gossip.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import { toErrorInfo } from '../runtime/to-error-data.ts';
 import type { SimulatedTransport } from './gossip-network.ts';
 import type { E2dProcess, Machine } from './machine.ts';

@@ -15,19 +15,15 @@ import {
   type VersionConflict,
   versionConflictWithCluster,
 } from '../../machines/versions/version-conflicts.ts';
+import type { ChosenSnapshot, SnapshotChoiceRequest } from '../backup/restore/host.ts';
 import type { StoreManager } from '../backup/snapshots/manager.ts';
+import type { CertificateManager } from '../certificates/host.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import type { NodeProcesses } from '../etcd/membership/abandoned-lock.ts';
-import type {
-  CertificateManager,
-  ChosenSnapshot,
-  EtcdProcess,
-  FoundEtcd,
-  Host,
-  ProcessActivity,
-  SnapshotChoiceRequest,
-  UngossipedEtcdStore,
-} from '../runtime/host.ts';
+import type { EtcdProcess, ProcessActivity } from '../etcd/process/etcd-process.ts';
+import type { NodeProcesses } from '../etcd/process/node-processes.ts';
+import type { FoundEtcd } from '../member/host.ts';
+import type { Host } from '../node/host.ts';
+import type { UngossipedEtcdStore } from '../peers/host.ts';
 import { SimulatedCertificates } from './certificates/simulated-certificates.ts';
 import { endOfLog } from './etcd/log-end.ts';
 import type { EtcdProcess as SimulatedEtcd } from './etcd/process.ts';

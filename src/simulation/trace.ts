@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { statePath } from '../../machines/state-path.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import type { ConfigChangeEvent } from './etcd/events.ts';
 import type { SharedWorld } from './machine.ts';
 import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';

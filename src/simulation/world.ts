@@ -3,7 +3,7 @@ import type { ClusterId, Member, MemberId } from '../../machines/facts.ts';
 import { quorumOf } from '../../machines/quorum.ts';
 import type { NodeConfig, SnapshotConfig } from '../config/node-config.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
-import type { DriverEntry } from '../runtime/driver.ts';
+import type { DriverEntry } from '../runtime/effects.ts';
 import { trustEachOther } from './certificates/trust.ts';
 import { type EtcdDisk, lastIndex } from './etcd/disk.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';

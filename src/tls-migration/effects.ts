@@ -1,7 +1,8 @@
-import type { Effects } from '../runtime/driver.ts';
+import type { Effects } from '../runtime/effects.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import type { TlsMigrationHost } from './host.ts';
 
-export function tlsMigrationEffects({ host }: NodeResources) {
+export function tlsMigrationEffects({ host }: NodeResources<TlsMigrationHost>) {
   return {
     rememberListing: async ({ tlsListing }) => {
       await host.writeTlsListing(tlsListing);

@@ -1,4 +1,4 @@
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 
 type Step = Pick<DriverEntry, 'event' | 'snapshot'>;

@@ -13,7 +13,6 @@ import {
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { findEntry } from '../catalogue/find.ts';
 import { BrokenChangeLogError } from '../chain/change-log-errors.ts';
 import {
@@ -29,6 +28,7 @@ import {
   runWithPlan,
 } from '../snapshots/follow-plan.ts';
 import { refuseUnconfirmed, type SnapshotSelection } from '../snapshots/read-store.ts';
+import type { ChosenSnapshot } from './host.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
 import type { ClusterPeer } from './restore-peers.ts';
 

@@ -9,13 +9,13 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
-import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ByteCounter } from '../formats/byte-counter.ts';
 import { BackupReader, type RestoreRequester } from '../snapshots/backup-reader.ts';
 import { runWithPlan } from '../snapshots/follow-plan.ts';
 import type { SnapshotSelection } from '../snapshots/read-store.ts';
 import { chooseFromListing, findUsableSnapshot, queryForPinned } from './choose-from-listing.ts';
 import { type FetchDeps, fetchIntoStaging } from './fetch-into-staging.ts';
+import type { ChosenSnapshot } from './host.ts';
 import { type MemberProbeDeps, refuseWhileMembersRespond } from './restore-peers.ts';
 import { retryOnCorruptDownload } from './retry-corrupt-download.ts';
 

@@ -2,10 +2,14 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { FormerMember } from '../../../machines/facts.ts';
 import { pause } from '../../clock/pause.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import type { EtcdHost } from '../../member/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
 import { refuseWhileMembersRespond } from './restore-peers.ts';
 
-type ProbeResources = Pick<NodeResources, 'own' | 'host' | 'clock'>;
+type ProbeResources = Pick<
+  NodeResources<Pick<EtcdHost, 'processActivity'>>,
+  'own' | 'host' | 'clock'
+>;
 type Request = Pick<NodeEffects['confirmLoss']['input'], 'pid' | 'hasServed'>;
 
 /** The number of probes before a rebuild is abandoned, and the pause between them. */

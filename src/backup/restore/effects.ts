@@ -2,14 +2,15 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { checkRestoreRequest, writeRestoreRequest } from '../../etcd/membership/restore-request.ts';
-import type { Effects } from '../../runtime/driver.ts';
-import { type NodeResources, trackPendingWork } from '../../runtime/resources.ts';
+import type { Effects } from '../../runtime/effects.ts';
+import { trackPendingWork } from '../../runtime/resources.ts';
 import { takeOver } from '../../shutdown/take-over.ts';
 import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
+import type { RestoreResources } from './host.ts';
 import { chooseRebuildSource, refuseLaterWrites } from './later-writes.ts';
 import { takeDataBack } from './undo-restore.ts';
 
-export function restoreEffects(resources: NodeResources) {
+export function restoreEffects(resources: RestoreResources) {
   const { host, own } = resources;
   return {
     chooseSnapshot: (request, signal) =>

@@ -1,14 +1,15 @@
 import type { HostCheck } from '../../../machines/disk-facts.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
+import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChosenSnapshot, Host, SnapshotChoiceRequest } from '../../runtime/host.ts';
+import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
 
 /**
  * S15: chooses the data for a rebuild, and records where the local WAL ended beforehand. The
  * operator has not agreed to discard any later write.
  */
 export async function chooseRebuildSource(
-  host: Host,
+  host: RestoreHost & DiskHost,
   request: SnapshotChoiceRequest,
   signal: AbortSignal,
 ): Promise<ChosenSnapshot> {

@@ -2,14 +2,15 @@ import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { EtcdSelector } from '../../member/etcd-selector.ts';
-import type { ChosenSnapshot, Host, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { StoreManager } from '../snapshots/manager.ts';
 import { requireBackupStore } from '../snapshots/require-backup-store.ts';
 import { chooseOwnData, fetchAhead, fetchPlanned } from './choose-snapshot.ts';
+import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
 import type { ReceiptManager } from './receipt-manager.ts';
 import { refuseDataInPlace } from './refuse-existing-data.ts';
 import type { RestoreStaging } from './staging.ts';
@@ -23,7 +24,7 @@ interface RestoreHostDeps {
   readonly endpoints: EndpointPool;
   /** Selects the etcd version and its binaries. */
   readonly chosen: EtcdSelector;
-  readonly disk: Pick<Host, 'readIdentity' | 'inspectData' | 'rememberMember'>;
+  readonly disk: Pick<DiskHost, 'readIdentity' | 'inspectData' | 'rememberMember'>;
   readonly staging: RestoreStaging;
   readonly receipts: ReceiptManager;
   readonly snapshots: StoreManager | null;
@@ -61,7 +62,7 @@ export function realRestoreHost(deps: RestoreHostDeps) {
       const owner = await resumeTakingBack(config.dataDir);
       return owner && recordUndo(owner);
     },
-  } satisfies Partial<Host>;
+  } satisfies RestoreHost & Partial<DiskHost>;
 }
 
 async function choose(

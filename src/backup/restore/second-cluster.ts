@@ -6,6 +6,7 @@ import {
   manualRestorePlan,
   servesReplaced,
 } from '../../../machines/lifecycle/second-cluster.ts';
+import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { requireQuorumOf } from '../../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
@@ -26,7 +27,7 @@ export async function refuseSecondCluster({
   gossip,
   scheduler,
   config,
-}: NodeResources): Promise<void> {
+}: NodeResources<DiskHost>): Promise<void> {
   const identity = await host.readIdentity();
   const plan = manualRestorePlan(identity);
   if (identity === null || plan === null || gossip === null) return;
@@ -66,7 +67,7 @@ export async function refuseNeedlessRebuild({
   host,
   gossip,
   endpoints,
-}: Pick<NodeResources, 'host' | 'gossip' | 'endpoints'>): Promise<void> {
+}: Pick<NodeResources<DiskHost>, 'host' | 'gossip' | 'endpoints'>): Promise<void> {
   const identity = await host.readIdentity();
   const { stage, plan } = identity?.plan ?? {};
   const { isRebuild, replaces } = plan?.snapshot ?? {};

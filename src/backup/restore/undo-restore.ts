@@ -1,14 +1,15 @@
 import type { Identity } from '../../../machines/facts.ts';
 import { identityAfterUndo } from '../../../machines/lifecycle/rollback.ts';
+import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { restoredTerm } from '../../etcd/data-dir/wal-end.ts';
-import type { Host } from '../../runtime/host.ts';
+import type { RestoreHost } from './host.ts';
 
 /**
  * Undoes a restore that too few other nodes followed. This node gets its previous data back, or no
  * data if every node had lost it. Returns the matching identity.
  */
-export async function takeDataBack(host: Host): Promise<Identity> {
+export async function takeDataBack(host: RestoreHost & DiskHost): Promise<Identity> {
   const identity = await host.readIdentity();
   if (identity === null) throw new Error('cannot undo a restore on a node without an identity');
   if (identity.plan?.plan.snapshot?.replaces === undefined) {
@@ -26,7 +27,7 @@ export async function takeDataBack(host: Host): Promise<Identity> {
 /**
  * S2: moves the restored data aside. It never had a leader, so it holds nothing but its snapshot.
  */
-async function moveRestoredDataAside(host: Host): Promise<void> {
+async function moveRestoredDataAside(host: RestoreHost & DiskHost): Promise<void> {
   const { data } = await host.inspectData();
   if (data.kind === 'none') return;
   if (data.kind !== 'readable' || (data.logEnd?.term ?? Number.POSITIVE_INFINITY) > restoredTerm) {

@@ -16,7 +16,6 @@ import {
 } from '../../etcd/membership/client-lockout.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
 import type { EtcdSelector } from '../../member/etcd-selector.ts';
-import type { ChosenSnapshot } from '../../runtime/host.ts';
 import { ContentCheck } from '../formats/content-check.ts';
 import { snapshotSourceOf } from '../snapshots/member-snapshot-source.ts';
 import type { OpenSnapshots } from '../snapshots/open-snapshots.ts';
@@ -26,6 +25,7 @@ import { saveSnapshot } from '../taking/save-snapshot.ts';
 import { saveToFile } from '../taking/save-to-file.ts';
 import type { SnapshotSource } from '../taking/snapshot-source.ts';
 import { type ChooseDeps, chooseFromStore } from './choose-snapshot.ts';
+import type { ChosenSnapshot } from './host.ts';
 import type { CopiedDatabase } from './offline/copy-for-version.ts';
 
 interface VersionCopyDeps extends ChooseDeps {

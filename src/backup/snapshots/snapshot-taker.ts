@@ -5,9 +5,9 @@ import { newestIfCurrent, storedLineageState } from '../../../machines/backup/st
 import { votersKeyOf } from '../../../machines/quorum.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
-import type { SnapshotRequest } from '../../runtime/host.ts';
 import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
 import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
+import type { SnapshotRequest } from '../host.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { PreSnapshotLister } from './pre-snapshot-lister.ts';
 import type { StoreMemory } from './store-memory.ts';

@@ -3,6 +3,7 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { firstWithQuorum } from '../../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
+import type { SnapshotHost } from '../host.ts';
 import { requireBackupStore } from './require-backup-store.ts';
 
 /**
@@ -10,7 +11,7 @@ import { requireBackupStore } from './require-backup-store.ts';
  * cluster has writes after the revision `endsAt`.
  */
 export async function takeSnapshot(
-  { host, endpoints }: Pick<NodeResources, 'host' | 'endpoints'>,
+  { host, endpoints }: Pick<NodeResources<SnapshotHost>, 'host' | 'endpoints'>,
   { endpoints: urls, clusterId, endsAt, ...request }: NodeEffects['takeSnapshot']['input'],
   signal: AbortSignal,
 ): Promise<TakenSnapshot> {

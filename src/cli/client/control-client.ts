@@ -7,7 +7,7 @@ import { defaultControlPort } from '../../config/control-config.ts';
 import { toWireRequest } from '../../control/wire-request.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { howToStart } from '../../errors/how-to-start.ts';
-import type { LaunchPlan } from '../../runtime/host.ts';
+import type { LaunchPlan } from '../../member/host.ts';
 import { formatAge } from '../output/amounts.ts';
 import { verifySocket } from './control-socket.ts';
 import { connectTo, remoteConnectionError } from './remote-connection.ts';

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { type Finding, warning } from '../../../machines/preflight/finding.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { LaunchPlan } from '../../runtime/host.ts';
+import type { LaunchPlan } from '../../member/host.ts';
 import { controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Terminal } from '../output/terminal.ts';

@@ -8,9 +8,9 @@ import {
   requestSettings,
   type SettingsRequest,
 } from '../../etcd/membership/cluster-requests.ts';
+import type { LaunchPlan } from '../../member/host.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
-import type { LaunchPlan } from '../../runtime/host.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';

@@ -2,19 +2,9 @@ import { z } from 'zod';
 import { memberAt } from '../../../machines/quorum.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
 import type { CallOptions, EtcdEndpoint, LeaseId } from '../client/endpoint.ts';
+import type { NodeProcesses } from '../process/node-processes.ts';
 import { changeKey, lockKey } from './keys.ts';
 import { parseHolder } from './membership-lock.ts';
-
-/** The successive e2d processes of one node. */
-export interface NodeProcesses {
-  /** Returns this process's id, or null if a later process could not check it. Never rejects. */
-  ownId(): Promise<string | null>;
-  /**
-   * Returns true only with proof that this process ran this node on this very machine, and has
-   * exited. Never rejects.
-   */
-  hasExited(id: string): Promise<boolean>;
-}
 
 export interface AbandonedLock {
   readonly leaseId: LeaseId;

@@ -10,7 +10,8 @@ import { startPolling } from '../../clock/polling.ts';
 import type { EtcdEndpoint } from '../client/endpoint.ts';
 import type { EndpointPool } from '../client/endpoint-pool.ts';
 import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
-import { findAbandonedLock, type NodeProcesses } from './abandoned-lock.ts';
+import type { NodeProcesses } from '../process/node-processes.ts';
+import { findAbandonedLock } from './abandoned-lock.ts';
 import {
   acquireLock,
   type LockAttempt,

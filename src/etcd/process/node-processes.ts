@@ -1,6 +1,16 @@
 import { createHash } from 'node:crypto';
-import type { NodeProcesses } from '../membership/abandoned-lock.ts';
 import { identifyProcess, readProcessLink, readProcessStat } from './proc.ts';
+
+/** The successive e2d processes of one node. */
+export interface NodeProcesses {
+  /** Returns this process's id, or null if a later process could not check it. Never rejects. */
+  ownId(): Promise<string | null>;
+  /**
+   * Returns true only with proof that this process ran this node on this very machine, and has
+   * exited. Never rejects.
+   */
+  hasExited(id: string): Promise<boolean>;
+}
 
 /**
  * Identifies the e2d processes of the node at `peerUrl` through the kernel, because a cloned disk

@@ -28,7 +28,7 @@ import { controlLogEvents, controlWarning } from '../../control-store/control-lo
 import { databaseFullLogEvents, freeSpaceLogEvents } from '../../defrag/database-log-events.ts';
 import { defragmentationLogEvents } from '../../defrag/report.ts';
 import { corruptWarning } from '../../member/corrupt-warning.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 import { shutdownLogEvents } from '../../shutdown/shutdown-log-events.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';

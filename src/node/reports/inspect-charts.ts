@@ -3,7 +3,7 @@ import type { ErrorInfo } from '../../../machines/facts.ts';
 import { type ChartName, chartNames } from '../../../machines/index.ts';
 import type { ActiveState, InspectedChart } from '../../../machines/inspect-report.ts';
 import { isActive, type NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 
 interface Times {
   /** XState keeps the same list until the chart changes its state. */

@@ -2,7 +2,7 @@ import type { InspectedDecision, InspectedStep } from '../../../machines/inspect
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import { statePath } from '../../../machines/state-path.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import { summaryOf } from './inspect-summary.ts';
 
 export interface StepBounds {

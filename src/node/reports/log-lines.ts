@@ -11,7 +11,7 @@ import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { Log } from '../../log/create-log.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 import { clusterEventReporter } from './cluster-events.ts';
 import { serviceEvents } from './service-events.ts';

@@ -6,7 +6,7 @@ import {
 } from '../../../machines/membership/members-without-e2d.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 import { isStuck } from './next-step.ts';
 

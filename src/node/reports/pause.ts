@@ -6,7 +6,7 @@ import {
 } from '../../../machines/membership/refuse-paused.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 
 /** Returns the pause for a report. The field is absent if the pause state is unknown. */

@@ -1,6 +1,6 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 
 type Step = Pick<DriverEntry, 'snapshot'>;

@@ -1,6 +1,6 @@
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { statePath, withoutRegions } from '../../../machines/state-path.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { StatusInputs } from './status.ts';
 
 /** Tracks when the chart entered its states, and when it last failed. */

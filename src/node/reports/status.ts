@@ -53,8 +53,8 @@ import { fragmentedWarning } from '../../defrag/report.ts';
 import { corruptWarning, writesBlockedWarning } from '../../member/corrupt-warning.ts';
 import { fallbackWarnings } from '../../member/fallback-warnings.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import type { GossipSearch } from '../../peers/peer-gossip.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
+import type { GossipSearch } from '../../runtime/gossip.ts';
 import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
 import {
   causeWarnings,

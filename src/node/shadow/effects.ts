@@ -8,7 +8,7 @@ import { queryMembers } from '../../etcd/membership/member-statuses.ts';
 import { reasonNotToKill } from '../../member/hung-etcd.ts';
 import { refuseOtherData } from '../../member/launch-own-etcd.ts';
 import { gossipEffects } from '../../peers/effects.ts';
-import type { Effects } from '../../runtime/driver.ts';
+import type { Effects } from '../../runtime/effects.ts';
 import {
   awaitObservedEffect,
   changeStatusIn,

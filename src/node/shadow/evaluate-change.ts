@@ -7,7 +7,8 @@ import { plainErrorOf } from '../../etcd/client/etcd-error.ts';
 import { firstWithQuorum } from '../../etcd/client/require-quorum.ts';
 import { assumesMemberIsDead, observe } from '../../etcd/membership/change-membership.ts';
 import { leaderTimeoutMs, stepOptionsOf } from '../../etcd/membership/locked-work.ts';
-import { peersOf, type ReadOnlyNodeResources } from '../../runtime/resources.ts';
+import { type NodeResources, peersOf } from '../../runtime/resources.ts';
+import type { ReadOnlyHost } from '../host.ts';
 
 /** A stand-in for the lock. An observing e2d takes no lock and has counted no changes. */
 const unlocked = {
@@ -40,7 +41,7 @@ export async function evaluateChange(
   {
     resources,
     signal,
-  }: { readonly resources: ReadOnlyNodeResources; readonly signal: AbortSignal },
+  }: { readonly resources: NodeResources<ReadOnlyHost>; readonly signal: AbortSignal },
 ): Promise<Verdict> {
   const { endpoints, gossip, config, clock } = resources;
   const candidates = urls.map((url) => endpoints.at(url));

@@ -13,7 +13,7 @@ import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/local-dial-overrides.ts';
 import { joinRealGossip } from '../../peers/real-peers.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import { knownClientUrls } from '../../runtime/probe-intervals.ts';
 import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { throttledLogger } from '../../runtime/throttled-logger.ts';

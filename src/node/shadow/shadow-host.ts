@@ -10,16 +10,13 @@ import { textOf } from '../../errors/e2d-error.ts';
 import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { findEtcd } from '../../etcd/process/adopt.ts';
+import type { EtcdProcess, ProcessActivity } from '../../etcd/process/etcd-process.ts';
 import { conditionOf, respondsAt } from '../../etcd/process/process-condition.ts';
 import type { Log } from '../../log/create-log.ts';
+import type { UngossipedEtcdStore } from '../../peers/host.ts';
 import { ungossipedEtcdFile } from '../../peers/peerless-etcds-file.ts';
-import type {
-  EtcdProcess,
-  ProcessActivity,
-  ReadOnlyHost,
-  UngossipedEtcdStore,
-} from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
+import type { ReadOnlyHost } from '../host.ts';
 import { DataLocation, dataDirRemedy } from './data-location.ts';
 import type { ObservedEtcd } from './observed-etcd.ts';
 

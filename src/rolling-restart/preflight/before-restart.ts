@@ -1,13 +1,13 @@
 import type { NodeEffects } from '../../../machines/effects.ts';
 import { blockersIn, findingText } from '../../../machines/preflight/finding.ts';
 import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
+import type { EtcdHost } from '../../member/host.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
-import type { Host } from '../../runtime/host.ts';
 import type { NodeResources } from '../../runtime/resources.ts';
 
 /** S27: throws if a new version would not start here. No member restarts until all have passed. */
 export async function checkFetched(
-  host: Host,
+  host: EtcdHost,
   { version, flags = {}, order }: NodeEffects['fetchEtcd']['input'],
   signal: AbortSignal,
 ): Promise<void> {
@@ -22,7 +22,7 @@ export async function checkFetched(
 const passCacheMs = 60_000;
 
 /** S27: returns the check that a node makes before it stops its etcd. Null means it passed. */
-export function restartGate({ host, clock }: Pick<NodeResources, 'host' | 'clock'>) {
+export function restartGate({ host, clock }: Pick<NodeResources<EtcdHost>, 'host' | 'clock'>) {
   let passed = { mark: '', untilMs: 0 };
   return async (
     { settings }: NodeEffects['takeTurn']['input'],

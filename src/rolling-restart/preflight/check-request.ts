@@ -8,7 +8,7 @@ import { lastRequestedSettings } from '../../../machines/rolling-restart/next-se
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
-import type { LaunchPlan } from '../../runtime/host.ts';
+import type { LaunchPlan } from '../../member/host.ts';
 
 /** What the preflight of a cluster-wide request needs, from the CLI or from the control store. */
 export interface RequestDeps {

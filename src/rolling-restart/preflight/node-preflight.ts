@@ -7,7 +7,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readLastEtcd } from '../../etcd/data-dir/last-etcd.ts';
 import type { EtcdSelector, PreviewedEtcd } from '../../member/etcd-selector.ts';
-import type { LaunchPlan } from '../../runtime/host.ts';
+import type { LaunchPlan } from '../../member/host.ts';
 import { checkLaunch } from './check-launch.ts';
 
 /** The dependencies of `checkPlan`. */

@@ -2,7 +2,7 @@ import type { Finding } from '../../../machines/preflight/finding.ts';
 import { deadline } from '../../clock/deadline.ts';
 import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
 import type { ControlMethod } from '../../control/requests.ts';
-import type { Host } from '../../runtime/host.ts';
+import type { EtcdHost } from '../../member/host.ts';
 
 /** The admin API closes a connection that is idle for 10 s. */
 const responseTimeoutMs = 5_000;
@@ -14,7 +14,7 @@ const checkTimeoutMs = 10 * 60_000;
  * one request, it answers `{ findings: null }`, and the caller repeats the request to keep waiting.
  */
 export function preflightMethod(
-  host: Required<Pick<Host, 'preflight'>>,
+  host: Required<Pick<EtcdHost, 'preflight'>>,
   stopped: AbortSignal,
 ): ControlMethod {
   const running = new Map<string, Promise<readonly Finding[]>>();

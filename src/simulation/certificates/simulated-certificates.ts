@@ -8,9 +8,9 @@ import {
 } from '../../../machines/certificates/progress.ts';
 import type { Member } from '../../../machines/facts.ts';
 import type { TrustReport } from '../../../machines/membership/refuse-restart.ts';
+import type { CertificateManager, OwnMember } from '../../certificates/host.ts';
 import { pollUntilAborted } from '../../clock/polling.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import type { CertificateManager, OwnMember } from '../../runtime/host.ts';
 import { hostOf } from '../../runtime/host-of.ts';
 import type { E2dProcess, Machine } from '../machine.ts';
 import { schedulerOn } from '../time-scheduler.ts';

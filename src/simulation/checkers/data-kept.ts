@@ -1,4 +1,4 @@
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { SimulatedE2dProcess } from '../simulated-e2d-process.ts';
 import type { Checker, Violation } from './checker.ts';
 

@@ -1,5 +1,5 @@
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { SimulatedE2dProcess } from '../simulated-e2d-process.ts';
 import type { Checker, Violation } from './checker.ts';
 

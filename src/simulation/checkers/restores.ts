@@ -6,7 +6,7 @@ import type {
   OperatorRestoreRequest,
 } from '../../../machines/facts.ts';
 import type { RuleId } from '../../../machines/rules.ts';
-import type { DriverEntry } from '../../runtime/driver.ts';
+import type { DriverEntry } from '../../runtime/effects.ts';
 import type { DataDir } from '../etcd/disk.ts';
 import { clusterIdOf, memberIdOf } from '../etcd/identifiers.ts';
 import { restoredFrom } from '../etcd/restored-data.ts';

@@ -8,6 +8,7 @@ import {
   type ListingDeps,
   queryForPinned,
 } from '../../backup/restore/choose-from-listing.ts';
+import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../backup/restore/host.ts';
 import { RepeatedFailure } from '../../backup/restore/repeated-failure.ts';
 import type { ClusterPeer } from '../../backup/restore/restore-peers.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
@@ -15,7 +16,6 @@ import { runWithPlan } from '../../backup/snapshots/follow-plan.ts';
 import type { StoreManager } from '../../backup/snapshots/manager.ts';
 import { requireBackupStore } from '../../backup/snapshots/require-backup-store.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { ChosenSnapshot, SnapshotChoiceRequest } from '../../runtime/host.ts';
 import type { Keyspace } from '../etcd/keyspace.ts';
 import { keyspaceOnDisk } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';

@@ -7,7 +7,7 @@ import { controlSocketOf } from '../../../src/config/paths.ts';
 import { serveControl } from '../../../src/control/control-server.ts';
 import type { ControlMethods } from '../../../src/control/requests.ts';
 import { ProgressSignal } from '../../../src/node/progress-signal.ts';
-import type { DriverEntry } from '../../../src/runtime/driver.ts';
+import type { DriverEntry } from '../../../src/runtime/effects.ts';
 import { settledVoter } from '../../support/chart-run.ts';
 
 async function nodeWith(methods: ControlMethods) {

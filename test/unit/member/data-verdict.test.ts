@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import type { DisputeStore } from '../../../src/disk/host.ts';
 import { dataVerdicts } from '../../../src/member/data-verdict.ts';
-import type { DisputeStore } from '../../../src/runtime/host.ts';
 import { clientUrlOf, member, status } from '../../support/builders.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { runningEtcd } from '../node/scripted-host.ts';

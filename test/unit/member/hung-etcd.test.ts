@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
 import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
+import type { EtcdHost } from '../../../src/member/host.ts';
 import { endHungEtcd } from '../../../src/member/hung-etcd.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { scriptedEndpoint, scriptedPool } from '../etcd/scripted-endpoint.ts';
 import { nodeOn, runningEtcd } from '../node/scripted-host.ts';
 
 interface Scenario {
-  readonly signs: Awaited<ReturnType<NodeResources['host']['processActivity']>>;
+  readonly signs: Awaited<ReturnType<EtcdHost['processActivity']>>;
   readonly hasServed?: boolean;
   readonly answers?: boolean;
   /** The node that holds the restart lock. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import type { EtcdProcess } from '../../../src/etcd/process/etcd-process.ts';
 import { createEffects } from '../../../src/node/effects.ts';
-import type { EtcdProcess } from '../../../src/runtime/host.ts';
 import { identity } from '../../support/builders.ts';
 import { type HostScript, nodeOn, runningEtcd } from './scripted-host.ts';
 

@@ -1,5 +1,6 @@
 import type { Identity } from '../../../machines/facts.ts';
-import type { EtcdProcess, Host } from '../../../src/runtime/host.ts';
+import type { EtcdProcess } from '../../../src/etcd/process/etcd-process.ts';
+import type { Host } from '../../../src/node/host.ts';
 import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostCheck } from '../../support/builders.ts';
 import { load } from '../config/machine.ts';

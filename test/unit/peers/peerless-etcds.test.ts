@@ -8,8 +8,7 @@ import { describeEvent } from '../../../src/journal/replay/describe-event.ts';
 import { createObservers } from '../../../src/node/observers.ts';
 import { probePeerlessEtcds$ } from '../../../src/peers/peerless-etcds.ts';
 import { ungossipedEtcdFile } from '../../../src/peers/peerless-etcds-file.ts';
-import type { UngossipedEtcd } from '../../../src/runtime/host.ts';
-import type { NodeResources } from '../../../src/runtime/resources.ts';
+import type { NodeResources, UngossipedEtcd } from '../../../src/runtime/resources.ts';
 
 const url = 'http://10.0.0.4:2379';
 

@@ -2,12 +2,8 @@ import { concat, NEVER, Observable, of, Subject } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import type { NodeEvent } from '../../../machines/node/events.ts';
 import type { Clock } from '../../../src/clock/clock.ts';
-import {
-  Driver,
-  type DriverEntry,
-  type Effects,
-  type Observers,
-} from '../../../src/runtime/driver.ts';
+import { Driver } from '../../../src/runtime/driver.ts';
+import type { DriverEntry, Effects, Observers } from '../../../src/runtime/effects.ts';
 import { hostCheck, identity, peer, settings } from '../../support/builders.ts';
 import { prepared } from '../../support/chart-run.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../machines/backup/lineages.ts';
-import type { DriverEntry } from '../../../src/runtime/driver.ts';
+import type { DriverEntry } from '../../../src/runtime/effects.ts';
 import { changeLogWritersIn } from '../../../src/simulation/change-faults.ts';
 import type { SimulatedE2dProcess } from '../../../src/simulation/simulated-e2d-process.ts';
 import { continuousBackupWorld } from './changing-world.ts';

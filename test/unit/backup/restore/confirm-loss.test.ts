@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { confirmAbsence, confirmLoss } from '../../../../src/backup/restore/confirm-loss.ts';
 import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
-import type { ProcessActivity } from '../../../../src/runtime/host.ts';
+import type { ProcessActivity } from '../../../../src/etcd/process/etcd-process.ts';
 import { scriptedEndpoint, scriptedPool } from '../../etcd/scripted-endpoint.ts';
 import { nodeOn } from '../../node/scripted-host.ts';
 

@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { StepEffect } from '../../../../machines/runtime/run-chart.ts';
-import type { DriverEntry } from '../../../../src/runtime/driver.ts';
+import type { DriverEntry } from '../../../../src/runtime/effects.ts';
 import { EffectReasonChecker } from '../../../../src/simulation/checkers/reasons.ts';
 import type { SimulatedE2dProcess } from '../../../../src/simulation/simulated-e2d-process.ts';
 import { machineAt, settledWorld } from './run-world.ts';

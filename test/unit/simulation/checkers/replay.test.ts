@@ -1,5 +1,5 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import type { DriverEntry } from '../../../../src/runtime/driver.ts';
+import type { DriverEntry } from '../../../../src/runtime/effects.ts';
 import { ReplayChecker } from '../../../../src/simulation/checkers/replay.ts';
 import { Coverage } from '../../../../src/simulation/coverage.ts';
 import type { World } from '../../../../src/simulation/world.ts';
