@@ -58,7 +58,7 @@ export interface InspectedChart {
   /** Null for the supervisor. */
   readonly parent: string | null;
   readonly running: boolean;
-  /** The chart's own XState state value. */
+  /** The chart's own XState state value, with the released keys. */
   readonly state: StateValue;
   /** The last failure of one of its effects, even if a retry has succeeded since. */
   readonly error: {
@@ -69,7 +69,7 @@ export interface InspectedChart {
 }
 
 export interface ActiveState {
-  /** Starts with the name of its chart, such as `member.active.quorum.held`. */
+  /** The released id. It starts with the name of its chart: `member.active.quorum.held`. */
   readonly id: string;
   readonly description: string;
   readonly sinceMs: number;

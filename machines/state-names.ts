@@ -1,11 +1,13 @@
 import type { StateValue } from 'xstate';
 import { type ChartName, charts } from './index.ts';
+import { currentId, currentValue, releasedId, releasedValue } from './renamed-states.ts';
 import { leavesOf } from './state-path.ts';
 
 /**
  * Programs read the state in `status --json`, in the `e2d_state` metric and in event logs, so its
  * names never change. This table maps each public name to the state of a child chart, together
- * with everything inside it. The supervisor's states have their own names.
+ * with everything inside it. The supervisor's states have their own names. Both columns use the
+ * released keys, which `renamed-states.ts` maps to those in the charts.
  */
 const stateNames: readonly (readonly [publicName: string, state: string])[] = [
   ['active.registeringAddress', 'register-address.active'],
@@ -51,32 +53,35 @@ const rows = stateNames.map(([publicName, state]) => {
 
 /** Combines the states of all charts into the public state. */
 export function publicState(stateOf: (chart: ChartName) => StateValue): StateValue {
+  const releasedStateOf = (chart: ChartName) => releasedValue(chart, stateOf(chart));
   return rows.reduce((whole, { chart, inChart, inPublic }) => {
-    const part = valueAt(stateOf(chart), inChart);
+    const part = valueAt(releasedStateOf(chart), inChart);
     const isShadowed = part === sharedIdleState && valueAt(whole, inPublic) !== undefined;
     return part === undefined || isShadowed ? whole : withValueAt(whole, inPublic, part);
-  }, stateOf('node'));
+  }, releasedStateOf('node'));
 }
 
 /** Returns the state that one chart is in when the node has this public state. */
 export function chartState(chart: ChartName, value: StateValue): StateValue {
-  if (chart === 'node') return supervisorState(value, charts.node.root);
-  return rows
+  if (chart === 'node') return supervisorState(currentValue(chart, value), charts.node.root);
+  const released = rows
     .filter((row) => row.chart === chart)
     .reduce<StateValue>((whole, { publicName, state, inChart, inPublic }) => {
       const part = valueAt(value, inPublic);
       if (part === undefined) return whole;
       const others = rows.filter((row) => row.publicName === publicName && row.state !== state);
-      const belongsToOtherChart = others.some((row) => exists(`${row.state}.${part}`));
+      const belongsToOtherChart = others.some((row) => exists(currentId(`${row.state}.${part}`)));
       return withValueAt(whole, inChart, belongsToOtherChart ? sharedIdleState : part);
     }, 'inactive');
+  return currentValue(chart, released);
 }
 
 /** Returns the public name of a state, such as `active.joining.refused`, or null for none. */
 export function publicNameOf(stateId: string): string | null {
-  if (stateId.startsWith('node.')) return stateId.slice('node.'.length);
-  const row = rows.find(({ state }) => isWithin(stateId, state));
-  return row === undefined ? null : row.publicName + stateId.slice(row.state.length);
+  const id = releasedId(stateId);
+  if (id.startsWith('node.')) return id.slice('node.'.length);
+  const row = rows.find(({ state }) => isWithin(id, state));
+  return row === undefined ? null : row.publicName + id.slice(row.state.length);
 }
 
 /** Returns the ids of the states that have this public name, the supervisor's first. */
@@ -85,7 +90,7 @@ export function statesNamed(requestedName: string): readonly string[] {
   const childStates = rows
     .filter(({ publicName }) => isWithin(name, publicName))
     .map(({ publicName, state }) => state + name.slice(publicName.length));
-  return [`node.${name}`, ...childStates].filter(exists);
+  return [`node.${name}`, ...childStates].map(currentId).filter(exists);
 }
 
 /** Returns the states that are active whenever this public name is, parents first. */

@@ -11,9 +11,9 @@ export const changeLogRegion = backupSetup.createStateConfig({
       description:
         'Continuous backup is off, runs on another node, or needs a full snapshot first.',
       entry: 'forgetFollowed',
-      always: { guard: 'changeLogIsDue', target: 'following' },
+      always: { guard: 'changeLogIsDue', target: 'streaming' },
     },
-    following: {
+    streaming: {
       description:
         'Watches all keys, starting from the snapshot or from the end of the change log.',
       invoke: {
@@ -28,20 +28,20 @@ export const changeLogRegion = backupSetup.createStateConfig({
         },
       },
       always: { guard: 'changeLogMustStop', target: 'idle' },
-      initial: 'waiting',
+      initial: 'buffering',
       states: {
-        waiting: {
+        buffering: {
           description: 'Buffers changes until --backup-delay has passed or the buffer is large.',
-          always: { guard: 'changesAreReady', target: 'storing', meta: { rule: 'S6' } },
+          always: { guard: 'changesAreReady', target: 'uploading', meta: { rule: 'S6' } },
         },
-        storing: {
+        uploading: {
           description: 'Uploads the buffered changes, and keeps watching etcd.',
           invoke: {
             id: 'storeChanges',
             src: 'storeChanges',
             input: ({ context }) => storeChangesRequest(context),
             onDone: {
-              target: 'waiting',
+              target: 'buffering',
               actions: withOutput('recordStoredChanges'),
             },
             onError: {
@@ -54,7 +54,7 @@ export const changeLogRegion = backupSetup.createStateConfig({
         failing: {
           description: 'The upload failed. The changes stay on disk until the next attempt.',
           tags: ['danger'],
-          after: { changesRetry: { target: 'storing', meta: { rule: 'S19' } } },
+          after: { changesRetry: { target: 'uploading', meta: { rule: 'S19' } } },
         },
       },
     },

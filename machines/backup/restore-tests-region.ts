@@ -14,17 +14,20 @@ export const restoreTestsRegion = backupSetup.createStateConfig({
     waiting: {
       description: 'Waits until it is time to check the age of the last restore test.',
       after: {
-        proofPause: [{ guard: 'restoreTestsAreOurs', target: 'looking' }, { target: 'idle' }],
+        proofPause: [
+          { guard: 'restoreTestsAreOurs', target: 'readingResults' },
+          { target: 'idle' },
+        ],
       },
     },
-    looking: {
+    readingResults: {
       description: 'Reads which snapshots were restore-tested, and when.',
       invoke: {
         id: 'readProofs',
         src: 'readProofs',
         input: ({ context }) => restoreTestsRequest(context),
         onDone: {
-          target: 'looked',
+          target: 'checkingIfDue',
           actions: withOutput('recordRestoreTests'),
         },
         onError: {
@@ -34,11 +37,11 @@ export const restoreTestsRegion = backupSetup.createStateConfig({
         },
       },
     },
-    looked: {
+    checkingIfDue: {
       description: 'Checks whether a restore test is due.',
-      always: [{ guard: 'restoreTestIsDue', target: 'proving' }, { target: 'waiting' }],
+      always: [{ guard: 'restoreTestIsDue', target: 'testing' }, { target: 'waiting' }],
     },
-    proving: {
+    testing: {
       description: 'Restores the newest snapshot, verifies its data, and measures the time.',
       invoke: {
         id: 'proveSnapshot',

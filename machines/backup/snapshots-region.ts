@@ -11,25 +11,25 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       description: 'Another node takes the snapshots, or no backup store is configured.',
       always: [
         { guard: 'standsInForLeader', target: 'standingBy' },
-        { guard: 'snapshotsAreOurs', target: 'resting' },
+        { guard: 'snapshotsAreOurs', target: 'waiting' },
       ],
     },
     standingBy: {
       description: 'The leader’s e2d is missing or failing. This node takes over after a delay.',
       always: { guard: 'noLongerStandsIn', target: 'idle' },
-      after: { standInPause: { target: 'resting', meta: { rule: 'S6' } } },
+      after: { standInPause: { target: 'waiting', meta: { rule: 'S6' } } },
     },
-    resting: {
+    waiting: {
       description: 'Waits for the next snapshot. Without new writes, only checks the backup store.',
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'votersHaveChanged', target: 'taking', meta: { rule: 'S2' } },
-        { guard: 'snapshotIsToBeReplaced', target: 'replacing', meta: { rule: 'S6' } },
+        { guard: 'snapshotIsToBeReplaced', target: 'newSnapshotNeeded', meta: { rule: 'S6' } },
       ],
       on: {
         'changes.followed': {
           guard: withField('logIsSuperseded', 'changes'),
-          target: 'resting',
+          target: 'waiting',
           reenter: true,
           meta: { rule: 'S6' },
         },
@@ -37,11 +37,11 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       after: {
         snapshotPause: [
           { guard: 'snapshotIsDue', target: 'taking', meta: { rule: 'S6' } },
-          { target: 'resting', reenter: true },
+          { target: 'waiting', reenter: true },
         ],
       },
     },
-    replacing: {
+    newSnapshotNeeded: {
       description: 'A broken change log or a failed restore test calls for a new snapshot.',
       always: [
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
@@ -56,7 +56,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => nextSnapshotRequest(context),
         onDone: {
-          target: 'taken',
+          target: 'checkingRetention',
           actions: withOutput('recordSnapshot'),
         },
         onError: {
@@ -66,14 +66,14 @@ export const snapshotsRegion = backupSetup.createStateConfig({
         },
       },
     },
-    taken: {
+    checkingRetention: {
       description: 'Checks whether retention is due.',
       always: [
-        { guard: 'pruningIsDue', target: 'thinning', meta: { rule: 'S6' } },
-        { target: 'resting' },
+        { guard: 'pruningIsDue', target: 'pruning', meta: { rule: 'S6' } },
+        { target: 'waiting' },
       ],
     },
-    thinning: {
+    pruning: {
       description: 'Prunes old snapshots according to the retention rules.',
       invoke: {
         id: 'thinStore',
@@ -87,12 +87,12 @@ export const snapshotsRegion = backupSetup.createStateConfig({
             meta: { rule: 'S6' },
           },
           {
-            target: 'resting',
+            target: 'waiting',
             actions: withOutput('recordPruning'),
           },
         ],
         onError: {
-          target: 'resting',
+          target: 'waiting',
           actions: withError('recordSnapshotError'),
           meta: { rule: 'S19' },
         },
@@ -104,7 +104,7 @@ export const snapshotsRegion = backupSetup.createStateConfig({
       always: { guard: 'snapshotsAreNotOurs', target: 'idle' },
       after: {
         snapshotRetry: [
-          { guard: 'storeIsFull', target: 'thinning', meta: { rule: 'S6' } },
+          { guard: 'storeIsFull', target: 'pruning', meta: { rule: 'S6' } },
           { target: 'taking', meta: { rule: 'S19' } },
         ],
       },

@@ -50,7 +50,7 @@ const active = chart.createStateConfig({
       always: [
         { guard: 'renewalIsDue', target: 'renewing', meta: { rule: 'S18' } },
         { guard: 'restartIsUnderWay' },
-        { guard: 'rotationHasWork', target: 'rotating', meta: { rule: 'S14' } },
+        { guard: 'rotationHasWork', target: 'rotatingCa', meta: { rule: 'S14' } },
       ],
     },
     renewing: {
@@ -61,10 +61,10 @@ const active = chart.createStateConfig({
         src: 'renewCertificates',
         input: ({ context }) => renewalRequest(context),
         onDone: { target: 'watching', actions: 'recordRenewal' },
-        onError: { target: 'obstructed', actions: withError('recordRenewalError') },
+        onError: { target: 'blocked', actions: withError('recordRenewalError') },
       },
     },
-    rotating: {
+    rotatingCa: {
       description: 'Updates this node’s files for the current step of a CA rotation.',
       entry: { type: 'setActivity', params: 'working' },
       invoke: {
@@ -72,10 +72,10 @@ const active = chart.createStateConfig({
         src: 'followRotation',
         input: ({ context }) => rotationRequest(context),
         onDone: { target: 'watching', actions: 'recordRotation' },
-        onError: { target: 'obstructed', actions: withError('recordRotationError') },
+        onError: { target: 'blocked', actions: withError('recordRotationError') },
       },
     },
-    obstructed: {
+    blocked: {
       description: 'A file or the CA is unusable. Retries after a pause, or when a file changes.',
       tags: ['danger'],
       entry: { type: 'setActivity', params: 'blocked' },

@@ -27,9 +27,9 @@ const chart = chartSetup({
  */
 const active = chart.createStateConfig({
   description: 'Keeps the control files in sync with the cluster, and carries out their requests.',
-  initial: 'left',
+  initial: 'idle',
   states: {
-    left: {
+    idle: {
       description: '--control-store is off, or another node handles the control files.',
       always: { guard: 'controlIsOurs', target: 'watching', meta: { rule: 'S25' } },
     },
@@ -47,11 +47,11 @@ const active = chart.createStateConfig({
         },
       },
       always: [
-        { guard: 'controlIsNotOurs', target: 'left', actions: 'forgetControl' },
-        { guard: 'controlHasWork', target: 'following', meta: { rule: 'S25' } },
+        { guard: 'controlIsNotOurs', target: 'idle', actions: 'forgetControl' },
+        { guard: 'controlHasWork', target: 'syncing', meta: { rule: 'S25' } },
       ],
     },
-    following: {
+    syncing: {
       description: 'Writes a control file, or submits the request that one contains.',
       invoke: {
         id: 'followControl',
@@ -67,15 +67,15 @@ const active = chart.createStateConfig({
           { target: 'watching', actions: 'forgetControl' },
         ],
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('recordControlError'),
           meta: { rule: 'S19' },
         },
       },
     },
-    pausing: {
+    retrying: {
       description: 'The backup store or the cluster rejected the step. Retries after a pause.',
-      after: { controlRetry: { target: 'left' } },
+      after: { controlRetry: { target: 'idle' } },
     },
   },
 });

@@ -47,7 +47,7 @@ const chart = chartSetup({
 
 const whenWritesBlocked = {
   guard: 'shutOutIsAbandoned',
-  target: 'shutOut',
+  target: 'writesBlocked',
   meta: { rule: 'S18' },
 } as const;
 
@@ -59,17 +59,17 @@ const whenWritesBlocked = {
 const active = chart.createStateConfig({
   description:
     'Recovers from a full database, and defragments databases that are mostly free space.',
-  initial: 'enough',
+  initial: 'idle',
   states: {
-    enough: {
+    idle: {
       description: 'etcd accepts writes, or another node is responsible for disk space.',
       always: [
-        { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
+        { guard: 'spaceIsOursToFree', target: 'freeingSpace', meta: { rule: 'S14' } },
         whenWritesBlocked,
-        { guard: 'defragmentationIsDue', target: 'weighing' },
+        { guard: 'defragmentationIsDue', target: 'estimatingDowntime' },
       ],
     },
-    weighing: {
+    estimatingDowntime: {
       description: 'Estimates how long each fragmented member would be unavailable.',
       invoke: {
         id: 'weighDefragmentation',
@@ -83,12 +83,12 @@ const active = chart.createStateConfig({
             meta: { rule: 'S14' },
           },
           {
-            target: 'resting',
+            target: 'cooldown',
             actions: withOutput('recordFragmented'),
           },
         ],
         onError: {
-          target: 'resting',
+          target: 'cooldown',
           actions: withError('recordDefragmentationError'),
         },
       },
@@ -100,24 +100,24 @@ const active = chart.createStateConfig({
         src: 'defragment',
         input: ({ context }) => defragmentationRequest(context),
         onDone: {
-          target: 'resting',
+          target: 'cooldown',
           actions: withOutput('recordDefragmentation'),
         },
         onError: {
-          target: 'resting',
+          target: 'cooldown',
           actions: withError('recordDefragmentationError'),
         },
       },
     },
-    resting: {
+    cooldown: {
       description: 'Defragmentation is finished or postponed. Checks again after a pause.',
       always: [
-        { guard: 'spaceIsOursToFree', target: 'freeing', meta: { rule: 'S14' } },
+        { guard: 'spaceIsOursToFree', target: 'freeingSpace', meta: { rule: 'S14' } },
         whenWritesBlocked,
       ],
-      after: { defragmentationPause: { target: 'enough' } },
+      after: { defragmentationPause: { target: 'idle' } },
     },
-    freeing: {
+    freeingSpace: {
       description: 'Compacts the history, and defragments one member at a time.',
       tags: ['danger'],
       invoke: {
@@ -131,12 +131,12 @@ const active = chart.createStateConfig({
             actions: withOutput('recordFreedSpace'),
           },
           {
-            target: 'pausing',
+            target: 'awaitingWritable',
             actions: withOutput('recordFreedSpace'),
           },
         ],
         onError: {
-          target: 'pausing',
+          target: 'awaitingWritable',
           actions: withError('send error.reported'),
         },
       },
@@ -144,30 +144,30 @@ const active = chart.createStateConfig({
     full: {
       description: 'Live data fills the quota. An operator must delete keys or raise the quota.',
       tags: ['danger', 'waitsForOperator'],
-      after: { spaceRetry: { target: 'enough' } },
+      after: { spaceRetry: { target: 'idle' } },
     },
-    pausing: {
+    awaitingWritable: {
       description: 'Waits for etcd to confirm that it accepts writes, or for the next attempt.',
-      after: { spaceRetry: { target: 'enough' } },
+      after: { spaceRetry: { target: 'idle' } },
     },
-    shutOut: {
+    writesBlocked: {
       description: 'A restore blocked writes and seems abandoned. Waits in case gossip is late.',
       after: {
         defragHearsay: [
-          { guard: 'shutOutIsAbandoned', target: 'readmitting', meta: { rule: 'S18' } },
-          { target: 'enough' },
+          { guard: 'shutOutIsAbandoned', target: 'unblockingWrites', meta: { rule: 'S18' } },
+          { target: 'idle' },
         ],
       },
     },
-    readmitting: {
+    unblockingWrites: {
       description: 'Allows writes again. The abandoned restore did not change the data.',
       invoke: {
         id: 'readmitClients',
         src: 'readmitClients',
         input: unblockWritesRequest,
-        onDone: 'pausing',
+        onDone: 'awaitingWritable',
         onError: {
-          target: 'pausing',
+          target: 'awaitingWritable',
           actions: withError('send error.reported'),
         },
       },

@@ -24,9 +24,9 @@ const chart = chartSetup({
  */
 const active = chart.createStateConfig({
   description: 'Tells Kubernetes clients where to find the cluster.',
-  initial: 'left',
+  initial: 'idle',
   states: {
-    left: {
+    idle: {
       description: 'No service is configured, or another node maintains it.',
       always: { guard: 'endpointsAreOurs', target: 'publishing', meta: { rule: 'S24' } },
     },
@@ -40,18 +40,18 @@ const active = chart.createStateConfig({
         input: ({ context }) => endpointsRequest(context),
         onDone: { target: 'publishing', reenter: true },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('send error.reported'),
         },
       },
       always: [
-        { guard: 'endpointsAreNotOurs', target: 'left' },
+        { guard: 'endpointsAreNotOurs', target: 'idle' },
         { guard: 'endpointsHaveChanged', target: 'publishing', reenter: true },
       ],
     },
-    pausing: {
+    retrying: {
       description: 'The Kubernetes service could not be updated. Retries after a pause.',
-      after: { publishingRetry: { target: 'left' } },
+      after: { publishingRetry: { target: 'idle' } },
     },
   },
 });

@@ -28,9 +28,9 @@ const dataDiffersMessage = 'this member’s data differs from that of most other
 
 export const etcdRegion = memberSetup.createStateConfig({
   description: 'Starts the etcd process, watches it, and restarts it with back-off.',
-  initial: 'choosing',
+  initial: 'checkingIfRunning',
   states: {
-    choosing: {
+    checkingIfRunning: {
       description: 'Checks whether etcd is already running.',
       always: [
         {
@@ -98,7 +98,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           after: {
             trialDeadline: {
               guard: 'changedEtcdNeverServes',
-              target: '#member.active.etcd.rousing',
+              target: '#member.active.etcd.stoppingStalled',
               actions: { type: 'refuseSettings', params: neverServedMessage },
               meta: { rule: 'S27' },
             },
@@ -106,7 +106,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           on: {
             'members.observed': {
               guard: withField('learnerIsStuck', 'atMs'),
-              target: '#member.active.etcd.rousing',
+              target: '#member.active.etcd.stoppingStalled',
               actions: 'recordLearnerRestart',
               meta: { rule: 'S13' },
             },
@@ -126,7 +126,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       always: [
         {
           guard: 'clusterIsForeign',
-          target: 'obstructed',
+          target: 'blocked',
           actions: {
             type: 'recordLaunchError',
             params: ({ context }) => toErrorInfo(context.probe?.status),
@@ -134,14 +134,14 @@ export const etcdRegion = memberSetup.createStateConfig({
           meta: { rule: 'S22' },
         },
         { guard: 'restartIsAllowed', target: 'restarting', meta: { rule: 'S14' } },
-        { guard: 'ownDataDiffers', target: 'condemning', meta: { rule: 'S12' } },
+        { guard: 'ownDataDiffers', target: 'stoppingCorrupt', meta: { rule: 'S12' } },
       ],
     },
     restarting: {
       description: 'Stops etcd gracefully, to restart it with its current files and settings.',
-      initial: 'handingOver',
+      initial: 'transferringLeadership',
       states: {
-        handingOver: {
+        transferringLeadership: {
           description: 'Transfers leadership to another member, if this member is the leader.',
           invoke: {
             id: 'handOverBeforeRestart',
@@ -150,15 +150,15 @@ export const etcdRegion = memberSetup.createStateConfig({
               'S14',
               'transferring leadership before a planned restart avoids an election',
             ),
-            onDone: { target: 'ending' },
+            onDone: { target: 'terminating' },
             onError: {
-              target: 'ending',
+              target: 'terminating',
               actions: withError('send error.reported'),
             },
           },
-          after: { handOverDeadline: { target: 'ending' } },
+          after: { handOverDeadline: { target: 'terminating' } },
         },
-        ending: {
+        terminating: {
           description: 'Stops etcd with SIGTERM, unless the restart lock has expired.',
           invoke: {
             id: 'endBeforeRestart',
@@ -177,7 +177,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         },
       },
     },
-    rousing: {
+    stoppingStalled: {
       description: 'Stops an etcd that does not serve, to retry a learner or fall back.',
       invoke: {
         id: 'rouseEtcd',
@@ -190,7 +190,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         },
       },
     },
-    condemning: {
+    stoppingCorrupt: {
       description: 'Stops etcd, because its data differs from that of most members.',
       tags: ['danger'],
       invoke: {
@@ -217,23 +217,23 @@ export const etcdRegion = memberSetup.createStateConfig({
       tags: ['danger'],
       after: { restartBackoff: decideAgain },
     },
-    takingBack: {
+    undoingLaunch: {
       description: 'etcd exited before it wrote anything. Undoes the launch on disk (S7).',
       invoke: {
         id: 'takeLaunchBack',
         src: 'writeIdentity',
         input: ({ context }) => undoLaunchRequest(context),
         onDone: {
-          target: 'obstructed',
+          target: 'blocked',
           actions: [withOutput('send identity.written'), 'send data.cleared'],
         },
         onError: {
-          target: 'obstructed',
+          target: 'blocked',
           actions: withError('send error.reported'),
         },
       },
     },
-    obstructed: {
+    blocked: {
       description: 'etcd is blocked by a problem that may need an operator. Retries.',
       tags: ['danger', 'waitsForOperator'],
       after: { obstructionPause: decideAgain },
@@ -252,7 +252,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
       {
         guard: { type: 'launchIsUnused', params: ({ event }) => event.reason.kind },
-        target: '.takingBack',
+        target: '.undoingLaunch',
         actions: withField('recordExit', 'reason'),
         meta: { rule: 'S7' },
       },
@@ -284,7 +284,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
       {
         guard: { type: 'exitHasExternalCause', params: ({ event }) => event.reason.kind },
-        target: '.obstructed',
+        target: '.blocked',
         actions: withField('recordExit', 'reason'),
       },
       {

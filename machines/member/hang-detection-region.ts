@@ -8,27 +8,27 @@ import { memberSetup } from './setup.ts';
  */
 export const hangDetectionRegion = memberSetup.createStateConfig({
   description: 'Detects a hung etcd process, and kills it.',
-  initial: 'silent',
+  initial: 'unresponsive',
   states: {
-    silent: {
+    unresponsive: {
       description: 'etcd does not answer status requests.',
-      always: { guard: 'etcdAnswers', target: 'beating', actions: 'recordServed' },
+      always: { guard: 'etcdAnswers', target: 'responsive', actions: 'recordServed' },
       on: {
         // Missing answers during a stall of e2d itself are no evidence of a hang.
         'loop.delayed': {
-          target: 'silent',
+          target: 'unresponsive',
           reenter: true,
           actions: 'distrustObservations',
           meta: { rule: 'S17' },
         },
       },
-      after: { hangTimeout: { target: 'ending', meta: { rule: 'S14' } } },
+      after: { hangTimeout: { target: 'killingIfHung', meta: { rule: 'S14' } } },
     },
-    beating: {
+    responsive: {
       description: 'etcd answers status requests.',
-      always: { guard: 'etcdIsUnresponsive', target: 'silent' },
+      always: { guard: 'etcdIsUnresponsive', target: 'unresponsive' },
     },
-    ending: {
+    killingIfHung: {
       description: 'Inspects the etcd process, and kills it if it is hung.',
       tags: ['danger'],
       invoke: {
@@ -36,11 +36,11 @@ export const hangDetectionRegion = memberSetup.createStateConfig({
         src: 'endHungEtcd',
         input: ({ context }) => hungRequest(context),
         onDone: {
-          target: 'silent',
+          target: 'unresponsive',
           actions: { type: 'recordHangCheck', params: ({ event }) => event.output.spared },
         },
         onError: {
-          target: 'silent',
+          target: 'unresponsive',
           actions: {
             type: 'recordHangCheck',
             params: ({ event }) => toErrorInfo(event.error).message,

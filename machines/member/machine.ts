@@ -30,11 +30,11 @@ const active = memberSetup.createStateConfig({
     etcd: etcdRegion,
     quorum: quorumRegion,
     // The member's role: learner or voter.
-    standing: memberRoleRegion,
+    role: memberRoleRegion,
     /** Detects a hung etcd. */
-    pulse: hangDetectionRegion,
+    hangCheck: hangDetectionRegion,
     /** Detects a second cluster of the same origin. */
-    succession: splitBrainRegion,
+    splitBrainCheck: splitBrainRegion,
   },
 });
 

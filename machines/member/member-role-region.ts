@@ -18,12 +18,12 @@ export const memberRoleRegion = memberSetup.createStateConfig({
     unknown: {
       description: 'etcd has not yet reported whether this member is a learner or a voter.',
       always: [
-        { guard: 'isLearner', target: 'learning', meta: { rule: 'S13' } },
-        { guard: 'isSettled', target: 'voting' },
-        { guard: 'isVoter', target: 'settling' },
+        { guard: 'isLearner', target: 'learner', meta: { rule: 'S13' } },
+        { guard: 'isSettled', target: 'voter' },
+        { guard: 'isVoter', target: 'registering' },
       ],
     },
-    learning: {
+    learner: {
       description:
         'The learner is catching up, and must stay close to the leader to be promoted (S13).',
       on: {
@@ -33,7 +33,7 @@ export const memberRoleRegion = memberSetup.createStateConfig({
           meta: { rule: 'S13' },
         },
       },
-      always: { guard: 'isVoter', target: 'settling' },
+      always: { guard: 'isVoter', target: 'registering' },
     },
     promoting: {
       description: 'Asks the cluster to promote the learner to a voter.',
@@ -62,25 +62,25 @@ export const memberRoleRegion = memberSetup.createStateConfig({
     waitingToPromote: {
       description:
         'The promotion was refused or failed, or the lock was busy. Retries after a pause.',
-      always: { guard: 'isVoter', target: 'settling' },
-      after: { promotionRetry: { target: 'learning' } },
+      always: { guard: 'isVoter', target: 'registering' },
+      after: { promotionRetry: { target: 'learner' } },
     },
     promoted: {
       description: 'The member was promoted. Waits for this node’s etcd to confirm that.',
-      always: { guard: 'isVoter', target: 'settling' },
+      always: { guard: 'isVoter', target: 'registering' },
     },
-    settling: {
+    registering: {
       description: 'Records this node’s identity, in the cluster and on disk.',
-      initial: 'recording',
+      initial: 'ensuringClusterRecord',
       states: {
-        recording: {
+        ensuringClusterRecord: {
           description: 'Creates the cluster record if it is missing, and reads it.',
           invoke: {
             id: 'recordCluster',
             src: 'recordCluster',
             input: ({ context }) => recordRequest(context),
             onDone: {
-              target: 'recorded',
+              target: 'clusterRecordRead',
               actions: withOutput('send record.read'),
               meta: { rule: 'S7' },
             },
@@ -90,18 +90,18 @@ export const memberRoleRegion = memberSetup.createStateConfig({
             },
           },
         },
-        recorded: {
+        clusterRecordRead: {
           description: 'The supervisor copies the cluster record into the identity.',
-          always: 'remembering',
+          always: 'savingIdentity',
         },
-        remembering: {
+        savingIdentity: {
           description: 'Writes the member ID, cluster ID and lineage to the identity file (S8).',
           invoke: {
             id: 'rememberIdentity',
             src: 'writeIdentity',
             input: ({ context }) => settledIdentityRequest(context),
             onDone: {
-              target: 'remembered',
+              target: 'identitySaved',
               actions: withOutput('send identity.written'),
               meta: { rule: 'S8' },
             },
@@ -111,22 +111,22 @@ export const memberRoleRegion = memberSetup.createStateConfig({
             },
           },
         },
-        remembered: {
+        identitySaved: {
           description: 'Checks that the identity matches what etcd reports now.',
           always: [
-            { guard: 'growsFromOne', target: 'meetingPeers', meta: { rule: 'S25' } },
-            { guard: 'isSettled', target: '#member.active.standing.voting' },
+            { guard: 'growsFromOne', target: 'startingGossip', meta: { rule: 'S25' } },
+            { guard: 'isSettled', target: '#member.active.role.voter' },
             { target: 'retrying' },
           ],
         },
-        meetingPeers: {
+        startingGossip: {
           description: 'Starts gossip, because a single-member cluster is about to grow.',
           invoke: {
             id: 'meetPeers',
             src: 'meetPeers',
             input: ({ context }) => meetPeersRequest(context),
             onDone: [
-              { guard: 'isSettled', target: '#member.active.standing.voting' },
+              { guard: 'isSettled', target: '#member.active.role.voter' },
               { target: 'retrying' },
             ],
             onError: {
@@ -137,11 +137,11 @@ export const memberRoleRegion = memberSetup.createStateConfig({
         },
         retrying: {
           description: 'The step failed. Retries after a pause.',
-          after: { settleRetry: { target: 'recording' } },
+          after: { settleRetry: { target: 'ensuringClusterRecord' } },
         },
       },
     },
-    voting: {
+    voter: {
       entry: 'recordSettled',
       description: 'The member is a voter, and its identity and the cluster record are saved.',
       invoke: [
@@ -149,9 +149,9 @@ export const memberRoleRegion = memberSetup.createStateConfig({
           id: 'keepRecord',
           src: 'keepRecord',
           input: ({ context }) => keptRecordRequest(context),
-          onDone: { target: 'voting', reenter: true, meta: { rule: 'S22' } },
+          onDone: { target: 'voter', reenter: true, meta: { rule: 'S22' } },
           onError: {
-            target: 'voting',
+            target: 'voter',
             reenter: true,
             actions: withError('send error.reported'),
           },
@@ -160,46 +160,46 @@ export const memberRoleRegion = memberSetup.createStateConfig({
           id: 'rememberReach',
           src: 'rememberReach',
           input: ({ context }) => highWaterMarkRequest(context),
-          onDone: { target: 'voting', reenter: true },
-          onError: { target: 'voting', reenter: true },
+          onDone: { target: 'voter', reenter: true },
+          onError: { target: 'voter', reenter: true },
         },
         {
           id: 'publishCertificates',
           src: 'publishCertificates',
           input: ({ context }) => publishRequest(context),
-          onDone: { target: 'voting', reenter: true },
-          onError: { target: 'voting', reenter: true },
+          onDone: { target: 'voter', reenter: true },
+          onError: { target: 'voter', reenter: true },
         },
       ],
       on: {
         'etcd.probed': {
           guard: withField('desiredStateHasChanged', 'probe'),
-          target: 'settling',
+          target: 'registering',
           meta: { rule: 'S25' },
         },
       },
-      always: { guard: 'isMisplaced', target: 'moving', meta: { rule: 'S10' } },
+      always: { guard: 'isMisplaced', target: 'updatingPeerUrl', meta: { rule: 'S10' } },
     },
-    moving: {
+    updatingPeerUrl: {
       description: 'Updates the peer URL of a member that has moved or was started by hand.',
       invoke: {
         id: 'move',
         src: 'changeMembership',
         input: ({ context }) => moveRequest(context),
         onDone: {
-          target: 'moved',
+          target: 'peerUrlUpdated',
           actions: withOutput('recordChange'),
         },
         onError: {
-          target: 'moved',
+          target: 'peerUrlUpdated',
           actions: withError('send error.reported'),
         },
       },
     },
-    moved: {
+    peerUrlUpdated: {
       description:
         'Waits for the member list to show the new peer URL, and retries if it does not.',
-      after: { refusalRetry: { target: 'settling' } },
+      after: { refusalRetry: { target: 'registering' } },
     },
   },
 });

@@ -10,7 +10,7 @@ import { memberSetup } from './setup.ts';
  */
 const restartAfterStall = {
   guard: withField('processWasStalled', 'delayMs'),
-  target: 'undisputed',
+  target: 'awaitingQuorum',
   reenter: true,
   actions: 'distrustObservations',
   meta: { rule: 'S17' },
@@ -23,67 +23,67 @@ const restartAfterStall = {
  */
 export const splitBrainRegion = memberSetup.createStateConfig({
   description: 'Detects split brain: a second cluster of the same origin that accepts writes.',
-  initial: 'undisputed',
+  initial: 'awaitingQuorum',
   states: {
-    undisputed: {
+    awaitingQuorum: {
       description: 'Gossip shows no second cluster, and this cluster does not serve yet.',
       always: [
-        { guard: 'rivalsAreRecorded', target: 'contested', meta: { rule: 'S15' } },
-        { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
-        { guard: 'isSettled', target: 'recent' },
+        { guard: 'rivalsAreRecorded', target: 'bothAcceptedWrites', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreAlive', target: 'waitingForPeers', meta: { rule: 'S15' } },
+        { guard: 'isSettled', target: 'quorumJustGained' },
       ],
     },
-    recent: {
+    quorumJustGained: {
       description: 'Gossip shows no second cluster. This cluster has only just gained quorum.',
       always: [
-        { guard: 'quorumIsLost', target: 'undisputed' },
-        { guard: 'rivalsAreRecorded', target: 'contested', meta: { rule: 'S15' } },
-        { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S15' } },
+        { guard: 'quorumIsLost', target: 'awaitingQuorum' },
+        { guard: 'rivalsAreRecorded', target: 'bothAcceptedWrites', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreAlive', target: 'waitingForPeers', meta: { rule: 'S15' } },
       ],
-      after: { establishment: { target: 'established' } },
+      after: { establishment: { target: 'noOtherCluster' } },
       on: { 'loop.delayed': restartAfterStall },
     },
-    established: {
+    noOtherCluster: {
       description: 'Gossip shows no second cluster. This cluster has had quorum for a while.',
       always: [
-        { guard: 'quorumIsLost', target: 'undisputed' },
-        { guard: 'rivalsWereMissed', target: 'withstanding', meta: { rule: 'S15' } },
-        { guard: 'rivalsAreAlive', target: 'heard', meta: { rule: 'S17' } },
+        { guard: 'quorumIsLost', target: 'awaitingQuorum' },
+        { guard: 'rivalsWereMissed', target: 'recordingOtherCluster', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreAlive', target: 'waitingForPeers', meta: { rule: 'S17' } },
       ],
       on: { 'loop.delayed': restartAfterStall },
     },
-    withstanding: {
+    recordingOtherCluster: {
       description: 'Records and announces that this cluster had quorum before the other appeared.',
       invoke: {
         id: 'rememberRival',
         src: 'writeIdentity',
         input: ({ context }) => withstandRequest(context),
         onDone: {
-          target: 'contested',
+          target: 'bothAcceptedWrites',
           actions: withOutput('send rivals.recorded'),
           meta: { rule: 'S15' },
         },
         onError: {
-          target: 'contested',
+          target: 'bothAcceptedWrites',
           actions: withError('send error.reported'),
         },
       },
     },
-    contested: {
+    bothAcceptedWrites: {
       description: 'Both clusters accepted writes. An operator has to choose one.',
       tags: ['danger', 'waitsForOperator'],
-      always: { guard: 'rivalsAreGone', target: 'undisputed' },
+      always: { guard: 'rivalsAreGone', target: 'awaitingQuorum' },
     },
-    heard: {
+    waitingForPeers: {
       description: 'There are two clusters. Waits to hear whether a peer had quorum all along.',
       tags: ['danger'],
       always: [
-        { guard: 'rivalsAreGone', target: 'undisputed' },
-        { guard: 'peersKeepServing', target: 'withstanding', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreGone', target: 'awaitingQuorum' },
+        { guard: 'peersKeepServing', target: 'recordingOtherCluster', meta: { rule: 'S15' } },
       ],
-      after: { hearsay: { target: 'disputed' } },
+      after: { hearsay: { target: 'otherClusterFound' } },
     },
-    disputed: {
+    otherClusterFound: {
       description:
         'There are two clusters. This one steps down if the other has replaced it (S15).',
       tags: ['danger'],
@@ -108,8 +108,8 @@ export const splitBrainRegion = memberSetup.createStateConfig({
         },
       },
       always: [
-        { guard: 'rivalsAreGone', target: 'undisputed' },
-        { guard: 'peersKeepServing', target: 'withstanding', meta: { rule: 'S15' } },
+        { guard: 'rivalsAreGone', target: 'awaitingQuorum' },
+        { guard: 'peersKeepServing', target: 'recordingOtherCluster', meta: { rule: 'S15' } },
       ],
     },
   },

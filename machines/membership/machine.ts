@@ -62,24 +62,24 @@ const active = chart.createStateConfig({
     watching: {
       description: 'No member is suspected, and no removal is requested.',
       always: [
-        { guard: 'memberIsSuspected', target: 'suspecting', meta: { rule: 'S11' } },
-        { guard: 'ownLeaderIsToLeave', target: 'handingOver', meta: { rule: 'S25' } },
-        { guard: 'departureNeedsSnapshot', target: 'securing', meta: { rule: 'S25' } },
-        { guard: 'departureIsDue', target: 'removing', meta: { rule: 'S25' } },
-        { guard: 'sizeIsReached', target: 'concluding', meta: { rule: 'S25' } },
-        { guard: 'settingsAreReached', target: 'concludingSettings', meta: { rule: 'S25' } },
+        { guard: 'memberIsSuspected', target: 'memberSuspected', meta: { rule: 'S11' } },
+        { guard: 'ownLeaderIsToLeave', target: 'transferringLeadership', meta: { rule: 'S25' } },
+        { guard: 'departureNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S25' } },
+        { guard: 'departureIsDue', target: 'removingMember', meta: { rule: 'S25' } },
+        { guard: 'sizeIsReached', target: 'recordingSize', meta: { rule: 'S25' } },
+        { guard: 'settingsAreReached', target: 'recordingSettings', meta: { rule: 'S25' } },
       ],
     },
-    suspecting: {
+    memberSuspected: {
       description: 'A member appears to be dead. Any gap in the evidence restarts the timeout.',
       always: [
         { guard: 'noMemberIsSuspected', target: 'watching' },
-        { guard: 'removalNeedsSnapshot', target: 'securing', meta: { rule: 'S11' } },
-        { guard: 'removalIsDue', target: 'removing', meta: { rule: 'S11' } },
-        { guard: 'sizeIsReached', target: 'concluding', meta: { rule: 'S25' } },
+        { guard: 'removalNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S11' } },
+        { guard: 'removalIsDue', target: 'removingMember', meta: { rule: 'S11' } },
+        { guard: 'sizeIsReached', target: 'recordingSize', meta: { rule: 'S25' } },
       ],
     },
-    securing: {
+    takingSnapshot: {
       description: 'Takes a snapshot before the removal, which continues even if that fails (S19).',
       always: { guard: 'noRemovalIsPending', target: 'watching' },
       invoke: {
@@ -87,25 +87,25 @@ const active = chart.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => snapshotBeforeChange(context),
         onDone: {
-          target: 'secured',
+          target: 'recheckingMember',
           actions: withOutput('send snapshot.taken'),
         },
         onError: {
-          target: 'secured',
+          target: 'recheckingMember',
           actions: withError('send snapshot.failed'),
           meta: { rule: 'S19' },
         },
       },
-      after: { securingDeadline: { target: 'secured', meta: { rule: 'S19' } } },
+      after: { securingDeadline: { target: 'recheckingMember', meta: { rule: 'S19' } } },
     },
-    secured: {
+    recheckingMember: {
       description: 'Checks that the evidence still holds after the snapshot.',
       always: [
-        { guard: 'removalIsDue', target: 'removing', meta: { rule: 'S11' } },
+        { guard: 'removalIsDue', target: 'removingMember', meta: { rule: 'S11' } },
         { target: 'watching' },
       ],
     },
-    removing: {
+    removingMember: {
       description: 'Takes the lock, checks the evidence again, and removes the member.',
       invoke: {
         id: 'remove',
@@ -114,7 +114,7 @@ const active = chart.createStateConfig({
         onDone: [
           {
             guard: withOutput('changeIsCapped'),
-            target: 'capped',
+            target: 'rateLimited',
             actions: withOutput('recordChange'),
             meta: { rule: 'S14' },
           },
@@ -130,7 +130,7 @@ const active = chart.createStateConfig({
         },
       },
     },
-    handingOver: {
+    transferringLeadership: {
       description: 'Transfers leadership, because this node’s member is about to be removed.',
       invoke: {
         id: 'handOverBeforeLeaving',
@@ -149,7 +149,7 @@ const active = chart.createStateConfig({
         },
       },
     },
-    concluding: {
+    recordingSize: {
       description: 'Records that the cluster has reached its desired size.',
       invoke: {
         id: 'concludeSize',
@@ -162,7 +162,7 @@ const active = chart.createStateConfig({
         },
       },
     },
-    concludingSettings: {
+    recordingSettings: {
       description: 'Records that every member runs with the requested settings.',
       invoke: {
         id: 'concludeSettings',
@@ -179,7 +179,7 @@ const active = chart.createStateConfig({
       description: 'Lets the last change take effect before the next one (S14).',
       after: { membershipCooldown: { target: 'watching' } },
     },
-    capped: {
+    rateLimited: {
       description: 'The hourly cap on removals is reached. An operator should investigate (S14).',
       tags: ['danger', 'waitsForOperator'],
       after: { capRetry: { target: 'watching' } },

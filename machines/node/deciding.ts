@@ -12,7 +12,7 @@ const stateOfPath = {
   'restart-existing': 'restartingExisting',
   'register-address': 'registeringAddress',
   join: 'joining',
-  'remove-dead-then-rejoin': 'replacingSelf',
+  'remove-dead-then-rejoin': 'replacingOwnMember',
   'bootstrap-new': 'bootstrappingNew',
   'restore-from-snapshot': 'restoringFromSnapshot',
 } as const satisfies Record<LifecyclePath, string>;
@@ -36,7 +36,7 @@ function whenDecidedTo<Path extends LifecyclePath>(path: Path) {
 }
 
 const onMembersPresumedLost = {
-  target: 'surveying',
+  target: 'gatheringFacts',
   actions: ['presumeMembersLost', 'decideIfDataIsChecked'],
   meta: { rule: 'S2' },
 } as const;
@@ -61,7 +61,7 @@ export const deciding = nodeSetup.createStateConfig({
   description:
     'Gathers facts until a path can be chosen. Unknown facts never count as failures (S1).',
   tags: ['deciding'],
-  initial: 'surveying',
+  initial: 'gatheringFacts',
   entry: ['decideIfDataIsChecked'],
   // Acting on a decision changes the disk, so the next decision must check it again.
   exit: ['forgetDiskCheck'],
@@ -142,7 +142,7 @@ export const deciding = nodeSetup.createStateConfig({
     whenDecidedTo('register-address'),
     {
       guard: 'isAdmitted',
-      target: '#node.active.makingRoom',
+      target: '#node.active.movingOldDataAside',
       actions: [{ type: 'recordPath', params: 'join' }, 'resumeAdmission'],
       meta: { rule: 'S18' },
     },
@@ -152,22 +152,22 @@ export const deciding = nodeSetup.createStateConfig({
     whenDecidedTo('restore-from-snapshot'),
   ],
   states: {
-    surveying: {
+    gatheringFacts: {
       description: 'Waits for more facts. The decision lists which are missing.',
       always: [
-        { guard: 'successorIsNew', target: 'notingSuccessor', meta: { rule: 'S15' } },
-        { guard: 'shutdownIsRecorded', target: 'awaitingSilence', meta: { rule: 'S29' } },
+        { guard: 'successorIsNew', target: 'recordingNewerCluster', meta: { rule: 'S15' } },
+        { guard: 'shutdownIsRecorded', target: 'awaitingOldMembers', meta: { rule: 'S29' } },
         { guard: 'decisionAsks', target: 'awaitingOperator' },
-        { guard: 'decisionRefuses', target: 'contradicted' },
-        { guard: 'removalIsUnconfirmed', target: 'doubting' },
-        { guard: 'storesAreCompared', target: 'comparing' },
-        { guard: 'isStandbyOfOtherCluster', target: 'noting', meta: { rule: 'S2' } },
+        { guard: 'decisionRefuses', target: 'addressMissing' },
+        { guard: 'removalIsUnconfirmed', target: 'confirmingRemoval' },
+        { guard: 'storesAreCompared', target: 'awaitingSameSnapshots' },
+        { guard: 'isStandbyOfOtherCluster', target: 'recordingStandby', meta: { rule: 'S2' } },
       ],
       after: {
-        bootstrapTimeout: { guard: 'nodesAreMissing', target: 'overdue' },
+        bootstrapTimeout: { guard: 'nodesAreMissing', target: 'peersOverdue' },
       },
     },
-    noting: {
+    recordingStandby: {
       description:
         'Records that this node is a standby for a cluster that it does not belong to (S2).',
       invoke: {
@@ -175,59 +175,59 @@ export const deciding = nodeSetup.createStateConfig({
         src: 'writeIdentity',
         input: ({ context }) => standByRequest(context),
         onDone: {
-          target: 'surveying',
+          target: 'gatheringFacts',
           actions: withOutput('recordIdentity'),
         },
         onError: { actions: withError('recordError') },
       },
-      after: { settleRetry: { target: 'surveying' } },
+      after: { settleRetry: { target: 'gatheringFacts' } },
     },
-    notingSuccessor: {
+    recordingNewerCluster: {
       description: 'Records that another cluster has replaced this node’s cluster (S15).',
       invoke: {
         id: 'noteSuccessor',
         src: 'writeIdentity',
         input: ({ context }) => successorRequest(context),
         onDone: {
-          target: 'surveying',
+          target: 'gatheringFacts',
           actions: withOutput('recordIdentity'),
         },
         onError: { actions: withError('recordError') },
       },
-      after: { settleRetry: { target: 'surveying' } },
+      after: { settleRetry: { target: 'gatheringFacts' } },
     },
-    doubting: {
+    confirmingRemoval: {
       description: 'etcd says that its member was removed. Waits for a peer to confirm that (S1).',
-      always: [{ guard: 'removalIsNoLongerUnconfirmed', target: 'surveying' }],
+      always: [{ guard: 'removalIsNoLongerUnconfirmed', target: 'gatheringFacts' }],
       after: {
         removalDoubt: {
-          target: 'surveying',
+          target: 'gatheringFacts',
           actions: ['doubtRemoval', 'decideIfDataIsChecked'],
           meta: { rule: 'S1' },
         },
       },
     },
-    comparing: {
+    awaitingSameSnapshots: {
       description: 'The nodes see different snapshots. Waits in case an upload is in progress.',
-      always: [{ guard: 'storesAreNoLongerCompared', target: 'surveying' }],
+      always: [{ guard: 'storesAreNoLongerCompared', target: 'gatheringFacts' }],
       after: {
         comparison: {
-          target: 'surveying',
+          target: 'gatheringFacts',
           actions: ['recordStoresDiffer', 'decideIfDataIsChecked'],
           meta: { rule: 'S4' },
         },
       },
     },
-    overdue: {
+    peersOverdue: {
       description:
         'Still waiting for the other nodes, which are late. An operator should investigate.',
       tags: ['danger', 'waitsForOperator'],
-      always: { guard: 'nodesAreNoLongerMissing', target: 'surveying' },
+      always: { guard: 'nodesAreNoLongerMissing', target: 'gatheringFacts' },
     },
-    contradicted: {
+    addressMissing: {
       description: 'The address that e2d was started with is gone. Waits for it to return (S22).',
       tags: ['danger'],
-      always: { guard: 'decisionNoLongerRefuses', target: 'surveying' },
+      always: { guard: 'decisionNoLongerRefuses', target: 'gatheringFacts' },
       after: { contradictionHeld: { target: '#node.failed', meta: { rule: 'S7' } } },
     },
     awaitingOperator: {
@@ -235,26 +235,29 @@ export const deciding = nodeSetup.createStateConfig({
         'A safety rule requires an operator. The decision names the rule and the remedy.',
       tags: ['waitsForOperator'],
       always: [
-        { guard: 'decisionNoLongerAsks', target: 'surveying' },
-        { guard: 'missingMembersCanBePresumedLost', target: 'presuming' },
+        { guard: 'decisionNoLongerAsks', target: 'gatheringFacts' },
+        { guard: 'missingMembersCanBePresumedLost', target: 'awaitingMissingMembers' },
       ],
-      initial: 'asking',
+      initial: 'blocked',
       states: {
-        asking: {
+        blocked: {
           description: 'Waits until an operator acts or the facts change.',
-          always: { guard: 'rivalIsNew', target: 'besideRival' },
+          always: { guard: 'rivalIsNew', target: 'otherClusterInUse' },
         },
-        besideRival: {
+        otherClusterInUse: {
           description:
             'Another cluster is in use. Waits to see whether it steps down for this one.',
-          always: { guard: 'rivalIsNoLongerNew', target: 'asking' },
+          always: { guard: 'rivalIsNoLongerNew', target: 'blocked' },
           after: {
-            rivalHeld: { target: '#node.active.deciding.notingSuccessor', meta: { rule: 'S15' } },
+            rivalHeld: {
+              target: '#node.active.deciding.recordingNewerCluster',
+              meta: { rule: 'S15' },
+            },
           },
         },
       },
     },
-    presuming: {
+    awaitingMissingMembers: {
       description:
         'Missing members may have data. Waits for the configured time, or until the cloud ' +
         'provider reports their machines gone (S2).',
@@ -262,12 +265,12 @@ export const deciding = nodeSetup.createStateConfig({
       entry: 'recordMissingMembers',
       invoke: awaitMachinesGone,
       always: [
-        { guard: 'missingMembersChanged', target: 'surveying', meta: { rule: 'S2' } },
-        { guard: 'shutdownIsRecorded', target: 'surveying', meta: { rule: 'S29' } },
+        { guard: 'missingMembersChanged', target: 'gatheringFacts', meta: { rule: 'S2' } },
+        { guard: 'shutdownIsRecorded', target: 'gatheringFacts', meta: { rule: 'S29' } },
       ],
       after: { presumeLost },
     },
-    awaitingSilence: {
+    awaitingOldMembers: {
       description: 'After a clean shutdown, gives the old members time to return (S29).',
       entry: 'recordMissingMembers',
       invoke: [
@@ -277,7 +280,7 @@ export const deciding = nodeSetup.createStateConfig({
           src: 'awaitSilence',
           input: ({ context }) => awaitUnreachableRequest(context),
           onDone: {
-            target: 'surveying',
+            target: 'gatheringFacts',
             actions: ['recordSilence', 'decideIfDataIsChecked'],
             meta: { rule: 'S29' },
           },
@@ -285,8 +288,8 @@ export const deciding = nodeSetup.createStateConfig({
         },
       ],
       always: [
-        { guard: 'shutdownIsNoLongerRecorded', target: 'surveying', meta: { rule: 'S29' } },
-        { guard: 'missingMembersChanged', target: 'surveying', meta: { rule: 'S2' } },
+        { guard: 'shutdownIsNoLongerRecorded', target: 'gatheringFacts', meta: { rule: 'S29' } },
+        { guard: 'missingMembersChanged', target: 'gatheringFacts', meta: { rule: 'S2' } },
       ],
       after: { presumeLost },
     },

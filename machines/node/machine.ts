@@ -14,12 +14,12 @@ import { supervisorContext } from './context.ts';
 import { deciding } from './deciding.ts';
 import { gossipKeysRequest } from './peers.ts';
 import { onReports } from './reports.ts';
-import { running, yielding } from './running.ts';
+import { running, stoppingStaleEtcd } from './running.ts';
 import { nodeSetup } from './setup.ts';
 
 const acceptRequestActions = [withField('acceptRequest', 'order'), 'startRequestDeadline'] as const;
 const decideAgain = { target: 'deciding', actions: 'forgetAnswer' } as const;
-const onAdmitted = { target: 'makingRoom', actions: withData('becomeLearner') } as const;
+const onAdmitted = { target: 'movingOldDataAside', actions: withData('becomeLearner') } as const;
 const onPathCompleted = { target: 'running', actions: withData('recordLaunchFlags') } as const;
 
 /** Each path is a separate chart, which runs while the supervisor is in the matching state. */
@@ -40,12 +40,12 @@ const paths = nodeSetup.createStateConfig({
       invoke: supervise('join'),
       on: { 'member.admitted': onAdmitted, 'path.ended': decideAgain },
     },
-    replacingSelf: {
+    replacingOwnMember: {
       description: 'remove-dead-then-rejoin: this node’s member has lost its data.',
       invoke: supervise('remove-dead-then-rejoin'),
       on: { 'member.admitted': onAdmitted, 'path.ended': decideAgain },
     },
-    makingRoom: {
+    movingOldDataAside: {
       description: 'The cluster has admitted this node. Old data is moved aside (S3).',
       invoke: supervise('clear-data'),
       on: { 'path.completed': onPathCompleted },
@@ -70,7 +70,7 @@ const paths = nodeSetup.createStateConfig({
         'path.completed': onPathCompleted,
         'path.ended': { target: 'deciding', actions: ['keepEtcd', 'finishRequest'] },
         'restore.waiting': { target: 'deciding', actions: ['keepEtcd', 'forgetAnswer'] },
-        'restore.outdated': { target: 'takingBack', actions: 'finishRequest' },
+        'restore.outdated': { target: 'undoingRestore', actions: 'finishRequest' },
         'gossip.changed': {
           actions: [{ type: 'recordPeers', params: ({ event }) => event }, 'decideUnlessBound'],
         },
@@ -89,7 +89,7 @@ const paths = nodeSetup.createStateConfig({
         ],
       },
     },
-    takingBack: {
+    undoingRestore: {
       description: 'Undoes a restore that too few nodes completed.',
       invoke: supervise('undo-restore'),
       on: { 'path.ended': { target: 'deciding', actions: 'keepEtcd' } },
@@ -193,7 +193,7 @@ const machine = nodeSetup.createMachine({
           meta: { rule: 'S2' },
         },
       },
-      states: { deciding, ...paths, running, yielding },
+      states: { deciding, ...paths, running, stoppingStaleEtcd },
     },
     stopping: {
       description: 'An operator asked e2d to stop.',

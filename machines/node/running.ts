@@ -14,7 +14,7 @@ export const running = nodeSetup.createStateConfig({
     supervise(name),
   ),
   exit: 'forgetAnswer',
-  always: { guard: 'clusterWasTakenOver', target: 'yielding', meta: { rule: 'S29' } },
+  always: { guard: 'clusterWasTakenOver', target: 'stoppingStaleEtcd', meta: { rule: 'S29' } },
   on: {
     'etcd.probed': {
       guard: { type: 'placeIsKnown', params: ({ event }) => event.probe.place },
@@ -31,17 +31,17 @@ export const running = nodeSetup.createStateConfig({
       meta: { rule: 'S15' },
     },
     'cluster.replaced': {
-      target: 'yielding',
+      target: 'stoppingStaleEtcd',
       actions: [withData('recordAnswer'), withData('recordSuccessor')],
       meta: { rule: 'S15' },
     },
-    'disk.duplicated': { target: 'yielding', meta: { rule: 'S22' } },
+    'disk.duplicated': { target: 'stoppingStaleEtcd', meta: { rule: 'S22' } },
     'address.outdated': {
       target: 'registeringAddress',
       actions: [withData('recordAnswer'), 'keepEtcd'],
       meta: { rule: 'S22' },
     },
-    'restore.incomplete': { target: 'takingBack', meta: { rule: 'S18' } },
+    'restore.incomplete': { target: 'undoingRestore', meta: { rule: 'S18' } },
     'restore.joined': {
       target: 'restoringFromSnapshot',
       actions: beginRestore,
@@ -73,7 +73,7 @@ export const running = nodeSetup.createStateConfig({
  * lack. If a member has two disks, etcd is killed at once, before the two can elect each other. The
  * data is kept for now (S3).
  */
-export const yielding = nodeSetup.createStateConfig({
+export const stoppingStaleEtcd = nodeSetup.createStateConfig({
   description: 'Stops etcd: the cluster was replaced (S15), or a member has two disks (S22).',
   invoke: {
     id: 'endReplacedEtcd',

@@ -29,13 +29,13 @@ const chart = chartSetup({
  */
 const active = chart.createStateConfig({
   description: 'Watches for rollbacks. Trusts only the cluster, never gossip alone (S2).',
-  initial: 'choosing',
+  initial: 'checkingLastAttempt',
   states: {
-    choosing: {
+    checkingLastAttempt: {
       description: 'Checks whether a rollback step has just failed.',
-      always: [{ guard: 'restoreHasFailed', target: 'pausing' }, { target: 'heeding' }],
+      always: [{ guard: 'restoreHasFailed', target: 'retrying' }, { target: 'idle' }],
     },
-    heeding: {
+    idle: {
       description: 'No confirmed rollback needs this node.',
       always: [
         {
@@ -44,45 +44,49 @@ const active = chart.createStateConfig({
           actions: 'send restore.joined',
           meta: { rule: 'S2' },
         },
-        { guard: 'claimIsUnchecked', target: 'asking', meta: { rule: 'S2' } },
-        { guard: 'rollbackIsCancelled', target: 'clearing', actions: 'send restore.cancelled' },
+        { guard: 'claimIsUnchecked', target: 'confirmingRollback', meta: { rule: 'S2' } },
+        {
+          guard: 'rollbackIsCancelled',
+          target: 'deletingStagedData',
+          actions: 'send restore.cancelled',
+        },
       ],
     },
-    clearing: {
+    deletingStagedData: {
       description: 'Deletes the data staged for a cancelled rollback, to free disk space.',
       invoke: {
         id: 'discardStaged',
         src: 'discardStaged',
         input: ({ context }) => discardRequest(context),
-        onDone: { target: 'heeding' },
+        onDone: { target: 'idle' },
         onError: {
-          target: 'heeding',
+          target: 'idle',
           actions: withError('send error.reported'),
         },
       },
     },
-    asking: {
+    confirmingRollback: {
       description: 'A peer announces a rollback. Asks the cluster to confirm it.',
       invoke: {
         id: 'askForOrder',
         src: 'vouchForOrder',
         input: ({ context }) => claimRequest(context),
         onDone: {
-          target: 'heeding',
+          target: 'idle',
           actions: { type: 'send restore.confirmed', params: ({ event }) => event.output.planId },
           meta: { rule: 'S2' },
         },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('refuseClaim'),
           meta: { rule: 'S2' },
         },
       },
     },
-    pausing: {
+    retrying: {
       description: 'The rollback was not confirmed, or a step failed. Retries with back-off.',
-      always: { guard: 'claimsAreOver', target: 'heeding', actions: 'forgetClaims' },
-      after: { claimRetry: { target: 'heeding' } },
+      always: { guard: 'claimsAreOver', target: 'idle', actions: 'forgetClaims' },
+      after: { claimRetry: { target: 'idle' } },
     },
   },
 });

@@ -92,9 +92,9 @@ const chart = chartSetup({
 /** etcd reads its CAs, its flags and its binary only when it starts. */
 const active = chart.createStateConfig({
   description: 'Restarts this member while it holds the restart lock (S14).',
-  initial: 'resuming',
+  initial: 'checkingLock',
   states: {
-    resuming: {
+    checkingLock: {
       description: 'Checks whether etcd exited while this node held the restart lock.',
       always: [
         { guard: 'etcdWasStopped', target: 'restarting', meta: { rule: 'S14' } },
@@ -107,14 +107,14 @@ const active = chart.createStateConfig({
       exit: 'becomeBusy',
       always: [
         { guard: 'certificatesGoFirst' },
-        { guard: 'binaryIsMissing', target: 'fetching', meta: { rule: 'S23' } },
-        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },
-        { guard: 'dataNeedsDowngrade', target: 'lowering', meta: { rule: 'S23' } },
-        { guard: 'restartIsDue', target: 'asking', meta: { rule: 'S14' } },
-        { guard: 'etcdMayBeCutOff', target: 'cutOff', meta: { rule: 'S14' } },
+        { guard: 'binaryIsMissing', target: 'downloadingEtcd', meta: { rule: 'S23' } },
+        { guard: 'upgradeNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S6' } },
+        { guard: 'dataNeedsDowngrade', target: 'downgradingData', meta: { rule: 'S23' } },
+        { guard: 'restartIsDue', target: 'acquiringLock', meta: { rule: 'S14' } },
+        { guard: 'etcdMayBeCutOff', target: 'isolatedByOldCa', meta: { rule: 'S14' } },
       ],
     },
-    cutOff: {
+    isolatedByOldCa: {
       description: 'etcd has no quorum and trusts outdated CAs. Will restart without the lock.',
       tags: ['danger'],
       always: { guard: 'etcdIsNotCutOff', target: 'watching' },
@@ -122,7 +122,7 @@ const active = chart.createStateConfig({
         cutOffPause: { target: 'restarting', actions: 'restartWithoutLock', meta: { rule: 'S14' } },
       },
     },
-    fetching: {
+    downloadingEtcd: {
       description: 'Downloads the requested etcd version. All nodes need it before any restarts.',
       invoke: {
         id: 'fetchEtcd',
@@ -133,12 +133,12 @@ const active = chart.createStateConfig({
           actions: withOutput('recordBinary'),
         },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('recordVersionError'),
         },
       },
     },
-    securing: {
+    takingSnapshot: {
       description: 'Takes a snapshot before the first member changes version.',
       invoke: {
         id: 'secureBeforeUpgrade',
@@ -149,13 +149,13 @@ const active = chart.createStateConfig({
           actions: [withOutput('send snapshot.taken'), 'recordUpgradeSnapshot'],
         },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: [withError('send snapshot.failed'), 'countFailedSnapshot'],
           meta: { rule: 'S19' },
         },
       },
     },
-    lowering: {
+    downgradingData: {
       description: 'etcd downgrades its data, so that the earlier version can read it.',
       // Otherwise the downgrade would start again after it was cancelled.
       always: { guard: 'downgradeIsCancelled', target: 'watching' },
@@ -163,14 +163,14 @@ const active = chart.createStateConfig({
         id: 'lowerStorage',
         src: 'lowerStorage',
         input: ({ context }) => storageRequest(context),
-        onDone: { target: 'asking', actions: 'recordDowngrade' },
+        onDone: { target: 'acquiringLock', actions: 'recordDowngrade' },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('recordVersionError'),
         },
       },
     },
-    asking: {
+    acquiringLock: {
       description: 'Requests the restart lock.',
       invoke: {
         id: 'takeTurn',
@@ -179,7 +179,7 @@ const active = chart.createStateConfig({
         onDone: [
           {
             guard: withOutput('lockIsNotNeeded'),
-            target: 'yielding',
+            target: 'releasingLock',
             actions: withOutput('skipRestart'),
           },
           {
@@ -189,13 +189,13 @@ const active = chart.createStateConfig({
             meta: { rule: 'S14' },
           },
           {
-            target: 'pausing',
+            target: 'retrying',
             actions: withOutput('takeTurn'),
             meta: { rule: 'S14' },
           },
         ],
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('recordRestartError'),
         },
       },
@@ -203,22 +203,22 @@ const active = chart.createStateConfig({
     restarting: {
       description: 'Transfers leadership, restarts etcd, and waits until it serves again.',
       always: [
-        { guard: 'lockIsLost', target: 'pausing' },
+        { guard: 'lockIsLost', target: 'retrying' },
         { guard: 'stoppedWithoutLock', target: 'watching' },
-        { guard: 'newVersionHasServed', target: 'proving', meta: { rule: 'S23' } },
-        { guard: 'restartedEtcdServes', target: 'yielding', meta: { rule: 'S14' } },
+        { guard: 'newVersionHasServed', target: 'verifyingNewVersion', meta: { rule: 'S23' } },
+        { guard: 'restartedEtcdServes', target: 'releasingLock', meta: { rule: 'S14' } },
       ],
-      after: { turnDeadline: { target: 'pausing' } },
+      after: { turnDeadline: { target: 'retrying' } },
     },
-    proving: {
+    verifyingNewVersion: {
       description: 'Checks that the new version keeps serving before the next member restarts.',
       always: [
         { guard: 'restartedEtcdIsDown', target: 'restarting' },
-        { guard: 'noMemberIsNext', target: 'yielding' },
+        { guard: 'noMemberIsNext', target: 'releasingLock' },
       ],
-      after: { trial: { target: 'yielding' } },
+      after: { trial: { target: 'releasingLock' } },
     },
-    yielding: {
+    releasingLock: {
       description: 'Releases the restart lock for the next node.',
       invoke: {
         id: 'yieldTurn',
@@ -226,12 +226,12 @@ const active = chart.createStateConfig({
         input: ({ context }) => releaseRequest(context),
         onDone: { target: 'watching' },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('recordRestartError'),
         },
       },
     },
-    pausing: {
+    retrying: {
       description:
         'The lock is busy, a safety rule forbids the restart, or a step failed. Retries.',
       after: { certificateRetry: { target: 'watching' } },

@@ -9,6 +9,7 @@ import {
   initialContext,
   isChartName,
 } from '../index.ts';
+import { currentValue, releasedValue } from '../renamed-states.ts';
 import { chartState } from '../state-names.ts';
 import { mapValues } from './chart-setup.ts';
 import { type NodeSnapshot, nodeSnapshot } from './snapshot.ts';
@@ -37,7 +38,7 @@ export function checkpointOf(snapshot: NodeSnapshot): Checkpoint {
     context: snapshot.context,
     children: ids.filter((id) => !isChartName(id)),
     actors: mapValues(snapshot.charts, ({ value, context }, name) => ({
-      value,
+      value: releasedValue(name, value),
       context: pick(context, [...Object.keys(contexts[name as ChartName].privateFields), 'error']),
     })),
   };
@@ -57,7 +58,7 @@ export function snapshotOf(checkpoint: Checkpoint, machines = charts): NodeSnaps
     const saved = checkpoint.actors?.[name];
     const kept = saved?.context ?? pick(recorded, Object.keys(contexts[name].privateFields));
     const snapshot: AnyMachineSnapshot = machines[name].resolveState({
-      value: saved?.value ?? chartState(name, checkpoint.value),
+      value: saved ? currentValue(name, saved.value) : chartState(name, checkpoint.value),
       context: { ...chartContext(name, context), ...kept },
     });
     const invoked = snapshot._nodes.flatMap(({ invoke }) => invoke.map(({ id }) => id));
@@ -80,8 +81,8 @@ function migrateFormat1({ context, value }: Checkpoint): NodeContext {
   const { reading, fault, turn = null, lastTurn = null, vainTurns = 0 } = old;
   const isIn = (chart: ChartName, ...states: readonly string[]) =>
     states.some((active) => matchesState({ active }, chartState(chart, value)));
-  const inactive = isIn('certificates', 'obstructed') ? 'blocked' : 'idle';
-  const activity = isIn('certificates', 'renewing', 'rotating') ? 'working' : inactive;
+  const inactive = isIn('certificates', 'blocked') ? 'blocked' : 'idle';
+  const activity = isIn('certificates', 'renewing', 'rotatingCa') ? 'working' : inactive;
   const isUnderWay = !isIn('rolling-restart', 'watching');
   return {
     ...context,

@@ -71,24 +71,24 @@ function undoLaunchState<Next extends '#shutdown.active.done' | '#shutdown.activ
 ) {
   return chart.createStateConfig({
     description: 'Undoes a first launch that never answered, if it left no data (S7).',
-    initial: 'looking',
+    initial: 'checkingForData',
     after: { leaveDeadline: { target: next } },
     states: {
-      looking: {
+      checkingForData: {
         description: 'Checks whether etcd wrote any data.',
         invoke: { id: 'surveyHost', src: 'surveyHost', input: null, onError: { target: next } },
         on: {
           'host.surveyed': [
             {
               guard: withField('nothingIsWritten', 'survey'),
-              target: 'writing',
+              target: 'savingIdentity',
               meta: { rule: 'S7' },
             },
             { target: next, meta: { rule: 'S8' } },
           ],
         },
       },
-      writing: {
+      savingIdentity: {
         description: 'Records that the plan has not been launched yet.',
         invoke: {
           id: 'takeLaunchBack',
@@ -117,8 +117,8 @@ const stopAnyway = {
  */
 const active = chart.createStateConfig({
   description: 'Stops gracefully at an operator’s request. Every step has a deadline.',
-  initial: 'choosing',
-  on: { 'operator.hurry.requested': { target: '.hurrying' } },
+  initial: 'checkingIfEtcdStops',
+  on: { 'operator.hurry.requested': { target: '.forced' } },
   states: {
     backingUp: {
       description: 'Takes a last snapshot, because the cluster loses quorum when this node stops.',
@@ -127,67 +127,67 @@ const active = chart.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => lastSnapshotRequest(context),
         onDone: {
-          target: 'choosing',
+          target: 'checkingIfEtcdStops',
           actions: withOutput('send snapshot.taken'),
         },
         onError: {
-          target: 'choosing',
+          target: 'checkingIfEtcdStops',
           actions: withError('send snapshot.failed'),
           meta: { rule: 'S19' },
         },
       },
-      after: { lastSnapshotDeadline: { target: 'choosing', meta: { rule: 'S19' } } },
+      after: { lastSnapshotDeadline: { target: 'checkingIfEtcdStops', meta: { rule: 'S19' } } },
     },
-    choosing: {
+    checkingIfEtcdStops: {
       description: 'Checks whether etcd should stop together with e2d.',
       always: [
         { guard: 'launchIsBeingPinned', target: 'stoppingEtcd', meta: { rule: 'S7' } },
         { guard: 'etcdIsKeptOnExit', target: 'leavingGossip', meta: { rule: 'S16' } },
         { guard: 'etcdIsNotRunning', target: 'stoppingEtcd' },
-        { guard: 'changesNeedFlush', target: 'storingChanges', meta: { rule: 'S6' } },
-        { target: 'handingOver' },
+        { guard: 'changesNeedFlush', target: 'uploadingChanges', meta: { rule: 'S6' } },
+        { target: 'transferringLeadership' },
       ],
     },
-    storingChanges: {
+    uploadingChanges: {
       description: 'Uploads the remaining changes, in case no other node stays to do that.',
       invoke: {
         id: 'storeLastChanges',
         src: 'storeChanges',
         input: ({ context }) => lastChangesRequest(context),
         onDone: {
-          target: 'handingOver',
+          target: 'transferringLeadership',
           actions: withOutput('send changes.stored'),
         },
         onError: {
-          target: 'handingOver',
+          target: 'transferringLeadership',
           actions: withError('send changes.failed'),
           meta: { rule: 'S19' },
         },
       },
-      after: { lastChangesDeadline: { target: 'handingOver', meta: { rule: 'S19' } } },
+      after: { lastChangesDeadline: { target: 'transferringLeadership', meta: { rule: 'S19' } } },
     },
-    handingOver: {
+    transferringLeadership: {
       description: 'Transfers leadership to another member, if this member is the leader.',
       invoke: {
         id: 'handOverLeadership',
         src: 'handOverLeadership',
         input: because('S16', 'transferring leadership before a graceful stop avoids an election'),
-        onDone: { target: 'staying' },
+        onDone: { target: 'checkingIfMemberLeaves' },
         onError: {
-          target: 'staying',
+          target: 'checkingIfMemberLeaves',
           actions: withError('send error.reported'),
         },
       },
-      after: { handOverDeadline: { target: 'staying' } },
+      after: { handOverDeadline: { target: 'checkingIfMemberLeaves' } },
     },
-    staying: {
+    checkingIfMemberLeaves: {
       description: 'Checks whether the member should stay in the cluster.',
       always: [
-        { guard: 'memberLeavesOnExit', target: 'departing', meta: { rule: 'S25' } },
+        { guard: 'memberLeavesOnExit', target: 'leavingCluster', meta: { rule: 'S25' } },
         { target: 'stoppingEtcd' },
       ],
     },
-    departing: {
+    leavingCluster: {
       description: 'Waits for the others to remove this member, which is set to leave on exit.',
       invoke: {
         id: 'leaveCluster',
@@ -211,7 +211,7 @@ const active = chart.createStateConfig({
           ...because('S16', 'a graceful stop of e2d also stops etcd'),
         }),
         onDone: [
-          { guard: 'launchNeverServed', target: 'takingBack' },
+          { guard: 'launchNeverServed', target: 'undoingLaunch' },
           { guard: 'stopIsToBeReported', target: 'reportingStop', meta: { rule: 'S29' } },
           { target: 'leavingGossip' },
         ],
@@ -253,7 +253,7 @@ const active = chart.createStateConfig({
       },
       after: { shutdownRecordDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
-    takingBack: undoLaunchState('#shutdown.active.leavingGossip'),
+    undoingLaunch: undoLaunchState('#shutdown.active.leavingGossip'),
     leavingGossip: {
       description: 'Tells the other nodes that this node is leaving gossip on purpose.',
       invoke: {
@@ -269,11 +269,11 @@ const active = chart.createStateConfig({
       after: { leaveDeadline: { target: '#shutdown.active.done' } },
     },
     done: { description: 'e2d can exit.', type: 'final', entry: 'send path.ended' },
-    hurrying: {
+    forced: {
       description: 'A second signal arrived. Kills etcd at once, unless it should keep running.',
-      initial: 'choosing',
+      initial: 'checkingIfEtcdStops',
       states: {
-        choosing: {
+        checkingIfEtcdStops: {
           description: 'Checks whether etcd should stop together with e2d.',
           always: [
             { guard: 'launchIsBeingPinned', target: 'killingEtcd', meta: { rule: 'S7' } },
@@ -288,14 +288,14 @@ const active = chart.createStateConfig({
             src: 'stopEtcd',
             input: { graceMs: 0, ...because('S16', 'e2d received a second stop request') },
             onDone: [
-              { guard: 'launchNeverServed', target: 'takingBack' },
+              { guard: 'launchNeverServed', target: 'undoingLaunch' },
               { target: '#shutdown.active.done' },
             ],
             onError: { target: '#shutdown.active.done' },
           },
           after: { leaveDeadline: { target: '#shutdown.active.done' } },
         },
-        takingBack: undoLaunchState('#shutdown.active.done'),
+        undoingLaunch: undoLaunchState('#shutdown.active.done'),
       },
     },
   },

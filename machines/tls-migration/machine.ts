@@ -29,11 +29,11 @@ const active = chart.createStateConfig({
     watching: {
       description: 'The member list needs no update.',
       always: [
-        { guard: 'listingIsNew', target: 'remembering' },
-        { guard: 'schemesAreOutdated', target: 'relisting', meta: { rule: 'S10' } },
+        { guard: 'listingIsNew', target: 'savingProgress' },
+        { guard: 'schemesAreOutdated', target: 'updatingPeerUrls', meta: { rule: 'S10' } },
       ],
     },
-    remembering: {
+    savingProgress: {
       description: 'Saves the migration state for the next start, before anything changes.',
       invoke: {
         id: 'rememberListing',
@@ -44,35 +44,35 @@ const active = chart.createStateConfig({
           actions: withOutput('recordListing'),
         },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('send error.reported'),
         },
       },
     },
-    relisting: {
+    updatingPeerUrls: {
       description: 'Updates this member’s peer URLs, under the membership lock.',
       invoke: {
         id: 'relist',
         src: 'changeMembership',
         input: ({ context }) => relistRequest(context),
         onDone: {
-          target: 'relisted',
+          target: 'peerUrlsUpdated',
           actions: withOutput('recordChange'),
           meta: { rule: 'S10' },
         },
         onError: {
-          target: 'pausing',
+          target: 'retrying',
           actions: withError('send error.reported'),
         },
       },
     },
-    relisted: {
+    peerUrlsUpdated: {
       description: 'Waits for the member list to show the new URLs, and retries if it does not.',
       // A node that restarts at once for the next step must know that this step is complete.
-      always: { guard: 'listingIsNew', target: 'remembering' },
+      always: { guard: 'listingIsNew', target: 'savingProgress' },
       after: { relistRetry: { target: 'watching' } },
     },
-    pausing: {
+    retrying: {
       description: 'The step failed. Retries after a pause.',
       after: { relistRetry: { target: 'watching' } },
     },

@@ -79,7 +79,7 @@ export const memoryGuards: readonly Guard[] = [
     prevents:
       'A second cluster is created although the first returned during the snapshot download.',
     file: 'machines/paths/restore-from-snapshot/machine.ts',
-    find: "        { guard: 'lossIsUnconfirmed', target: 'confirming', meta: { rule: 'S2' } },\n",
+    find: "        { guard: 'lossIsUnconfirmed', target: 'confirmingClusterLost', meta: { rule: 'S2' } },\n",
     without: '',
     caughtBy: {
       file: 'test/unit/machines/paths/restore-from-snapshot.test.ts',

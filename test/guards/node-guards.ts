@@ -172,7 +172,7 @@ export const nodeGuards: readonly Guard[] = [
     guard: 'a node records its member ID before etcd starts as that member',
     prevents: 'A node with a lost disk looks like a new node.',
     file: 'machines/paths/clear-data/machine.ts',
-    find: "{ target: 'remembering', meta: { rule: 'S13' } }",
+    find: "{ target: 'savingMemberId', meta: { rule: 'S13' } }",
     without: "{ target: '#clear-data.inactive', actions: 'complete' }",
     caughtBy: caughtBy('join: a learner is added, remembered, and then launched'),
   },

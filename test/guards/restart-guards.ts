@@ -100,11 +100,11 @@ export const restartGuards: readonly Guard[] = [
     guard: 'etcd is stopped for a downgrade only after it has converted its data',
     prevents: 'A member stays down because the older etcd cannot start on its data.',
     file: 'machines/rolling-restart/machine.ts',
-    find: `        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },
-        { guard: 'dataNeedsDowngrade', target: 'lowering', meta: { rule: 'S23' } },
+    find: `        { guard: 'upgradeNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S6' } },
+        { guard: 'dataNeedsDowngrade', target: 'downgradingData', meta: { rule: 'S23' } },
 `,
     without:
-      "        { guard: 'upgradeNeedsSnapshot', target: 'securing', meta: { rule: 'S6' } },\n",
+      "        { guard: 'upgradeNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S6' } },\n",
     caughtBy: {
       file: 'test/unit/machines/rolling-restart/downgrade.test.ts',
       test: 'S23: an earlier minor version starts only after etcd has downgraded its data',

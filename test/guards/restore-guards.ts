@@ -434,7 +434,7 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a removal continues if its snapshot times out',
     prevents: 'The cluster cannot heal because its backup store is down.',
     file: 'machines/membership/machine.ts',
-    find: "after: { securingDeadline: { target: 'secured', meta: { rule: 'S19' } } },",
+    find: "after: { securingDeadline: { target: 'recheckingMember', meta: { rule: 'S19' } } },",
     without: '',
     caughtBy: inBackup('a member is removed when the snapshot takes too long'),
   },

@@ -63,34 +63,37 @@ export const refused = admissionSetup.createStateConfig({
   after: { refusalRetry: 'ended' },
 });
 
-export const capped = admissionSetup.createStateConfig({
+export const rateLimited = admissionSetup.createStateConfig({
   description: 'The hourly cap on these changes is reached. An operator should investigate (S14).',
   tags: ['danger', 'waitsForOperator'],
   after: { capRetry: 'ended' },
 });
 
-export const beginning = admissionSetup.createStateConfig({
+export const checkingIfSnapshotNeeded = admissionSetup.createStateConfig({
   description: 'Checks whether a snapshot is needed before the change.',
-  always: [{ guard: 'changeNeedsSnapshot', target: 'securing' }, { target: 'requesting' }],
+  always: [
+    { guard: 'changeNeedsSnapshot', target: 'takingSnapshot' },
+    { target: 'changingMembership' },
+  ],
 });
 
-export const securing = admissionSetup.createStateConfig({
+export const takingSnapshot = admissionSetup.createStateConfig({
   description: 'Takes a snapshot before the change, which continues even if that fails (S19).',
   invoke: {
     id: 'secureBeforeAdmission',
     src: 'takeSnapshot',
     input: ({ context }) => snapshotBeforeChange(context),
     onDone: {
-      target: 'requesting',
+      target: 'changingMembership',
       actions: withOutput('send snapshot.taken'),
     },
     onError: {
-      target: 'requesting',
+      target: 'changingMembership',
       actions: withError('send snapshot.failed'),
       meta: { rule: 'S19' },
     },
   },
-  after: { securingDeadline: { target: 'requesting', meta: { rule: 'S19' } } },
+  after: { securingDeadline: { target: 'changingMembership', meta: { rule: 'S19' } } },
 });
 
 /** The outcomes of a request to add a learner. `rule` is the rule that allows the addition. */
@@ -104,7 +107,12 @@ export function afterRequest<const Rule extends RuleId>(rule: Rule) {
         actions: withOutput('recordAdmission'),
         meta: { rule },
       },
-      { guard: withOutput('changeIsCapped'), target: 'capped', actions, meta: { rule: 'S14' } },
+      {
+        guard: withOutput('changeIsCapped'),
+        target: 'rateLimited',
+        actions,
+        meta: { rule: 'S14' },
+      },
       { guard: withOutput('changeIsRefused'), target: 'refused', actions },
       { target: 'retrying', actions },
     ],

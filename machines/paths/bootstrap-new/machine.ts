@@ -40,10 +40,10 @@ const chart = chartSetup({
 /** A two-phase commit over gossip. Each step is written to disk before it is announced. */
 const active = chart.createStateConfig({
   description: 'Agrees with all required nodes on one plan for a new cluster (S7).',
-  initial: 'agreeing',
-  on: { 'restoreRequest.accepted': { target: '.agreeing', meta: { rule: 'S7' } } },
+  initial: 'agreeingOnPlan',
+  on: { 'restoreRequest.accepted': { target: '.agreeingOnPlan', meta: { rule: 'S7' } } },
   states: {
-    agreeing: {
+    agreeingOnPlan: {
       description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
       entry: ['send decision.outdated', 'stepPlan'],
       on: {
@@ -60,44 +60,44 @@ const active = chart.createStateConfig({
         },
         {
           guard: { type: 'planStepIs', params: 'acknowledge' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'commit' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'launch' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'release' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S7' },
         },
       ],
-      after: { planRetry: { target: 'agreeing', reenter: true } },
+      after: { planRetry: { target: 'agreeingOnPlan', reenter: true } },
     },
-    pinning: {
+    savingPlan: {
       description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'writeIdentity',
         src: 'writeIdentity',
         input: ({ context }) => savePlanStepRequest(context),
         onDone: {
-          target: 'pinned',
+          target: 'planSaved',
           actions: withOutput('send identity.written'),
         },
         onError: {
-          target: 'agreeing',
+          target: 'agreeingOnPlan',
           actions: withError('send error.reported'),
         },
       },
     },
-    pinned: {
+    planSaved: {
       description: 'The step is saved. Starts etcd, or continues with the next step.',
       always: [
         {
@@ -106,7 +106,7 @@ const active = chart.createStateConfig({
           actions: 'launchFromPlan',
           meta: { rule: 'S7' },
         },
-        { target: 'agreeing' },
+        { target: 'agreeingOnPlan' },
       ],
     },
   },

@@ -56,17 +56,17 @@ const chart = chartSetup({
 /** Runs between admission and launch. Old data is moved aside, never deleted (S3). */
 const active = chart.createStateConfig({
   description: 'Moves old data aside, now that the cluster has admitted this node (S3).',
-  initial: 'checking',
+  initial: 'checkingForData',
   states: {
-    checking: {
+    checkingForData: {
       description: 'Checks whether there is data to move.',
       always: [
-        { guard: 'runningDataMustMove', target: 'stoppingOld', meta: { rule: 'S15' } },
+        { guard: 'runningDataMustMove', target: 'stoppingOldEtcd', meta: { rule: 'S15' } },
         { guard: 'dataMustMove', target: 'movingAside', meta: { rule: 'S3' } },
-        { target: 'remembering', meta: { rule: 'S13' } },
+        { target: 'savingMemberId', meta: { rule: 'S13' } },
       ],
     },
-    stoppingOld: {
+    stoppingOldEtcd: {
       description: 'Stops the etcd that is still running on the old data.',
       invoke: {
         id: 'stopOldEtcd',
@@ -77,7 +77,7 @@ const active = chart.createStateConfig({
         }),
         onDone: { target: 'movingAside', actions: 'send etcd.stopped', meta: { rule: 'S3' } },
         onError: {
-          target: 'faltering',
+          target: 'retrying',
           actions: withError('recordMoveError'),
         },
       },
@@ -91,14 +91,14 @@ const active = chart.createStateConfig({
           cause: causeOfMove(context),
           ...reasonFromDecision(context),
         }),
-        onDone: { target: 'remembering', actions: 'send data.cleared' },
+        onDone: { target: 'savingMemberId', actions: 'send data.cleared' },
         onError: {
-          target: 'faltering',
+          target: 'retrying',
           actions: withError('recordMoveError'),
         },
       },
     },
-    remembering: {
+    savingMemberId: {
       description: 'Records this node’s new member ID before etcd starts (S8).',
       invoke: {
         id: 'rememberAdmission',
@@ -106,17 +106,17 @@ const active = chart.createStateConfig({
         input: ({ context }) => admittedIdentityRequest(context),
         onDone: { target: '#clear-data.inactive', actions: 'complete', meta: { rule: 'S8' } },
         onError: {
-          target: 'faltering',
+          target: 'retrying',
           actions: withError('recordMoveError'),
         },
       },
     },
-    faltering: {
+    retrying: {
       description: 'Moving the data or writing the identity failed. Retries after a pause (S18).',
       tags: ['danger'],
       // The node is already admitted. A new decision would mistake the old data for another
       // member's.
-      after: { restartBackoff: { target: 'checking' } },
+      after: { restartBackoff: { target: 'checkingForData' } },
     },
   },
 });

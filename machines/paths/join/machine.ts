@@ -4,27 +4,31 @@ import {
   admissionSetup,
   admitted,
   afterRequest,
-  beginning,
-  capped,
+  checkingIfSnapshotNeeded,
   ended,
+  rateLimited,
   refused,
   retrying,
-  securing,
+  takingSnapshot,
 } from '../admission/steps.ts';
 
 const active = admissionSetup.createStateConfig({
   description: 'Asks the cluster to add this node as a learner.',
   tags: ['seeksAdmission'],
-  initial: 'deferring',
+  initial: 'waitingForBetterZone',
   states: {
-    deferring: {
+    waitingForBetterZone: {
       description: 'Waits briefly, so that a spare in a zone without a member can join first.',
-      always: { guard: 'noSpareIsBetterPlaced', target: 'beginning', meta: { rule: 'S13' } },
-      after: { deference: { target: 'beginning', meta: { rule: 'S13' } } },
+      always: {
+        guard: 'noSpareIsBetterPlaced',
+        target: 'checkingIfSnapshotNeeded',
+        meta: { rule: 'S13' },
+      },
+      after: { deference: { target: 'checkingIfSnapshotNeeded', meta: { rule: 'S13' } } },
     },
-    beginning,
-    securing,
-    requesting: {
+    checkingIfSnapshotNeeded,
+    takingSnapshot,
+    changingMembership: {
       description: 'Takes the membership lock, checks the safety rules, and adds the learner.',
       invoke: {
         id: 'addLearner',
@@ -33,7 +37,7 @@ const active = admissionSetup.createStateConfig({
         ...afterRequest('S13'),
       },
     },
-    capped,
+    rateLimited,
     refused,
     retrying,
     admitted,

@@ -11,9 +11,9 @@ import { admissionSetup, ended, refused, retrying } from '../admission/steps.ts'
 const active = admissionSetup.createStateConfig({
   description: 'Asks the cluster to list this member at its new address, before etcd starts.',
   tags: ['seeksAdmission'],
-  initial: 'asking',
+  initial: 'updatingPeerUrl',
   states: {
-    asking: {
+    updatingPeerUrl: {
       description:
         'Asks the leader whether the member runs elsewhere, which would make this a copy.',
       invoke: {
@@ -23,7 +23,7 @@ const active = admissionSetup.createStateConfig({
         onDone: [
           {
             guard: withOutput('addressIsDecided'),
-            target: 'remembering',
+            target: 'savingAddress',
             actions: withOutput('recordOutcome'),
             meta: { rule: 'S22' },
           },
@@ -43,7 +43,7 @@ const active = admissionSetup.createStateConfig({
         },
       },
     },
-    remembering: {
+    savingAddress: {
       description: 'Records the cluster’s answer, which determines whether etcd may start.',
       invoke: {
         id: 'rememberAddress',

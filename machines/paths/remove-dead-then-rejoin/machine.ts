@@ -4,22 +4,22 @@ import {
   admissionSetup,
   admitted,
   afterRequest,
-  beginning,
-  capped,
+  checkingIfSnapshotNeeded,
   ended,
+  rateLimited,
   refused,
   retrying,
-  securing,
+  takingSnapshot,
 } from '../admission/steps.ts';
 
 const active = admissionSetup.createStateConfig({
   description: 'Removes this node’s dead member, and adds the node again as a learner.',
   tags: ['seeksAdmission'],
-  initial: 'beginning',
+  initial: 'checkingIfSnapshotNeeded',
   states: {
-    beginning,
-    securing,
-    requesting: {
+    checkingIfSnapshotNeeded,
+    takingSnapshot,
+    changingMembership: {
       description: 'Makes both changes under one lock, and checks each against S11 to S14.',
       invoke: {
         id: 'replaceMember',
@@ -28,7 +28,7 @@ const active = admissionSetup.createStateConfig({
         ...afterRequest('S12'),
       },
     },
-    capped,
+    rateLimited,
     refused,
     retrying,
     admitted,

@@ -4,14 +4,14 @@ import type { RestoreContext } from './context.ts';
 
 /** Handles a failed step before any data was moved. */
 export const onFailed = {
-  target: 'faltering',
+  target: 'retrying',
   actions: withError('recordRestoreError'),
   meta: { rule: 'S4' },
 } as const;
 
 /** If etcd exits before the rollback, it is restarted first. */
 const onEtcdExited = {
-  target: 'faltering',
+  target: 'retrying',
   actions: [
     {
       type: 'recordRestoreError',
@@ -40,13 +40,13 @@ export const watchServingEtcd = {
 /** Handles an exit of the etcd that serves until the rollback. */
 export const whenEtcdExits = [
   { guard: 'etcdIsNotNeeded' },
-  { guard: 'proposalIsPending', ...onEtcdExited, target: 'withdrawing' },
+  { guard: 'proposalIsPending', ...onEtcdExited, target: 'withdrawingProposal' },
   onEtcdExited,
 ] as const;
 
 /** Once a plan is committed, the only allowed response to a failure is to repeat the step (S4). */
 export const onCommittedFailed = {
-  target: 'faltering',
+  target: 'retrying',
   actions: [withError('recordRestoreError'), 'send restore.installFailed'],
   meta: { rule: 'S4' },
 } as const;

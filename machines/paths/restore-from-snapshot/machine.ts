@@ -26,38 +26,38 @@ import { restoreSetup } from './setup.ts';
  */
 const active = restoreSetup.createStateConfig({
   description: 'Restores the same snapshot on all nodes. Nothing changes before all agree (S4).',
-  initial: 'beginning',
+  initial: 'checkingIfSnapshotNeeded',
   on: {
     'restoreRequest.accepted': {
-      target: '.agreeing',
+      target: '.agreeingOnPlan',
       actions: 'forgetChoice',
       meta: { rule: 'S4' },
     },
   },
   states: {
-    beginning: {
+    checkingIfSnapshotNeeded: {
       description: 'Checks whether a running cluster must be backed up first.',
       always: [
-        { guard: 'planIsLaunched', target: 'forgetting', meta: { rule: 'S4' } },
-        { guard: 'copyLacksEtcd', target: 'equipping', meta: { rule: 'S2' } },
-        { guard: 'rollbackIsRequested', target: 'securing', meta: { rule: 'S2' } },
-        { target: 'agreeing' },
+        { guard: 'planIsLaunched', target: 'droppingOldPlan', meta: { rule: 'S4' } },
+        { guard: 'copyLacksEtcd', target: 'downloadingEtcd', meta: { rule: 'S2' } },
+        { guard: 'rollbackIsRequested', target: 'takingSnapshot', meta: { rule: 'S2' } },
+        { target: 'agreeingOnPlan' },
       ],
     },
-    forgetting: {
+    droppingOldPlan: {
       description: 'Drops a completed plan, because the cluster that it created is lost.',
       invoke: {
         id: 'forgetPlan',
         src: 'writeIdentity',
         input: ({ context }) => dropPlanRequest(context),
         onDone: {
-          target: 'pinned',
+          target: 'planSaved',
           actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
     },
-    equipping: {
+    downloadingEtcd: {
       description:
         'Each node downloads the target etcd version before the keys are copied. Writes continue.',
       invoke: [
@@ -71,16 +71,16 @@ const active = restoreSetup.createStateConfig({
         },
       ],
       on: { 'etcd.exited': whenEtcdExits },
-      always: { guard: 'copyHasEtcd', target: 'securing', meta: { rule: 'S2' } },
+      always: { guard: 'copyHasEtcd', target: 'takingSnapshot', meta: { rule: 'S2' } },
       after: {
         equippingDeadline: {
-          target: 'faltering',
+          target: 'retrying',
           actions: 'failForMissingBinary',
           meta: { rule: 'S2' },
         },
       },
     },
-    securing: {
+    takingSnapshot: {
       description:
         'Takes a snapshot of the data to be discarded, at the start and before the commit. A ' +
         'rollback requires it.',
@@ -90,7 +90,7 @@ const active = restoreSetup.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => lastBackupRequest(context),
         onDone: {
-          target: 'agreeing',
+          target: 'agreeingOnPlan',
           actions: [withOutput('send snapshot.taken'), 'recordLastCheck'],
         },
         onError: onFailed,
@@ -99,13 +99,13 @@ const active = restoreSetup.createStateConfig({
         // The cluster accepted writes during the stall, so the final snapshot must be taken again.
         'loop.delayed': {
           guard: withField('processWasStalled', 'delayMs'),
-          target: 'securing',
+          target: 'takingSnapshot',
           reenter: true,
           meta: { rule: 'S17' },
         },
       },
     },
-    agreeing: {
+    agreeingOnPlan: {
       description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
       entry: ['send decision.outdated', 'stepPlan'],
       invoke: watchServingEtcd,
@@ -126,44 +126,46 @@ const active = restoreSetup.createStateConfig({
           actions: 'send restore.waiting',
           meta: { rule: 'S4' },
         },
-        { guard: { type: 'planStepIs', params: 'choose' }, target: 'choosing' },
-        { guard: { type: 'planStepIs', params: 'fetch' }, target: 'fetchingAhead' },
-        { guard: 'rollbackNeedsConfirmation', target: 'vouching', meta: { rule: 'S2' } },
-        { guard: 'proposalIsOwn', target: 'pinning', meta: { rule: 'S4' } },
-        { guard: 'plannedSnapshotIsStaged', target: 'pinning', meta: { rule: 'S4' } },
+        { guard: { type: 'planStepIs', params: 'choose' }, target: 'choosingSnapshot' },
+        { guard: { type: 'planStepIs', params: 'fetch' }, target: 'prefetchingSnapshot' },
+        { guard: 'rollbackNeedsConfirmation', target: 'confirmingRollback', meta: { rule: 'S2' } },
+        { guard: 'proposalIsOwn', target: 'savingPlan', meta: { rule: 'S4' } },
+        { guard: 'plannedSnapshotIsStaged', target: 'savingPlan', meta: { rule: 'S4' } },
         {
           guard: { type: 'planStepIs', params: 'acknowledge' },
-          target: 'staging',
+          target: 'stagingData',
           meta: { rule: 'S4' },
         },
         {
           guard: { type: 'planStepIs', params: 'release' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S4' },
         },
-        { guard: 'boundSnapshotIsNotStaged', target: 'staging', meta: { rule: 'S4' } },
-        { guard: 'commitNeedsSnapshot', target: 'securing', meta: { rule: 'S2' } },
-        { guard: 'lossIsUnconfirmed', target: 'confirming', meta: { rule: 'S2' } },
+        { guard: 'boundSnapshotIsNotStaged', target: 'stagingData', meta: { rule: 'S4' } },
+        { guard: 'commitNeedsSnapshot', target: 'takingSnapshot', meta: { rule: 'S2' } },
+        { guard: 'lossIsUnconfirmed', target: 'confirmingClusterLost', meta: { rule: 'S2' } },
         {
           guard: { type: 'planStepIs', params: 'commit' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S4' },
         },
         {
           guard: { type: 'planStepIs', params: 'launch' },
-          target: 'pinning',
+          target: 'savingPlan',
           meta: { rule: 'S4' },
         },
         {
           guard: 'othersCannotRollBack',
-          target: 'withdrawing',
+          target: 'withdrawingProposal',
           actions: 'failForOtherNodes',
           meta: { rule: 'S2' },
         },
       ],
-      after: { planRetry: { target: 'agreeing', reenter: true, actions: 'fetchAgainIfUnusable' } },
+      after: {
+        planRetry: { target: 'agreeingOnPlan', reenter: true, actions: 'fetchAgainIfUnusable' },
+      },
     },
-    choosing: {
+    choosingSnapshot: {
       description: 'Downloads the newest valid snapshot, and reports why newer ones were skipped.',
       invoke: [
         watchServingEtcd,
@@ -172,7 +174,7 @@ const active = restoreSetup.createStateConfig({
           src: 'chooseSnapshot',
           input: ({ context }) => choiceRequest(context),
           onDone: {
-            target: 'agreeing',
+            target: 'agreeingOnPlan',
             actions: { type: 'recordChoice', params: ({ event }) => event.output.choice },
             meta: { rule: 'S4' },
           },
@@ -181,26 +183,26 @@ const active = restoreSetup.createStateConfig({
       ],
       on: { 'etcd.exited': whenEtcdExits },
     },
-    fetchingAhead: {
+    prefetchingSnapshot: {
       description: 'Downloads in advance the snapshot that the coordinator is likely to choose.',
       invoke: {
         id: 'fetchAhead',
         src: 'fetchAhead',
         input: ({ context }) => fetchRequest(context),
         onDone: {
-          target: 'agreeing',
+          target: 'agreeingOnPlan',
           actions: [
             'recordFetched',
             { type: 'recordUsableSnapshot', params: ({ event }) => event.output.fit },
           ],
         },
         onError: {
-          target: 'agreeing',
+          target: 'agreeingOnPlan',
           actions: ['recordFetched', withError('send error.reported')],
         },
       },
     },
-    staging: {
+    stagingData: {
       description: 'Restores the plan’s snapshot next to the data directory, and checks it.',
       invoke: [
         watchServingEtcd,
@@ -211,21 +213,24 @@ const active = restoreSetup.createStateConfig({
           onDone: [
             {
               guard: 'rebuildIsProposed',
-              target: 'confirming',
+              target: 'confirmingClusterLost',
               actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
               meta: { rule: 'S15' },
             },
             {
-              target: 'agreeing',
+              target: 'agreeingOnPlan',
               actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
             },
           ],
-          onError: [{ guard: 'proposalIsPending', ...onFailed, target: 'withdrawing' }, onFailed],
+          onError: [
+            { guard: 'proposalIsPending', ...onFailed, target: 'withdrawingProposal' },
+            onFailed,
+          ],
         },
       ],
       on: { 'etcd.exited': whenEtcdExits },
     },
-    withdrawing: {
+    withdrawingProposal: {
       description: 'Withdraws this node’s proposal, because a node cannot restore it.',
       tags: ['danger'],
       invoke: {
@@ -233,81 +238,81 @@ const active = restoreSetup.createStateConfig({
         src: 'writeIdentity',
         input: ({ context }) => withdrawalRequest(context),
         onDone: {
-          target: 'faltering',
+          target: 'retrying',
           actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
     },
-    vouching: {
+    confirmingRollback: {
       description: 'Confirms the rollback request with the running cluster.',
       invoke: {
         id: 'vouchForOrder',
         src: 'vouchForOrder',
         input: ({ context }) => confirmationRequest(context),
         onDone: {
-          target: 'agreeing',
+          target: 'agreeingOnPlan',
           actions: { type: 'recordConfirmation', params: ({ event }) => event.output.planId },
           meta: { rule: 'S2' },
         },
         onError: onFailed,
       },
     },
-    pinning: {
+    savingPlan: {
       description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'pinRestore',
         src: 'writeIdentity',
         input: ({ context }) => savePlanStepRequest(context),
         onDone: {
-          target: 'pinned',
+          target: 'planSaved',
           actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
     },
-    pinned: {
+    planSaved: {
       description: 'The step is saved. Installs the staged data, or continues with the next step.',
       always: [
-        { guard: 'replacedEtcdMayRun', target: 'shuttingOut', meta: { rule: 'S4' } },
-        { guard: 'planIsLaunched', target: 'installing', meta: { rule: 'S4' } },
-        { guard: 'rebuildIsProposed', target: 'heralding', meta: { rule: 'S15' } },
-        { target: 'agreeing' },
+        { guard: 'replacedEtcdMayRun', target: 'stoppingOldEtcd', meta: { rule: 'S4' } },
+        { guard: 'planIsLaunched', target: 'installingData', meta: { rule: 'S4' } },
+        { guard: 'rebuildIsProposed', target: 'checkingForOtherRecovery', meta: { rule: 'S15' } },
+        { target: 'agreeingOnPlan' },
       ],
     },
-    heralding: {
+    checkingForOtherRecovery: {
       description: 'A rebuild needs no agreement. Waits for gossip to show any competing rebuild.',
-      after: { hearsay: { target: 'confirming' } },
+      after: { hearsay: { target: 'confirmingClusterLost' } },
     },
-    confirming: {
+    confirmingClusterLost: {
       description: 'Checks that the cluster is still lost. Its machines may have returned.',
       invoke: {
         id: 'confirmLoss',
         src: 'confirmLoss',
         input: ({ context }) => lossRequest(context),
-        onDone: { target: 'agreeing', actions: 'recordLastCheck' },
+        onDone: { target: 'agreeingOnPlan', actions: 'recordLastCheck' },
         onError: [
           {
             guard: 'rebuildIsProposed',
             ...onFailed,
-            target: 'withdrawing',
+            target: 'withdrawingProposal',
             meta: { rule: 'S15' },
           },
-          { ...onFailed, target: 'withdrawing', meta: { rule: 'S2' } },
+          { ...onFailed, target: 'withdrawingProposal', meta: { rule: 'S2' } },
         ],
       },
     },
-    shuttingOut: {
+    stoppingOldEtcd: {
       description: 'Stops etcd, so that the old cluster serves no more clients.',
       invoke: {
         id: 'stopReplacedEtcd',
         src: 'stopEtcd',
         input: ({ context }) => stopRequest(context),
-        onDone: { target: 'installing', actions: 'send etcd.stopped' },
+        onDone: { target: 'installingData', actions: 'send etcd.stopped' },
         onError: onCommittedFailed,
       },
     },
-    installing: {
+    installingData: {
       description: 'Moves the old data aside, and moves the restored data into its place.',
       invoke: {
         id: 'installSnapshot',
@@ -330,7 +335,7 @@ const active = restoreSetup.createStateConfig({
         ],
       },
     },
-    faltering: {
+    retrying: {
       description: 'A step failed. Checks everything again after a pause.',
       tags: ['danger'],
       after: {

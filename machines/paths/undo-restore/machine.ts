@@ -35,22 +35,22 @@ const reason = because(
  */
 const active = chart.createStateConfig({
   description: 'Returns to the data from before the restore, which the other nodes still use.',
-  initial: 'ending',
+  initial: 'stoppingEtcd',
   states: {
-    ending: {
+    stoppingEtcd: {
       description: 'Stops the etcd that runs on the restored data. It never had quorum.',
       invoke: {
         id: 'endUnfollowedEtcd',
         src: 'stopEtcd',
         input: ({ context }) => ({ graceMs: context.settings.stopGraceMs, ...reason }),
-        onDone: { target: 'moving', actions: 'send etcd.stopped' },
+        onDone: { target: 'movingOldDataBack', actions: 'send etcd.stopped' },
         onError: {
           target: '#undo-restore.inactive',
           actions: [withError('send error.reported'), 'send path.ended'],
         },
       },
     },
-    moving: {
+    movingOldDataBack: {
       description: 'Moves the restored data aside, and moves the previous data back.',
       invoke: {
         id: 'takeDataBack',
@@ -81,7 +81,7 @@ export const undoRestore: Chart = {
     description: 'Returns to the previous data after a restore that too few nodes completed.',
     ...supervised(active),
     on: {
-      'restore.outdated': { target: '.active.moving', meta: { rule: 'S2' } },
+      'restore.outdated': { target: '.active.movingOldDataBack', meta: { rule: 'S2' } },
       'restore.installed': { actions: { type: 'recordWayBack', params: 'open' } },
     },
   }),

@@ -1,3 +1,4 @@
+import { releasedId } from '../../../machines/renamed-states.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
 import type { Invocation } from '../command.ts';
 import { screenOf } from '../inspect/screen.ts';
@@ -12,7 +13,7 @@ export async function run(invocation: Invocation): Promise<number> {
   const all = topicsOf(ownCharts());
   const topics = argument === undefined ? all : findTopics(argument, all);
   if (isOn('json', invocation)) {
-    terminal.out(`${JSON.stringify(topics, null, 2)}\n`);
+    terminal.out(`${JSON.stringify(topics.map(withReleasedId), null, 2)}\n`);
     return 0;
   }
   const screen = screenOf({ stream: process.stdout, env: process.env });
@@ -23,6 +24,10 @@ export async function run(invocation: Invocation): Promise<number> {
       : shown.flatMap((one, index) => [...(index === 0 ? [] : ['']), ...renderTopic(one, screen)]);
   terminal.out(`${lines.join('\n')}\n`, 'styled');
   return 0;
+}
+
+function withReleasedId(topic: Topic): Topic {
+  return topic.kind === 'state' ? { ...topic, id: releasedId(topic.id) } : topic;
 }
 
 /** The details of a rule are internal states and transitions, which an operator rarely needs. */

@@ -1,11 +1,12 @@
+import { releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { didYouMean } from '../../config/suggest.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Topic } from './topics.ts';
 
 /**
- * Finds the topics that match a word, ignoring case. A state matches by its id, its public name, or
- * the last parts of either. Returns several topics if they share the name. Throws
+ * Finds the topics that match a word, ignoring case. A state matches by its id, its released id, its
+ * public name, or the last parts of one. Returns several topics if they share the name. Throws
  * `E2D_UNKNOWN_WORD`.
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
@@ -34,8 +35,11 @@ function spellings(id: string): readonly string[] {
  * states, such as a state of the supervisor and the chart that it runs.
  */
 function meaningsOf(term: string, ids: readonly string[]): readonly (readonly string[])[] {
-  const byId = (matches: (id: string) => boolean) =>
-    ids.filter((id) => matches(id.toLowerCase())).map((id) => [id]);
+  const byId = (matches: (id: string) => boolean) => {
+    const released = ids.filter((id) => matches(releasedId(id).toLowerCase()));
+    const found = released.length > 0 ? released : ids.filter((id) => matches(id.toLowerCase()));
+    return found.map((id) => [id]);
+  };
   const names = [...new Set(ids.flatMap((id) => publicNameOf(id) ?? [])), ...retiredNames.keys()];
   const byName = (matches: (name: string) => boolean) =>
     names.filter((name) => matches(name.toLowerCase())).map(statesNamed);

@@ -77,7 +77,7 @@ async function createInspectionClient(invocation: Invocation): Promise<AskInspec
   const isHumanReadable = formatOf(invocation) !== 'json';
   return async (options = {}) => {
     const report = await askInspection(node, { timeoutMs, ...options });
-    return isHumanReadable ? reportWithNodeFlags(withCurrentIds(report), invocation) : report;
+    return isHumanReadable ? reportWithNodeFlags(report, invocation) : report;
   };
 }
 
@@ -89,7 +89,7 @@ async function renderReport(
   if (format === 'json') return `${JSON.stringify(report, null, 2)}\n`;
   const picture = pictureFormats.find((name) => name === format);
   if (picture !== undefined) {
-    const active = new Set(report.active.map(({ id }) => id));
+    const active = new Set(withCurrentIds(report).active.map(({ id }) => id));
     return renderPicture(picture, chart ?? subjectNamed('node'), {
       active,
       caption: captionOf(report),

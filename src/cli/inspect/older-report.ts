@@ -1,12 +1,19 @@
 import type { ActiveState, InspectReport } from '../../../machines/inspect-report.ts';
+import { currentId } from '../../../machines/renamed-states.ts';
 import { statesImpliedBy, statesNamed } from '../../../machines/state-names.ts';
 
-/**
- * An older daemon has one chart, and reports its states under their public names. This maps them to
- * the ids in the current charts. An unknown state keeps its id.
- */
+/** Maps the released state ids of a report to those in the charts. An unknown state keeps its id. */
 export function withCurrentIds(report: InspectReport): InspectReport {
-  if (report.charts !== undefined) return report;
+  if (report.charts === undefined) return fromSingleChart(report);
+  return {
+    ...report,
+    active: report.active.map((state) => ({ ...state, id: currentId(state.id) })),
+    timers: report.timers.map((timer) => ({ ...timer, state: currentId(timer.state) })),
+  };
+}
+
+/** An older daemon has one chart, and reports its states under their public names. */
+function fromSingleChart(report: InspectReport): InspectReport {
   const publicName = (id: string) => id.replace(/^node\./, '');
   const active = new Map<string, ActiveState>();
   for (const state of report.active) {

@@ -5,6 +5,7 @@ import type { Subject } from '../../visualize/views.ts';
 import { describeCluster, describeQuorum } from '../status/describe-cluster.ts';
 import { memberLines, peerLines } from '../status/render.ts';
 import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';
+import { withCurrentIds } from './older-report.ts';
 import { line, paragraph, type Screen } from './screen.ts';
 import { actorTreeLines, chartTreeLines } from './tree.ts';
 
@@ -14,10 +15,11 @@ const headingColumns = 11;
 
 /** Returns lines that fit the screen. If `chart` is given, it replaces the actor tree. */
 export function renderInspect(
-  report: InspectReport,
+  reported: InspectReport,
   screen: Screen,
   chart?: Subject,
 ): readonly string[] {
+  const report = withCurrentIds(reported);
   const sections = [
     headerLines(report, screen),
     chart === undefined ? actorTreeLines(report, screen) : chartTreeLines(chart, report, screen),

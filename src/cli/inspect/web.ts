@@ -18,6 +18,7 @@ import { subjectsOf } from '../../visualize/views.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
 import { headline } from '../status/describe-cluster.ts';
+import { withCurrentIds } from './older-report.ts';
 
 /** An incident bundle or an event log segment. */
 export interface RecordedFile {
@@ -70,7 +71,7 @@ function pageReports({ ask, askCertificates, readRanges, signal }: Inspection): 
   let certificates: readonly CertificateReport[] | null = null;
   let dueMs = 0;
   return async (options) => {
-    const report = await ask(options);
+    const report = withCurrentIds(await ask(options));
     if (askCertificates !== undefined && systemClock.nowMs() >= dueMs) {
       certificates = await askCertificates(options.signal);
       dueMs = systemClock.nowMs() + certificatesEveryMs;

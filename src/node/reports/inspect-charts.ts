@@ -2,6 +2,7 @@ import type { AnyStateNode } from 'xstate';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { type ChartName, chartNames } from '../../../machines/index.ts';
 import type { ActiveState, InspectedChart } from '../../../machines/inspect-report.ts';
+import { releasedId, releasedValue } from '../../../machines/renamed-states.ts';
 import { isActive, type NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
 
@@ -38,7 +39,7 @@ export class InspectCharts {
         name,
         parent: name === 'node' ? null : 'node',
         running: isRunning(snapshot, name),
-        state: snapshot.charts[name].value,
+        state: releasedValue(name, snapshot.charts[name].value),
         error: error ? { code: error.code, message: error.message, ageMs: age(atMs, nowMs) } : null,
       };
     });
@@ -50,7 +51,7 @@ export class InspectCharts {
       [...enteredAtMs]
         .sort(([one], [other]) => one.order - other.order)
         .map(([{ id, description = '' }, atMs]) => ({
-          id,
+          id: releasedId(id),
           description,
           sinceMs: age(atMs, nowMs),
         })),

@@ -4,6 +4,7 @@ import type {
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
+import { releasedId } from '../../../machines/renamed-states.ts';
 import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import { ownReasonOf, type Reason } from '../../../machines/runtime/reason.ts';
 import { type NodeSnapshot, ownerOf, timerState } from '../../../machines/runtime/snapshot.ts';
@@ -86,7 +87,7 @@ export class Inspection {
       timers: timers.map(({ id, leftMs }) => ({
         id,
         name: id,
-        state: timerState(snapshot, id) ?? '',
+        state: releasedId(timerState(snapshot, id) ?? ''),
         leftMs,
       })),
       actors: this.#runningActors(snapshot, nowMs),

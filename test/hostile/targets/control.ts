@@ -4,7 +4,6 @@ import { createConnection, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { askInspection, askStatus } from '../../../src/cli/client/ask-reports.ts';
-import { withCurrentIds } from '../../../src/cli/inspect/older-report.ts';
 import { renderInspect } from '../../../src/cli/inspect/render.ts';
 import { renderStatus } from '../../../src/cli/status/render.ts';
 import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
@@ -104,7 +103,7 @@ function responses(): Target {
           assertNoControlCharacters(renderStatus(report)),
         ),
         askInspection(directory, { timeoutMs: 5000 }).then((report) =>
-          assertNoControlCharacters(renderInspect(withCurrentIds(report), screen).join('\n')),
+          assertNoControlCharacters(renderInspect(report, screen).join('\n')),
         ),
       ]);
       for (const one of asked) if (one.status === 'rejected') throw one.reason;

@@ -57,7 +57,7 @@ describe('e2d inspect', () => {
     const { exit, out, err } = await e2d();
     expect({ exit, err }).toEqual({ exit: 0, err: '' });
     expect(out).toMatch(/^Node a, path restart-existing\n/);
-    expect(out).toMatch(/├─ membership +● suspecting +4s/);
+    expect(out).toMatch(/├─ membership +● memberSuspected +4s/);
     expect(out).toBe(stripVTControlCharacters(out));
   });
 

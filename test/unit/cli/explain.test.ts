@@ -99,8 +99,8 @@ describe('a word is found', () => {
     ['backup', ['state backup']],
     ['running.backup', ['state backup.active.snapshots']],
     ['defrag.full', ['state defrag.active.full']],
-    ['certificates.proving', ['state rolling-restart.active.proving']],
-    ['etcd.wedged', ['state member.active.etcd.obstructed']],
+    ['certificates.proving', ['state rolling-restart.active.verifyingNewVersion']],
+    ['etcd.wedged', ['state member.active.etcd.blocked']],
     ['decidedTo', ['guard decidedTo']],
   ])('%s', (word, found) => {
     expect(named(word)).toEqual(found);
@@ -108,10 +108,10 @@ describe('a word is found', () => {
 
   test('or its candidates are listed if it is ambiguous', () => {
     expect(() => named('requesting')).toThrow(
-      '"requesting" is ambiguous. It matches join.active.requesting and ' +
-        'remove-dead-then-rejoin.active.requesting.',
+      '"requesting" is ambiguous. It matches join.active.changingMembership and ' +
+        'remove-dead-then-rejoin.active.changingMembership.',
     );
-    expect(named('joining.requesting')).toEqual(['state join.active.requesting']);
+    expect(named('joining.requesting')).toEqual(['state join.active.changingMembership']);
   });
 
   test.each([
@@ -150,7 +150,7 @@ transitions it guards
   test('lists the transitions that enforce a rule', () => {
     const [topic] = findTopics('S14', topics);
     expect(topic?.details['transitions it guards']).toContainEqual(
-      expect.stringContaining('[changeIsCapped] (S14) → membership.active.capped'),
+      expect.stringContaining('[changeIsCapped] (S14) → membership.active.rateLimited'),
     );
   });
 

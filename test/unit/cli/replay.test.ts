@@ -155,7 +155,7 @@ describe('--states', () => {
         .map(([node = '', seq = '']) => `${node.padEnd(6)} ${seq.padStart(6)} `),
     );
     expect(lines.at(-1)).toMatch(
-      /^2026-01-02T10:01:02.130Z a {10}66 members.observed {11}membership.suspecting → membership.removing .*S11: .*member c/,
+      /^2026-01-02T10:01:02.130Z a {10}66 members.observed {11}membership.memberSuspected → membership.removingMember .*S11: .*member c/,
     );
   });
 
@@ -226,7 +226,9 @@ describe('a diagram', () => {
     expect(out).toMatch(/class .*member_active_etcd_up_healthy.* active/);
     expect(out).not.toMatch(/class .*member_active_etcd_launching.* active/);
     const svg = (await replay('--svg', 'removal.jsonl')).out;
-    expect(svg).toMatch(/class="[^"]*\bactive\b[^"]*" data-state="membership.active.removing"/);
+    expect(svg).toMatch(
+      /class="[^"]*\bactive\b[^"]*" data-state="membership.active.removingMember"/,
+    );
     expect(svg).toContain('entry 67');
     const file = join(directory, 'then.svg');
     expect((await replay(`--svg=${file}`, 'removal.jsonl')).out).toBe('');

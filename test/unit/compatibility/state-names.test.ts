@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { currentId, releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { findTopics } from '../../../src/cli/explain/search.ts';
 import { topicsOf } from '../../../src/cli/explain/topics.ts';
@@ -30,4 +31,20 @@ test('every leaf state has a public name that resolves back to it', () => {
     .filter(({ key, states }) => states.length === 0 && key !== 'inactive');
   expect(leaves.length).toBeGreaterThan(150);
   for (const { id } of leaves) expect(statesNamed(publicNameOf(id) ?? ''), id).toContain(id);
+});
+
+test('a renamed state is found by its released id and by its current one', () => {
+  const topics = topicsOf(ownCharts());
+  const ids = ownCharts().flatMap(({ root }) => withDescendants(root).map(({ id }) => id));
+  const renamed = ids.filter((id) => releasedId(id) !== id);
+  expect(renamed).toContain('defrag.active.idle');
+  for (const id of renamed) {
+    expect([currentId(releasedId(id)), currentId(id)]).toEqual([id, id]);
+    for (const word of [id, releasedId(id)]) {
+      expect(
+        findTopics(word, topics).map((topic) => topic.id),
+        word,
+      ).toContain(id);
+    }
+  }
 });

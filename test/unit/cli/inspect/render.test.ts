@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import type { InspectReport } from '../../../../machines/inspect-report.ts';
 import { enteredStates } from '../../../../machines/state-path.ts';
-import { withCurrentIds } from '../../../../src/cli/inspect/older-report.ts';
 import { subjectNamed } from '../../../../src/cli/inspect/picture.ts';
 import { renderInspect } from '../../../../src/cli/inspect/render.ts';
 import { needsOperatorRun, suspectingRun } from '../../../support/inspect-example.ts';
@@ -22,25 +22,25 @@ node                 ● active.running              1h
 │    observers observePeers 1h, observeLoop 1h
 ├─ member            ● etcd.up.healthy             1h
 │                    ● quorum.held                 1h
-│                    ● standing.voting             1h
-│                    ● pulse.beating               1h
-│                    ● succession.established      1h
+│                    ● role.voter                  1h
+│                    ● hangCheck.responsive        1h
+│                    ● splitBrainCheck.noOtherCluster  1h
 │    effect keepRecord for 1h: a client may delete or overwrite the cluster record (rule S22)
 │    effect rememberReach for 1h: the raft log position reveals an older copy of the disk (rule S2)
 │    effect publishCertificates for 1h: a CA rotation must not lock out any node (rule S18)
 │    observers watchEtcd 1h, observeEtcd 1h, observeMembers 1h
-├─ membership        ● suspecting                  4s
+├─ membership        ● memberSuspected             4s
 ├─ backup            ● snapshots.idle              1h
 │                    ● restoreTests.idle           1h
 │                    ● changeLog.idle              1h
 ├─ certificates      ● watching                    1h
 │    observers observeCertificates 1h
 ├─ rolling-restart   ● watching                    1h
-├─ restore-requests  ● heeding                     1h
-├─ defrag            ● enough                      1h
+├─ restore-requests  ● idle                        1h
+├─ defrag            ● idle                        1h
 ├─ tls-migration     ● watching                    1h
-├─ k8s-endpoints     ● left                        1h
-└─ control-store     ● left                        1h
+├─ k8s-endpoints     ● idle                        1h
+└─ control-store     ● idle                        1h
 
 Decision   act: this node has data, and restarts from it
            rule S9: Nodes that have data restart from it, without a bootstrap or a restore.
@@ -48,9 +48,9 @@ Decision   act: this node has data, and restarts from it
              requiredSize = 3, store = none
 Next       wait for c to return. If it is still down in 1m, a new node can replace it (rule S11)
 Recent     1h  → member.etcd.up.starting  launchEtcd finished
-           1h  → member.etcd.up.healthy, member.quorum.held, member.standing.voting, member.pulse.b…
-           1h  → member.succession.established  timer establishment expired
-           4s  → membership.suspecting  2 of 3 members respond (unreachable: c); a is the leader
+           1h  → member.etcd.up.healthy, member.quorum.held, member.role.voter, member.hangCheck.re…
+           1h  → member.splitBrainCheck.noOtherCluster  timer establishment expired
+           4s  → membership.memberSuspected  2 of 3 members respond (unreachable: c); a is the lead…
 
 MEMBER  ROLE      HEALTH     LAG  REVISION  DB SIZE  ADDRESS
 a       leader    healthy    0    900       4.0 KiB  http://a:2379
@@ -78,7 +78,7 @@ etcd 3.6.14 stopped, member ma · e2d
   0.1.0, pid 4242
 
 node
-     ● ….awaitingOperator.asking  5s
+     ● …awaitingOperator.blocked  5s
      effect expireMovedAside for 5s:
        data that was moved aside must
        not fill up the disk (rule S3)
@@ -156,12 +156,12 @@ Warning: etcd 3.4 is past its end of
       '.active.running.space',
       '.active.running.space.full',
     ];
-    const report = withCurrentIds({
+    const report: InspectReport = {
       ...older,
       active: names.map((name) => ({ id: `node${name}`, description: '', sinceMs: 2_000 })),
       actors: [{ id: 'watchEtcd', src: 'watchEtcd', kind: 'observer', sinceMs: 0, reason: null }],
       timers: [{ id: 't', name: 'retry', state: 'node.active.running.space.full', leftMs: 5 }],
-    });
+    };
     expect(renderInspect(report, plain(100)).slice(4, 8)).toEqual([
       expect.stringMatching(/^node +● active.running +2s$/),
       '│    observers watchEtcd 0s',
@@ -183,7 +183,7 @@ Warning: etcd 3.4 is past its end of
 
   test('of one chart lists all of its states', () => {
     const lines = renderInspect(suspecting, plain(100), subjectNamed('membership'));
-    expect(lines.slice(4, 7)).toEqual(['membership', '├─ ○ watching', '├─ ● suspecting  4s']);
+    expect(lines.slice(4, 7)).toEqual(['membership', '├─ ○ watching', '├─ ● memberSuspected  4s']);
     expect(renderInspect(suspecting, plain(100), subjectNamed('join'))).toContain(
       'join  not running',
     );

@@ -21,7 +21,7 @@ test.each([
     'active.running.certificates.watching',
     'active.running.certificates.asking',
     'rolling-restart.watching',
-    'rolling-restart.asking',
+    'rolling-restart.acquiringLock',
   ],
   [
     'active.running.certificates.renewing',
