@@ -18,6 +18,7 @@ import { describeDefragBlocker } from '../../defrag/report.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
+import { selectMember } from '../../membership/select-member.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
@@ -26,7 +27,6 @@ import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import { type ClusterCall, inCluster, type QuorumConnection } from './cluster-session.ts';
-import { selectMember } from './select-member.ts';
 
 /** What `--json` prints. */
 interface DefragmentationReport {

@@ -4,12 +4,12 @@ import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { marginDuringRestart } from '../../../machines/preflight/quorum-margin.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { selectMember } from '../../membership/select-member.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { inCluster, type QuorumConnection } from './cluster-session.ts';
 import { requestSettingsChange } from './request-settings-change.ts';
 import { withRestarts } from './restarts.ts';
-import { selectMember } from './select-member.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   const { args } = invocation;

@@ -13,10 +13,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
-import { pauseUntilProgress } from '../client/await-progress.ts';
 import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
-import { LockWatch } from './lock-watch.ts';
-import { OperatorWatch, unmanagedMember } from './operator-watch.ts';
+import { type Progress, unmanagedMember, waitForCluster } from './wait.ts';
 
 /** Describes which members restart for the requested settings, in what order, and at what risk. */
 export async function describeRestarts(
@@ -73,8 +71,6 @@ export function withRestarts(
   return { ...before, restarts: Object.fromEntries(restarts) };
 }
 
-const pollIntervalMs = 1_000;
-
 /** The request that `--wait` waits for. */
 export interface AwaitedRequest {
   /** The request number. */
@@ -88,53 +84,52 @@ export interface AwaitedRequest {
  * Shows progress until every member runs with the requested settings, or until another request
  * changes one of the flags. The request continues even if this command exits.
  */
-export async function waitForRestarts(
+export function waitForRestarts(request: AwaitedRequest, call: ClusterCall): Promise<void> {
+  return waitForCluster(call, {
+    readProgress: () => readRestartProgress(request, call),
+    interrupted: {
+      message: 'Stopped waiting. The restarts continue in the background.',
+      remedy: 'Run "e2d cluster show" to see the progress.',
+    },
+  });
+}
+
+async function readRestartProgress(
   { edition, flags = {}, version }: AwaitedRequest,
-  { known: { everywhere, askAgain, address }, bounds, invocation: { terminal } }: ClusterCall,
-): Promise<void> {
-  let lastMessage = '';
-  const watch = new OperatorWatch();
-  const pause = pauseUntilProgress(address, { longestMs: pollIntervalMs, signal: bounds.signal });
-  const lock = new LockWatch(terminal.err);
-  for (;;) {
-    const reads = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
-    const found = await Promise.any(reads).catch(() => null);
-    if (found !== null) {
-      const current = lastRequestedSettings(found.record);
-      refuseReplaced(flags, current.flags);
-      if (version !== undefined && current.version !== version) {
-        throw supersededError(
-          `etcd ${current.version ?? 'at its previous version'}`,
-          `etcd ${version}`,
-        );
-      }
-      if (found.record.wantedSettings === undefined) return;
+  { known: { everywhere, askAgain }, bounds }: QuorumConnection,
+): Promise<Progress> {
+  const reads = everywhere.map((etcd) => readClusterRequests(etcd, bounds));
+  const found = await Promise.any(reads).catch(() => null);
+  if (found !== null) {
+    const current = lastRequestedSettings(found.record);
+    refuseReplaced(flags, current.flags);
+    if (version !== undefined && current.version !== version) {
+      throw supersededError(
+        `etcd ${current.version ?? 'at its previous version'}`,
+        `etcd ${version}`,
+      );
     }
-    const report = await askAgain();
-    const { restarts } = report?.cluster ?? {};
-    const isPaused = (report?.pause ?? null) !== null;
-    if (restarts !== undefined && restarts.edition >= edition) {
-      const { done, left, refusedBy, obstacle } = restarts;
-      if (refusedBy.length > 0) throw settingsRefusedError(restarts);
-      const blocker = isPaused ? 'paused until you run "e2d cluster resume"' : obstacle;
-      const message = [
-        `${done.length} of ${done.length + left.length} members updated`,
-        ...(left.length === 0 ? [] : [`remaining: ${left.join(', ')}`]),
-        ...(blocker === undefined ? [] : [blocker]),
-      ].join('; ');
-      const isKnown = done.length + left.length > 0;
-      if (isKnown && message !== lastMessage) terminal.err(sanitize(message).concat('\n'));
-      if (isKnown) lastMessage = message;
-    }
-    watch.check(report, unmanagedMember(report));
-    await lock.check(everywhere, bounds);
-    await pause().catch(() => {
-      throw new E2dError('Stopped waiting. The restarts continue in the background.', {
-        code: 'E2D_INTERRUPTED',
-        remedy: 'Run "e2d cluster show" to see the progress.',
-      });
-    });
+    if (found.record.wantedSettings === undefined) return { isDone: true };
   }
+  const report = await askAgain();
+  const waiting = { isDone: false, report, missing: unmanagedMember(report) };
+  const { restarts } = report?.cluster ?? {};
+  if (restarts === undefined || restarts.edition < edition) return waiting;
+  if (restarts.refusedBy.length > 0) throw settingsRefusedError(restarts);
+  return { ...waiting, message: describeProgress(restarts, (report?.pause ?? null) !== null) };
+}
+
+function describeProgress(
+  { done, left, obstacle }: RestartReport,
+  isPaused: boolean,
+): string | undefined {
+  if (done.length + left.length === 0) return undefined;
+  const blocker = isPaused ? 'paused until you run "e2d cluster resume"' : obstacle;
+  return [
+    `${done.length} of ${done.length + left.length} members updated`,
+    ...(left.length === 0 ? [] : [`remaining: ${left.join(', ')}`]),
+    ...(blocker === undefined ? [] : [blocker]),
+  ].join('; ');
 }
 
 function refuseReplaced(flags: EtcdSettings['flags'], current: EtcdSettings['flags']): void {

@@ -11,18 +11,16 @@ import { sanitize } from '../../errors/sanitize.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { readClusterRequests, requestResize } from '../../etcd/membership/cluster-requests.ts';
 import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { standingBy } from '../../membership/standby-nodes.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
-import { pauseUntilProgress } from '../client/await-progress.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';
 import type { Bounds, ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { describeActiveRequests } from './describe-request.ts';
-import { LockWatch } from './lock-watch.ts';
-import { OperatorWatch } from './operator-watch.ts';
-import { standingBy } from './standby-nodes.ts';
+import { type Progress, waitForCluster } from './wait.ts';
 
 /** Requests a cluster size: shows the steps, asks for confirmation, and waits with `--wait`. */
 export async function setSize(size: number, call: ClusterCall): Promise<void> {
@@ -88,49 +86,37 @@ function describeMembers(members: number, margin: number): string {
   return `${count} (tolerates ${countOf(margin, 'failure')})`;
 }
 
-const pollIntervalMs = 1_000;
-
 /** Shows each step as it completes. The request continues even if this command exits. */
-async function waitForSize(
+function waitForSize(size: number, call: ClusterCall): Promise<void> {
+  return waitForCluster(call, {
+    readProgress: () => readSizeProgress(size, call),
+    interrupted: {
+      message: 'Stopped waiting. The resize continues in the background.',
+      remedy:
+        'Run "e2d cluster show" to see the progress. To cancel, run "e2d cluster set --size" ' +
+        'with the old size.',
+    },
+  });
+}
+
+async function readSizeProgress(
   size: number,
-  {
-    known: { everywhere: clients, askAgain, address },
-    bounds,
-    invocation: { terminal },
-  }: ClusterCall,
-): Promise<void> {
-  let lastMessage = '';
-  const watch = new OperatorWatch();
-  const pause = pauseUntilProgress(address, { longestMs: pollIntervalMs, signal: bounds.signal });
-  const lock = new LockWatch(terminal.err);
-  for (;;) {
-    // Query every member, because any of them may be the one that is removed.
-    const found = await Promise.any(clients.map((etcd) => readMembership(etcd, bounds))).catch(
-      () => null,
-    );
-    if (found !== null) {
-      const { record, members } = found;
-      if (desiredSizeOf(record) !== size) throw supersededError(size, desiredSizeOf(record));
-      const names = members.map(memberName).toSorted().join(', ');
-      const learners = learnersOf(members).map(memberName);
-      const joining = learners.length === 0 ? '' : `; ${learners.join()} is catching up`;
-      const message = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
-      if (message !== lastMessage) terminal.err(sanitize(message).concat('\n'));
-      lastMessage = message;
-      if (record.requiredSize === size && record.wantedSize === undefined) return;
-    }
-    const report = await askAgain();
-    watch.check(report, null, found && report && missingNode(found, report));
-    await lock.check(clients, bounds);
-    await pause().catch(() => {
-      throw new E2dError('Stopped waiting. The resize continues in the background.', {
-        code: 'E2D_INTERRUPTED',
-        remedy:
-          'Run "e2d cluster show" to see the progress. To cancel, run "e2d cluster set --size" ' +
-          'with the old size.',
-      });
-    });
-  }
+  { known: { everywhere, askAgain }, bounds }: QuorumConnection,
+): Promise<Progress> {
+  // Query every member, because any of them may be the one that is removed.
+  const reads = everywhere.map((etcd) => readMembership(etcd, bounds));
+  const found = await Promise.any(reads).catch(() => null);
+  if (found === null) return { isDone: false, report: await askAgain() };
+  const { record, members } = found;
+  if (desiredSizeOf(record) !== size) throw supersededError(size, desiredSizeOf(record));
+  const names = members.map(memberName).toSorted().join(', ');
+  const learners = learnersOf(members).map(memberName);
+  const joining = learners.length === 0 ? '' : `; ${learners.join()} is catching up`;
+  const message = `${members.length} of ${countOf(size, 'member')}: ${names}${joining}`;
+  if (record.requiredSize === size && record.wantedSize === undefined)
+    return { isDone: true, message };
+  const report = await askAgain();
+  return { isDone: false, message, report, noSpare: report && missingNode(found, report) };
 }
 
 function missingNode(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { OperatorWatch, unmanagedMember } from '../../../src/cli/cluster/operator-watch.ts';
+import { OperatorWatch, unmanagedMember } from '../../../src/cli/cluster/wait.ts';
 import { E2dError, textWithRemedy } from '../../../src/errors/e2d-error.ts';
 import { degraded } from './status-example.ts';
 

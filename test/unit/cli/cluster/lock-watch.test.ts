@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LockWatch } from '../../../../src/cli/cluster/lock-watch.ts';
+import { LockWatch } from '../../../../src/cli/cluster/wait.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 
 /** Polls once a second for a minute, with one member down. Returns what was printed. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { unmanagedMember } from '../../../../src/cli/cluster/operator-watch.ts';
+import { unmanagedMember } from '../../../../src/cli/cluster/wait.ts';
 import { commands } from '../../../../src/cli/commands.ts';
 import {
   addNodeFlags,

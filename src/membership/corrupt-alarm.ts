@@ -1,49 +1,50 @@
-import type { Member } from '../../../machines/facts.ts';
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import type { Member } from '../../machines/facts.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
 import {
   compareDataHashes,
   type HashedMember,
   isSuspect,
-} from '../../../machines/membership/compare-data-hashes.ts';
-import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
-import { compareMembers } from '../../member/compare-members.ts';
-import type { Bounds, QuorumConnection } from '../cluster/cluster-session.ts';
+} from '../../machines/membership/compare-data-hashes.ts';
+import { healthyVoters, leaderStatus, memberName } from '../../machines/quorum.ts';
+import { shellQuote } from '../../machines/shell-quote.ts';
+import { E2dError } from '../errors/e2d-error.ts';
+import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { ClusterObservation, EtcdCluster } from '../etcd/membership/transfer-leadership.ts';
+import { compareMembers } from '../member/compare-members.ts';
+
+interface Replacement {
+  readonly member: Member;
+  readonly seen: ClusterObservation;
+  readonly isPaused: boolean;
+  readonly isDespiteMajority: boolean;
+}
 
 /**
- * Describes the consequence of replacing a member during etcd's `corrupt` alarm. Returns null if
- * there is no such alarm. The alarm blocks all writes, including the request, so it must be
- * disarmed first. That is allowed only if the member can leave immediately, because corrupt data
- * could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES` if the
- * member's data does not differ from the majority's, unless `isDespiteMajority` is set.
+ * Returns whether replacing a member requires disarming etcd's `corrupt` alarm, which blocks all
+ * writes, including the request. That is allowed only if the member can leave immediately, because
+ * corrupt data could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES`
+ * if the member's data does not differ from the majority's, unless `isDespiteMajority` is set.
  */
-export async function checkCorruptAlarmForReplace(
-  member: Member,
-  { seen, reached }: { readonly seen: ClusterObservation; readonly reached: QuorumConnection },
-  isDespiteMajority: boolean,
-): Promise<string | null> {
-  const { etcd, bounds, known } = reached;
-  if ((await corruptAlarms(etcd, bounds)).length === 0) return null;
+export async function mustDisarmForReplace(
+  { member, seen, isPaused, isDespiteMajority }: Replacement,
+  { own, endpoints }: EtcdCluster,
+  bounds: CallOptions,
+): Promise<boolean> {
+  if ((await corruptAlarms(own, bounds)).length === 0) return false;
   const name = memberName(member);
-  const { members } = await compareMembers(known.endpoints, [etcd.url]);
+  const { members } = await compareMembers(endpoints, [own.url]);
   if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
-  refuseDelayedRemoval(member, { ...seen, isPaused: (known.report?.pause ?? null) !== null });
+  refuseDelayedRemoval(member, { ...seen, isPaused });
   refuseCorruptLeader(member, seen, members);
-  return (
-    `This disarms etcd's corrupt alarm, so the cluster accepts writes again. Until ${name} has ` +
-    'left, reads from it may return wrong data.'
-  );
+  return true;
 }
 
 /** Disarms the alarm. etcd may raise it again at each check until the member has left. */
-export async function disarmCorruptAlarm(etcd: EtcdEndpoint, bounds: Bounds): Promise<void> {
+export async function disarmCorruptAlarm(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
   for (const alarm of await corruptAlarms(etcd, bounds)) await etcd.disarm(alarm, bounds);
 }
 
-async function corruptAlarms(etcd: EtcdEndpoint, bounds: Bounds) {
+async function corruptAlarms(etcd: EtcdEndpoint, bounds: CallOptions) {
   return (await etcd.status(bounds)).alarms.filter(({ kind }) => kind === 'corrupt');
 }
 

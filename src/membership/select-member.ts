@@ -1,13 +1,13 @@
-import type { Member } from '../../../machines/facts.ts';
-import { memberName } from '../../../machines/quorum.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { ClusterContext } from './cluster-session.ts';
+import type { Member } from '../../machines/facts.ts';
+import { memberName } from '../../machines/quorum.ts';
+import type { StatusReport } from '../../machines/status-report.ts';
+import { E2dError } from '../errors/e2d-error.ts';
 
 /** Finds a member by name. Defaults to this node's own member. Throws `E2D_UNKNOWN_MEMBER`. */
 export function selectMember(
   name: string | undefined,
   members: readonly Member[],
-  { report }: ClusterContext,
+  { report }: { readonly report: StatusReport | null },
 ): Member {
   const ownId = report?.etcd.memberId;
   const member = members.find((one) => (name === undefined ? one.id === ownId : one.name === name));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Member } from '../../../../machines/facts.ts';
-import { standingBy } from '../../../../src/cli/cluster/standby-nodes.ts';
-import { degraded, surveying } from '../status-example.ts';
+import type { Member } from '../../../machines/facts.ts';
+import { standingBy } from '../../../src/membership/standby-nodes.ts';
+import { degraded, surveying } from '../cli/status-example.ts';
 
 const member: Member = {
   id: 'a1',

@@ -1,6 +1,6 @@
-import type { ClusterRecord, Member } from '../../../machines/facts.ts';
-import { isNodeOfMember } from '../../../machines/quorum.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
+import type { ClusterRecord, Member } from '../../machines/facts.ts';
+import { isNodeOfMember } from '../../machines/quorum.ts';
+import type { StatusReport } from '../../machines/status-report.ts';
 
 /** Returns the standby nodes that could join, according to gossip. May include the queried node. */
 export function standingBy(

@@ -4,6 +4,61 @@ import { adviceText } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { type Clock, systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import type { CallOptions, EtcdEndpoint, LeaseId } from '../../etcd/client/endpoint.ts';
+import { lockKey } from '../../etcd/membership/keys.ts';
+import { parseHolder } from '../../etcd/membership/membership-lock.ts';
+import { pauseUntilProgress } from '../client/await-progress.ts';
+import type { ClusterCall } from './cluster-session.ts';
+
+/** The result of one poll. */
+export interface Progress {
+  readonly isDone: boolean;
+  /** Printed if it differs from the previous message. */
+  readonly message?: string | undefined;
+  /** The node's status. Without it, nothing in it can end the wait. */
+  readonly report?: StatusReport | null;
+  /** What the operation itself lacks, such as a running e2d. */
+  readonly missing?: Finding | null;
+  /** Set while the operation waits for a new machine. */
+  readonly noSpare?: Finding | null;
+}
+
+interface ClusterWait {
+  /** Throws if the request has failed or was replaced. */
+  readonly readProgress: () => Promise<Progress>;
+  /** The longest pause between two polls. */
+  readonly intervalMs?: number;
+  /** What to tell an operator who interrupts the wait. */
+  readonly interrupted: { readonly message: string; readonly remedy: string };
+}
+
+/**
+ * Shows the progress of a request until it is done. Throws `E2D_NEEDS_OPERATOR` if it is stuck
+ * (S28), and `E2D_INTERRUPTED` if the command is stopped.
+ */
+export async function waitForCluster(
+  { known: { everywhere, address }, bounds, invocation: { terminal } }: ClusterCall,
+  { readProgress, intervalMs = 1_000, interrupted }: ClusterWait,
+): Promise<void> {
+  const operator = new OperatorWatch();
+  const lock = new LockWatch(terminal.err);
+  const pause = pauseUntilProgress(address, { longestMs: intervalMs, signal: bounds.signal });
+  let lastMessage = '';
+  for (;;) {
+    const progress = await readProgress();
+    const { message = lastMessage, report = null, missing = null, noSpare = null } = progress;
+    if (message !== lastMessage) terminal.err(`${sanitize(message)}\n`);
+    lastMessage = message;
+    if (progress.isDone) return;
+    operator.check(report, missing, noSpare);
+    await lock.check(everywhere, bounds);
+    await pause().catch(() => {
+      const { remedy } = interrupted;
+      throw new E2dError(interrupted.message, { code: 'E2D_INTERRUPTED', remedy });
+    });
+  }
+}
 
 /** A node can briefly report that it needs an operator, for example while peers restart. */
 const debounceMs = 5_000;
@@ -93,4 +148,38 @@ export function unmanagedMember(report: StatusReport | null, leaving?: string): 
     `e2d does not run on ${names.join(', ')}, or is unreachable.`,
     'Start e2d there, or replace the machine. If something else manages that etcd, run "e2d adopt" there.',
   );
+}
+
+/** An ordinary step releases the lock sooner, and is not worth a message. */
+const reportAfterMs = 15_000;
+
+/** Explains a `--wait` that is blocked by the membership lock, which outlives a dead holder. */
+export class LockWatch {
+  readonly #print: (text: string) => void;
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  #lock: { readonly leaseId: LeaseId; readonly sinceMs: number; isPrinted?: true } | null = null;
+
+  constructor(print: (text: string) => void, clock: Pick<Clock, 'nowMs'> = systemClock) {
+    this.#print = print;
+    this.#clock = clock;
+  }
+
+  /** Call this at each poll. Prints one message for each long-held lock. Never rejects. */
+  async check(members: readonly EtcdEndpoint[], bounds: CallOptions): Promise<void> {
+    const read = members.map(async (etcd) => ({ etcd, lock: await etcd.get(lockKey, bounds) }));
+    const found = await Promise.any(read).catch(() => null);
+    // A key without a lease blocks nothing.
+    if (found?.lock?.leaseId === undefined) return;
+    const { leaseId, value } = found.lock;
+    const nowMs = this.#clock.nowMs();
+    if (this.#lock?.leaseId !== leaseId) this.#lock = { leaseId, sinceMs: nowMs };
+    if (this.#lock.isPrinted || nowMs - this.#lock.sinceMs < reportAfterMs) return;
+    const seconds = await found.etcd.timeToLive(leaseId, bounds).catch(() => null);
+    if (seconds === null) return;
+    this.#lock.isPrinted = true;
+    const { node, change } = parseHolder(value);
+    this.#print(
+      `Waiting for the membership lock, which ${node} took for "${change}". It expires in ${seconds} s unless ${node} renews it.\n`,
+    );
+  }
 }
