@@ -64,6 +64,8 @@ export interface Messages {
   'data.cleared': undefined;
   'etcd.adopted': undefined;
   'etcd.launched': number;
+  /** e2d is about to stop etcd and then exit. */
+  'etcd.stopping': undefined;
   'etcd.stopped': undefined;
   'etcd.fetched': string;
   'restart.etcdStopped': undefined;

@@ -2,6 +2,8 @@ import type { ClusterView } from '../context.ts';
 import type { BackupView } from './context.ts';
 import { restoreTimeNeedsSnapshot } from './restore-time.ts';
 
+export type NodeView = Pick<ClusterView, 'settings' | 'identity' | 'peers'>;
+
 /** After this many changes, a new full snapshot saves a restore the time to replay them. */
 const maxChanges = 1_000_000;
 
@@ -54,14 +56,14 @@ export function replacementPauseMs(context: BackupView): number {
  * Returns the nodes of this cluster whose e2d cannot read change logs. Such a node would restore
  * only the last snapshot, so that snapshot must not be a day old.
  */
-export function peersWithoutChangeLog({ peers, identity }: ClusterView): readonly string[] {
+export function peersWithoutChangeLog({ peers, identity }: NodeView): readonly string[] {
   return peers
     .filter(({ liveness, status }) => liveness === 'alive' && status === 'running')
     .filter(({ lineage, readsChanges }) => lineage === identity.lineage && readsChanges !== true)
     .map(({ name }) => name);
 }
 
-export function changeLogIsEnabled(context: ClusterView): boolean {
+export function changeLogIsEnabled(context: NodeView): boolean {
   const { backupDelayMs } = context.settings.snapshots ?? {};
   return backupDelayMs !== undefined && peersWithoutChangeLog(context).length === 0;
 }

@@ -5,7 +5,7 @@ import { noBackup } from './facts.ts';
 export const backupContext = defineContext({
   publishes: { backup: noBackup, changes: undefined },
   privateFields: {},
-  reads: [...clusterView, 'observedAtMs', 'path'],
+  reads: [...clusterView, 'observedAtMs', 'path', 'pid', 'adoptedPid'],
 });
 
 export type BackupContext = ContextOf<typeof backupContext>;

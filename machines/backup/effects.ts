@@ -1,6 +1,7 @@
 import type { ClusterEndpoints } from '../membership/effects.ts';
 import { effect, observer } from '../runtime/declare.ts';
 import type {
+  FinishedBackup,
   PruneResult,
   RestoreTestStatus,
   SnapshotRestoreTest,
@@ -38,6 +39,14 @@ export const backupActors = {
     },
     StoredChanges | null
   >('Uploads the buffered changes to the backup store.'),
+  finishBackup: effect<
+    {
+      readonly lineage: string;
+      /** The other members. While one of them serves, this member need not take a snapshot. */
+      readonly endpoints: readonly string[];
+    },
+    FinishedBackup
+  >('Uploads the last writes from the database of the stopped etcd.'),
   /** Applies retention. "Thin" means prune; event logs record the name. */
   thinStore: effect<{ readonly lineage: string }, PruneResult>(
     'Prunes old snapshots of the lineage according to the retention rules.',

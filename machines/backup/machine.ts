@@ -2,6 +2,7 @@ import { type Chart, supervised } from '../runtime/chart-setup.ts';
 import { withData } from '../runtime/params.ts';
 import { changeLogRegion } from './change-log-region.ts';
 import { backupContext } from './context.ts';
+import { duringOperation } from './during-operation.ts';
 import { restoreTestsRegion } from './restore-tests-region.ts';
 import { backupSetup } from './setup.ts';
 import { snapshotsRegion } from './snapshots-region.ts';
@@ -16,12 +17,29 @@ const active = backupSetup.createStateConfig({
   },
 });
 
+const frame = supervised(active);
+
+/** The backup outlives the member chart, because etcd does (S30). */
+const whileEtcdRuns = {
+  guard: 'etcdNeedsBackup',
+  target: 'duringOperation',
+  meta: { rule: 'S30' },
+} as const;
+
 export const backup: Chart = {
   context: backupContext,
   machine: backupSetup.createMachine({
     id: 'backup',
     description: 'Takes snapshots, uploads changes and runs restore tests (S19).',
-    ...supervised(active),
+    ...frame,
+    states: {
+      inactive: {
+        ...frame.states.inactive,
+        on: { ...frame.states.inactive.on, 'node.prepared': whileEtcdRuns },
+      },
+      active: { ...active, on: { 'chart.stopped': [whileEtcdRuns, { target: 'inactive' }] } },
+      duringOperation,
+    },
     // Other charts take a snapshot before a risky step, and upload the last changes on shutdown.
     on: {
       'snapshot.taken': { actions: withData('recordSnapshot') },

@@ -1,6 +1,6 @@
 import { backoffMs } from '../runtime/backoff.ts';
 import { chartSetup } from '../runtime/chart-setup.ts';
-import { replacementPauseMs } from './change-log.ts';
+import { changeLogIsEnabled, replacementPauseMs } from './change-log.ts';
 import { backupContext } from './context.ts';
 import {
   changeLogIsDue,
@@ -11,6 +11,7 @@ import {
   recordFollowedChanges,
   recordStoredChanges,
 } from './continuous-backup.ts';
+import { etcdNeedsBackup, etcdNeedsNoBackup, nextBackupMs, noLogWasContinued } from './lifetime.ts';
 import {
   noLongerStandsIn,
   snapshotsAreNotOurs,
@@ -67,6 +68,10 @@ export const backupSetup = chartSetup({
     changeLogIsDue,
     changeLogMustStop,
     changesAreReady,
+    changeLogIsEnabled,
+    etcdNeedsBackup,
+    etcdNeedsNoBackup,
+    noLogWasContinued,
   },
   actions: {
     recordSnapshot,
@@ -86,6 +91,7 @@ export const backupSetup = chartSetup({
     snapshotPause: snapshotPauseMs,
     snapshotRetry: snapshotRetryMs,
     replacementPause: replacementPauseMs,
+    nextBackup: nextBackupMs,
     proofPause: restoreTestPauseMs,
     changesRetry: (context) => backoffMs(context.changes?.failures ?? 0, [1_000, 30_000], context),
   },

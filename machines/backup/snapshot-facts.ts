@@ -133,3 +133,15 @@ export interface PruneResult {
   /** Why nothing was pruned although pruning is due, or null. */
   readonly refusal: string | null;
 }
+
+/** How far the backup reaches after a member's etcd has stopped (S30). */
+export interface FinishedBackup {
+  /** The last revision in the member's database. */
+  readonly revision: number;
+  /** Higher if etcd was killed while its raft log had writes that it may have acknowledged. */
+  readonly possibleRevision: number;
+  /** The last revision that can be restored, or null if that is unknown. */
+  readonly storedRevision: number | null;
+  /** Why the backup lacks writes of the database. */
+  readonly problem?: string;
+}

@@ -1,5 +1,6 @@
 import { changeLogIsEnabled } from '../backup/change-log.ts';
 import { storeChangesRequest } from '../backup/continuous-backup.ts';
+import { isBackedUp, servedLineage } from '../backup/lifetime.ts';
 import { type ClusterView, clusterView } from '../context.ts';
 import type { HostCheck } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
@@ -11,9 +12,10 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 export const shutdownContext = defineContext({
   publishes: {},
-  privateFields: {},
+  privateFields: { isClusterDown: false as boolean },
   reads: [
     ...clusterView,
+    'data',
     'pid',
     'adoptedPid',
     'hasServed',
@@ -71,9 +73,7 @@ export function nothingIsWritten(_: ShutdownContext, { data }: HostCheck): boole
  * the log is stopping too, or is in the middle of a takeover.
  */
 export function changesNeedFlush(context: ShutdownContext): boolean {
-  const { lineage, plan } = context.identity;
-  // During a restore, etcd may already belong to a different lineage than the identity names.
-  const isMember = context.hasServed && lineage !== null && plan === null;
+  const isMember = context.hasServed && servedLineage(context.identity) !== null;
   return context.changes?.followed !== undefined || (isMember && changeLogIsEnabled(context));
 }
 
@@ -105,11 +105,24 @@ export function stopIsToBeReported(context: ShutdownContext): boolean {
   return peersWithoutClaim(context).length === 0;
 }
 
-export function clusterIsDown(
-  _: ShutdownContext,
-  { isDown }: { readonly isDown: boolean },
-): boolean {
-  return isDown;
+export function recordStopReport(_: ShutdownContext, { isDown }: { readonly isDown: boolean }) {
+  return { isClusterDown: isDown };
+}
+
+export function clusterIsDown({ isClusterDown }: ShutdownContext): boolean {
+  return isClusterDown;
+}
+
+/** S30: the etcd that has just stopped may have acknowledged writes that the backup lacks. */
+export function backupIsUnfinished(context: ShutdownContext): boolean {
+  const { data, hasServed, adoptedPid } = context;
+  // An adopted etcd may have been serving since before this e2d started.
+  const mayHaveServed = hasServed || adoptedPid !== null;
+  return isBackedUp(context) && data.kind === 'readable' && mayHaveServed;
+}
+
+export function keptEtcdNeedsFlush(context: ShutdownContext): boolean {
+  return etcdIsKeptOnExit(context) && !etcdIsNotRunning(context) && changesNeedFlush(context);
 }
 
 /** Returns the nodes of this cluster that would restart without claiming the shutdown record. */

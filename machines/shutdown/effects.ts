@@ -13,7 +13,7 @@ export const shutdownActors = {
       /** The revision in the record, or null if this member could not write one. */
       readonly revision: number | null;
     }
-  >('Stores the last writes of a stopped cluster, and then its shutdown record.'),
+  >('Stores the shutdown record of a stopped cluster whose backup is complete.'),
   awaitSilence: effect<{ readonly members: readonly FormerMember[]; readonly forMs: number }>(
     'Waits until no old member has answered for the health-check timeout.',
   ),

@@ -1,3 +1,4 @@
+import { finishDeadlineMs, finishRequest, lastChangesDeadlineMs } from '../backup/lifetime.ts';
 import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
 import { handOverDeadlineMs } from '../member/launch.ts';
 import { etcdIsNotRunning } from '../member/status.ts';
@@ -6,15 +7,18 @@ import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';
 import { withError, withField, withOutput } from '../runtime/params.ts';
 import {
+  backupIsUnfinished,
   changesNeedFlush,
   clusterIsDown,
   departureRequest,
   etcdIsKeptOnExit,
+  keptEtcdNeedsFlush,
   lastChangesRequest,
   launchIsBeingPinned,
   launchNeverServed,
   memberLeavesOnExit,
   nothingIsWritten,
+  recordStopReport,
   shutdownContext,
   shutdownRecordRequest,
   stopIsToBeReported,
@@ -35,6 +39,7 @@ const chart = chartSetup({
     'leaveCluster',
     'stopEtcd',
     'reportStop',
+    'finishBackup',
     'recordShutdown',
     'leaveGossip',
   ],
@@ -48,11 +53,14 @@ const chart = chartSetup({
     launchNeverServed,
     stopIsToBeReported,
     clusterIsDown,
+    backupIsUnfinished,
+    keptEtcdNeedsFlush,
   },
-  actions: {},
+  actions: { recordStopReport },
   delays: {
     lastSnapshotDeadline: uploadDeadlineMs,
-    lastChangesDeadline: 10_000,
+    lastChangesDeadline: lastChangesDeadlineMs,
+    finishBackupDeadline: finishDeadlineMs,
     handOverDeadline: handOverDeadlineMs,
     departureDeadline: 30_000,
     stopDeadline: ({ settings }) => settings.stopGraceMs + 5_000,
@@ -111,9 +119,18 @@ const stopAnyway = {
   meta: { rule: 'S19' },
 } as const;
 
+/** Continues after the last changes of the running etcd, whether or not they were stored. */
+function afterLastChanges<const Transition extends object>(transition: Transition) {
+  return [
+    { ...transition, guard: 'etcdIsKeptOnExit', target: 'leavingGossip' },
+    { ...transition, target: 'transferringLeadership' },
+  ] as const;
+}
+
 /**
  * A graceful stop transfers leadership, stops etcd and leaves gossip. Before that, it takes a last
- * snapshot if quorum will be lost, and uploads the last changes of a continuous backup.
+ * snapshot if quorum will be lost, and uploads the last changes of a continuous backup. What etcd
+ * accepts after that is uploaded from its database once it has stopped (S30).
  */
 const active = chart.createStateConfig({
   description: 'Stops gracefully at an operator’s request. Every step has a deadline.',
@@ -142,6 +159,7 @@ const active = chart.createStateConfig({
       description: 'Checks whether etcd should stop together with e2d.',
       always: [
         { guard: 'launchIsBeingPinned', target: 'stoppingEtcd', meta: { rule: 'S7' } },
+        { guard: 'keptEtcdNeedsFlush', target: 'uploadingChanges', meta: { rule: 'S30' } },
         { guard: 'etcdIsKeptOnExit', target: 'leavingGossip', meta: { rule: 'S16' } },
         { guard: 'etcdIsNotRunning', target: 'stoppingEtcd' },
         { guard: 'changesNeedFlush', target: 'uploadingChanges', meta: { rule: 'S6' } },
@@ -154,17 +172,13 @@ const active = chart.createStateConfig({
         id: 'storeLastChanges',
         src: 'storeChanges',
         input: ({ context }) => lastChangesRequest(context),
-        onDone: {
-          target: 'transferringLeadership',
-          actions: withOutput('send changes.stored'),
-        },
-        onError: {
-          target: 'transferringLeadership',
+        onDone: afterLastChanges({ actions: withOutput('send changes.stored') }),
+        onError: afterLastChanges({
           actions: withError('send changes.failed'),
           meta: { rule: 'S19' },
-        },
+        }),
       },
-      after: { lastChangesDeadline: { target: 'transferringLeadership', meta: { rule: 'S19' } } },
+      after: { lastChangesDeadline: afterLastChanges({ meta: { rule: 'S19' } }) },
     },
     transferringLeadership: {
       description: 'Transfers leadership to another member, if this member is the leader.',
@@ -203,6 +217,7 @@ const active = chart.createStateConfig({
     },
     stoppingEtcd: {
       description: 'Stops etcd with SIGTERM, and with SIGKILL if that takes too long.',
+      entry: 'send etcd.stopping',
       invoke: {
         id: 'stopEtcd',
         src: 'stopEtcd',
@@ -213,6 +228,7 @@ const active = chart.createStateConfig({
         onDone: [
           { guard: 'launchNeverServed', target: 'undoingLaunch' },
           { guard: 'stopIsToBeReported', target: 'reportingStop', meta: { rule: 'S29' } },
+          { guard: 'backupIsUnfinished', target: 'finishingBackup', meta: { rule: 'S30' } },
           { target: 'leavingGossip' },
         ],
         onError: {
@@ -230,20 +246,27 @@ const active = chart.createStateConfig({
         id: 'reportStop',
         src: 'reportStop',
         input: ({ context }) => stopReportRequest(context),
+        onDone: { target: 'finishingBackup', actions: withOutput('recordStopReport') },
+        onError: { ...stopAnyway, target: 'finishingBackup' },
+      },
+      after: { stopReportDeadline: { target: 'finishingBackup', meta: { rule: 'S19' } } },
+    },
+    finishingBackup: {
+      description: 'Uploads the last writes from the database of the stopped etcd (S30).',
+      invoke: {
+        id: 'finishBackup',
+        src: 'finishBackup',
+        input: ({ context }) => finishRequest(context, context),
         onDone: [
-          {
-            guard: withOutput('clusterIsDown'),
-            target: 'recordingShutdown',
-            meta: { rule: 'S29' },
-          },
+          { guard: 'clusterIsDown', target: 'recordingShutdown', meta: { rule: 'S29' } },
           { target: 'leavingGossip' },
         ],
         onError: stopAnyway,
       },
-      after: { stopReportDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
+      after: { finishBackupDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
     recordingShutdown: {
-      description: 'No member serves. Uploads the last writes, then the shutdown record (S29).',
+      description: 'No member serves. Writes the shutdown record, if the backup is complete (S29).',
       invoke: {
         id: 'recordShutdown',
         src: 'recordShutdown',

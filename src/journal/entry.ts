@@ -13,7 +13,7 @@ export const formatName = 'e2d-events';
 export const formatVersion = 2;
 
 /** Increases with each release that adds to `intended-changes.ts` or `allowances.ts`. */
-export const decisionRevision = 2;
+export const decisionRevision = 3;
 
 const stateValue: z.ZodType<StateValue> = z.lazy(() =>
   z.union([z.string(), z.record(z.string(), stateValue)]),

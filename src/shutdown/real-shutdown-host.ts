@@ -9,6 +9,8 @@ import { hasConditionalWrites } from '../backup/store/conditional-writes.ts';
 import type { SnapshotSource } from '../backup/taking/snapshot-source.ts';
 import type { Clock } from '../clock/clock.ts';
 import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
+import { readEventsFrom } from '../etcd/data-dir/database-events.ts';
+import { readDatabaseLeases } from '../etcd/data-dir/database-leases.ts';
 import { readDatabaseMembers } from '../etcd/data-dir/database-members.ts';
 import { readRequestsAfter } from '../etcd/data-dir/unapplied-writes.ts';
 import { readLogEnd } from '../etcd/data-dir/wal-end.ts';
@@ -36,6 +38,10 @@ export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
       return snapshots;
     },
     readStoppedData: () => readStoppedData(dataDir),
+    history: {
+      eventsFrom: (revision) => readEventsFrom(databaseIn(dataDir), revision),
+      leases: () => readDatabaseLeases(databaseIn(dataDir)),
+    },
     // Changes to users, roles and leases do not raise the revision.
     needsSnapshotAfter: async (raftIndex) =>
       (await open()).config.backupDelayMs === null &&
@@ -51,8 +57,10 @@ async function readStoppedData(dataDir: string): Promise<StoppedData> {
   const [wal, database] = [walIn(dataDir), databaseIn(dataDir)];
   const { index, revision } = await readDatabaseEnd(database);
   const unapplied = await readRequestsAfter(wal, index);
+  const { memberId, clusterId } = await readOwner(wal);
   return {
-    memberId: (await readOwner(wal)).memberId,
+    memberId,
+    clusterId,
     memberIds: (await readDatabaseMembers(database)).map(({ id }) => id),
     appliedIndex: index,
     logIndex: (await readLogEnd(wal)).index,

@@ -3,8 +3,8 @@ import { shutdownRecordOf } from '../../machines/lifecycle/clean-shutdown.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
 import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { E2dError } from '../errors/e2d-error.ts';
-import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import { acknowledgedRevisionOf, anyMemberServes } from './finish-backup.ts';
 import type { HasShutdownHost } from './shutdown-host.ts';
 import { readBackupEnd, type ShutdownHost } from './shutdown-host.ts';
 import { ShutdownLog } from './shutdown-log.ts';
@@ -14,9 +14,6 @@ type Effect<Name extends keyof NodeEffects> = (
   request: NodeEffects[Name]['input'],
   signal: AbortSignal,
 ) => Promise<NodeEffects[Name]['output']>;
-
-/** Long enough for the remaining members to elect a leader. */
-const quorumTimeoutMs = 2_500;
 
 /**
  * S29: stores this member's stop report, and then checks whether the cluster still serves. A member
@@ -41,47 +38,22 @@ export const reportStop: Effect<'reportStop'> = async (resources, request, signa
   if (latest.claim?.by === 'new-machines') return { isDown: false };
   const isOpen = latest.number > 0 && latest.claim === null;
   await log.addReport(isOpen ? latest.number : latest.number + 1, report);
-  const bounds = { signal, timeoutMs: quorumTimeoutMs };
-  const probes = request.endpoints.map((url) =>
-    requireQuorumOf(request.clusterId, resources.endpoints.at(url), bounds),
-  );
-  return Promise.any(probes).then(
-    () => ({ isDown: false }),
-    () => ({ isDown: true }),
-  );
+  return { isDown: !(await anyMemberServes(request, resources, signal)) };
 };
 
-async function reportOf(
-  host: ShutdownHost,
-  etcd: NodeResources<HasShutdownHost>['etcd'],
-): Promise<StopReport> {
-  const exit = await etcd?.exited;
-  const { revision, ...data } = await host.readStoppedData();
-  // etcd flushes its database on a graceful exit. After a kill, only the log has the last writes.
-  const isFlushed = exit?.reason.kind === 'stopped';
-  return { ...data, acknowledgedRevision: isFlushed ? revision : data.loggedRevision };
+async function reportOf(host: ShutdownHost, etcd: NodeResources['etcd']): Promise<StopReport> {
+  const data = await host.readStoppedData();
+  const { revision: _, clusterId: __, ...report } = data;
+  return { ...report, acknowledgedRevision: await acknowledgedRevisionOf(data, { etcd }) };
 }
 
 /**
- * S29: stores this member's database if the backup lacks some of it. Then writes the shutdown
- * record, if enough members have reported and the backup ends at their last revision. Every member
- * tries this, so the last one to finish sees the work of all others.
+ * S29: writes the shutdown record, if enough members have reported and the backup ends at their
+ * last revision. Every member tries this, so the last one to finish sees the work of all others.
  */
 export const recordShutdown: Effect<'recordShutdown'> = async (resources, { lineage }, signal) => {
   const host = requireBackupStore({ snapshots: resources.host.shutdown ?? null });
   const store = await host.open(signal);
-  const data = await host.readStoppedData();
-  const end = await readBackupEnd(store, lineage, { signal });
-  if (end === null) return { revision: null };
-  const { raftIndex } = end.newest.record;
-  const hasOtherChanges = data.revision === end.revision && data.appliedIndex > raftIndex;
-  if (
-    data.revision > end.revision ||
-    (data.revision === end.revision && !end.isRestorable) ||
-    (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)))
-  ) {
-    await host.saveStoppedData(end.newest, signal);
-  }
   const log = new ShutdownLog(store.catalogue.store.objects, lineage, { signal });
   const latest = await log.latest();
   const record = latest.claim === null ? shutdownRecordOf(await log.reportsOf(latest)) : null;

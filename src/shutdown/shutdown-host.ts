@@ -1,5 +1,7 @@
 import { type E2dEntry, snapshotsByLineage } from '../../machines/backup/snapshot-order.ts';
+import type { ClusterId } from '../../machines/facts.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
+import type { StoppedHistory } from '../backup/change-log/log-source.ts';
 import { anyEtcdVersion, BackupReader } from '../backup/snapshots/backup-reader.ts';
 import type { StoreView } from '../backup/snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../backup/store/object-store.ts';
@@ -8,14 +10,16 @@ import type { Bounds, ObjectStore } from '../backup/store/object-store.ts';
 export interface StoppedData extends Omit<StopReport, 'acknowledgedRevision'> {
   /** The revision of its database. */
   readonly revision: number;
+  readonly clusterId: ClusterId;
 }
 
-/** What a clean shutdown needs from a host that has a backup store (S29). */
+/** What a planned stop of etcd needs from a host that has a backup store (S29, S30). */
 export interface ShutdownHost {
   /** Rejects unless this is the expected backup store: an unmounted share has no record (S1). */
   open(signal: AbortSignal): Promise<StoreView>;
   hasConditionalWrites(objects: ObjectStore, bounds: Bounds): Promise<boolean>;
   readStoppedData(): Promise<StoppedData>;
+  readonly history: StoppedHistory;
   /** Tells whether the log has changes after this entry that only a snapshot would store. */
   needsSnapshotAfter(raftIndex: number): Promise<boolean>;
   /** Stores the database of the stopped member as the snapshot that follows `newest`. */

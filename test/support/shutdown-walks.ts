@@ -1,6 +1,7 @@
 import type { Peer } from '../../machines/facts.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
 import type { CleanShutdown, ShutdownCheck } from '../../machines/shutdown/facts.ts';
+import { finished } from './backup-walks.ts';
 import { identity, peer, settings } from './builders.ts';
 import { ChartRun, prepared, settledVoter } from './chart-run.ts';
 
@@ -57,7 +58,8 @@ export function stoppedMember(other: Partial<Peer> = { claimsShutdown: true }): 
 
 const waitingMachine = (presumeLostAfterMs?: number) =>
   newMachine(presumeLostAfterMs).send(storeRead(cleanShutdown));
-const lastMember = () => stoppedMember().done('reportStop', { isDown: true });
+const finishing = () => stoppedMember().done('reportStop', { isDown: true });
+const lastMember = () => finishing().done('finishBackup', finished);
 
 /** The paths through the chart that S29 adds, each with its final state. */
 export const shutdownScenarios: Readonly<Record<string, readonly [() => ChartRun, RegExp]>> = {
@@ -100,11 +102,26 @@ export const shutdownScenarios: Readonly<Record<string, readonly [() => ChartRun
     /yielding/,
   ],
   'a member exits while others serve': [
-    () => stoppedMember().done('reportStop', { isDown: false }),
+    () => stoppedMember().done('reportStop', { isDown: false }).done('finishBackup', finished),
     /leavingGossip/,
   ],
-  'a failed report does not block the exit': [() => stoppedMember().fails('reportStop'), /leaving/],
-  'a slow report does not': [() => stoppedMember().elapse('stopReportDeadline'), /leaving/],
+  'a failed report does not block the exit': [
+    () => stoppedMember().fails('reportStop').done('finishBackup', finished),
+    /leaving/,
+  ],
+  'a slow report does not': [
+    () => stoppedMember().elapse('stopReportDeadline').done('finishBackup', finished),
+    /leaving/,
+  ],
+  'a failed upload of the last writes does not': [
+    () => finishing().fails('finishBackup'),
+    /leaving/,
+  ],
+  'a slow one does not': [() => finishing().elapse('finishBackupDeadline'), /leaving/],
+  'a member that cannot report its stop still finishes the backup': [
+    () => stoppedMember({}),
+    /finishingBackup/,
+  ],
   'the last member exits after the record': [
     () => lastMember().done('recordShutdown', { revision: 90 }),
     /leaving/,

@@ -1,3 +1,4 @@
+import { catchUpRequest, finishRequest } from '../../backup/lifetime.ts';
 import { type Chart, supervised } from '../../runtime/chart-setup.ts';
 import { withData, withError, withField, withOutput } from '../../runtime/params.ts';
 import { savePlanStepRequest } from '../plan-steps.ts';
@@ -274,6 +275,7 @@ const active = restoreSetup.createStateConfig({
     planSaved: {
       description: 'The step is saved. Installs the staged data, or continues with the next step.',
       always: [
+        { guard: 'rollbackNeedsFlush', target: 'uploadingChanges', meta: { rule: 'S30' } },
         { guard: 'replacedEtcdMayRun', target: 'stoppingOldEtcd', meta: { rule: 'S4' } },
         { guard: 'planIsLaunched', target: 'installingData', meta: { rule: 'S4' } },
         { guard: 'rebuildIsProposed', target: 'checkingForOtherRecovery', meta: { rule: 'S15' } },
@@ -302,15 +304,53 @@ const active = restoreSetup.createStateConfig({
         ],
       },
     },
+    uploadingChanges: {
+      description: 'Uploads the latest changes before etcd stops, so that little is left to do.',
+      invoke: {
+        id: 'uploadBeforeRollback',
+        src: 'storeChanges',
+        input: ({ context }) => catchUpRequest(context),
+        onDone: { target: 'stoppingOldEtcd', actions: withOutput('send changes.stored') },
+        onError: {
+          target: 'stoppingOldEtcd',
+          actions: withError('send error.reported'),
+          meta: { rule: 'S19' },
+        },
+      },
+      after: { lastChangesDeadline: { target: 'stoppingOldEtcd', meta: { rule: 'S19' } } },
+    },
     stoppingOldEtcd: {
       description: 'Stops etcd, so that the old cluster serves no more clients.',
       invoke: {
         id: 'stopReplacedEtcd',
         src: 'stopEtcd',
         input: ({ context }) => stopRequest(context),
-        onDone: { target: 'installingData', actions: 'send etcd.stopped' },
+        onDone: [
+          {
+            guard: 'replacedDataNeedsBackup',
+            target: 'finishingBackup',
+            actions: 'send etcd.stopped',
+            meta: { rule: 'S30' },
+          },
+          { target: 'installingData', actions: 'send etcd.stopped' },
+        ],
         onError: onCommittedFailed,
       },
+    },
+    finishingBackup: {
+      description: 'Uploads the last writes from the database of the stopped etcd (S30).',
+      invoke: {
+        id: 'finishBackup',
+        src: 'finishBackup',
+        input: ({ context }) => finishRequest(context),
+        onDone: { target: 'installingData' },
+        onError: {
+          target: 'installingData',
+          actions: withError('send error.reported'),
+          meta: { rule: 'S19' },
+        },
+      },
+      after: { finishBackupDeadline: { target: 'installingData', meta: { rule: 'S19' } } },
     },
     installingData: {
       description: 'Moves the old data aside, and moves the restored data into its place.',

@@ -1,3 +1,4 @@
+import { changeLogIsEnabled } from '../../backup/change-log.ts';
 import type { ErrorInfo, Peer } from '../../facts.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
 import { etcdIsNotRunning } from '../../member/status.ts';
@@ -36,6 +37,20 @@ function rollbackLostANode({ order, planStep, identity, peers }: RestoreContext)
 export function replacedEtcdMayRun(context: RestoreContext): boolean {
   const isRollback = context.identity.plan?.plan.snapshot?.replaces !== undefined;
   return planIsLaunched(context) && (isRollback || !etcdIsNotRunning(context));
+}
+
+/** S30: the data that the plan replaces may have writes that the backup lacks. */
+export function replacedDataNeedsBackup({ settings, identity, data }: RestoreContext): boolean {
+  const isReplacing = identity.plan?.plan.snapshot?.replaces !== undefined;
+  return isReplacing && settings.snapshots !== null && data.kind === 'readable';
+}
+
+/** A cluster that is rebuilt or copied accepts no writes, so it has no changes waiting. */
+export function rollbackNeedsFlush(context: RestoreContext): boolean {
+  const { isRebuild, copy } = context.identity.plan?.plan.snapshot ?? {};
+  const takesWrites = isRebuild !== true && copy === undefined && !etcdIsNotRunning(context);
+  const isDue = planIsLaunched(context) && replacedDataNeedsBackup(context);
+  return isDue && takesWrites && changeLogIsEnabled(context);
 }
 
 /** This node has proposed a rebuild on its own, and has only just announced it (S15). */

@@ -1,3 +1,4 @@
+import { finishDeadlineMs, lastChangesDeadlineMs } from '../../backup/lifetime.ts';
 import { processWasStalled } from '../../member/other-clusters.ts';
 import { gossipDelayMs } from '../../node/settings.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
@@ -17,10 +18,12 @@ import {
   proposalIsPending,
   rebuildIsOutdated,
   rebuildIsProposed,
+  replacedDataNeedsBackup,
   replacedEtcdMayRun,
   restoreIsOver,
   rollbackIsRequested,
   rollbackNeedsConfirmation,
+  rollbackNeedsFlush,
   rollbackWaitsForOthers,
   stepPlan,
 } from './next-step.ts';
@@ -52,7 +55,9 @@ export const restoreSetup = chartSetup({
     'stageSnapshot',
     'vouchForOrder',
     'confirmLoss',
+    'storeChanges',
     'stopEtcd',
+    'finishBackup',
     'installSnapshot',
     'watchEtcd',
   ],
@@ -75,6 +80,8 @@ export const restoreSetup = chartSetup({
     rebuildIsProposed,
     proposalIsPending,
     replacedEtcdMayRun,
+    replacedDataNeedsBackup,
+    rollbackNeedsFlush,
     rebuildIsOutdated,
     etcdIsNotNeeded,
   },
@@ -102,6 +109,8 @@ export const restoreSetup = chartSetup({
     hearsay: gossipDelayMs,
     // The binary may have to come over a slow link, and a failed download is retried.
     equippingDeadline: 600_000,
+    lastChangesDeadline: lastChangesDeadlineMs,
+    finishBackupDeadline: finishDeadlineMs,
     restoreRetry: (context) => backoffMs(context.failedRestores, [500, 30_000], context),
   },
 });

@@ -3,7 +3,6 @@ import type { ChainPoint, StoredEvent } from '../../../machines/backup/change-lo
 import type { Clock } from '../../clock/clock.ts';
 import { anySignal } from '../../clock/deadline.ts';
 import { pause } from '../../clock/pause.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedError } from '../../etcd/client/etcd-error.ts';
 import type { WatchedEvent, WatchResponse } from '../../etcd/client/watch-messages.ts';
 import { eventLine } from '../chain/event-lines.ts';
@@ -13,6 +12,7 @@ import type { ChangeSpool } from './change-spool.ts';
 import { CommitTimes, type RevisionRead } from './commit-times.ts';
 import { LeaseTimes } from './lease-times.ts';
 import { LiveHashes } from './live-hashes.ts';
+import type { LogSource } from './log-source.ts';
 import type { Anchor, LogStart } from './log-start.ts';
 import { losesDeletions, requireUncompacted } from './lost-deletions.ts';
 import type { OpenFile } from './segment-files.ts';
@@ -21,7 +21,7 @@ import type { OpenFile } from './segment-files.ts';
 const maxSegmentBytes = 8 * 1024 * 1024;
 
 export interface FollowerDeps {
-  readonly endpoint: EtcdEndpoint;
+  readonly endpoint: LogSource;
   readonly clock: Clock;
   readonly spool: ChangeSpool;
   /**

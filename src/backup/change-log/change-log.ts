@@ -2,7 +2,6 @@ import type { FollowedChanges } from '../../../machines/backup/snapshot-facts.ts
 import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { textOf } from '../../errors/e2d-error.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedError } from '../../etcd/client/etcd-error.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import { ChangeFollower } from './change-follower.ts';
@@ -14,6 +13,7 @@ import {
 } from './change-log-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
+import type { LogSource } from './log-source.ts';
 import { findLogStart, type LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
 import { watchChangeLog } from './watch-change-log.ts';
@@ -22,7 +22,7 @@ const retryMs = 2_000;
 
 export interface ChangeLogDeps {
   readonly snapshotId: string;
-  readonly endpoint: EtcdEndpoint;
+  readonly endpoint: LogSource;
   /** Set while the snapshot is not in the backup store yet. */
   readonly start?: LogStart;
   readonly clock: Clock;
@@ -70,6 +70,20 @@ export class ChangeLog {
   /** True between `run` and `stop`. */
   get isFollowing(): boolean {
     return this.#running !== null && !this.#stopController.signal.aborted;
+  }
+
+  /** Null until the backup store has been read. */
+  get lineage(): string | null {
+    return this.#session?.log.start.lineage ?? null;
+  }
+
+  /** True if users or roles have changed, so that only a new snapshot completes the backup. */
+  get lacksUsers(): boolean {
+    return this.state?.usersChanged === true || this.#session?.log.users.haveChanged === true;
+  }
+
+  get endpoint(): LogSource {
+    return this.#deps.endpoint;
   }
 
   /** Aborts at `stop`. */

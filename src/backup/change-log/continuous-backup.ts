@@ -3,15 +3,16 @@ import type { FollowedChanges, StoredChanges } from '../../../machines/backup/sn
 import type { ChangesReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import type { WrittenSegment } from '../chain/store-segment.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { BackgroundCompaction } from './background-compaction.ts';
 import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
+import { changeLogEndReason } from './change-log-end.ts';
 import { ChangeSpool } from './change-spool.ts';
 import { EarlyChangeLog } from './early-change-log.ts';
 import { findLatestLogBase } from './find-log-to-continue.ts';
+import type { LogSource } from './log-source.ts';
 import { type StartedSnapshot, startOfEmptyLog } from './log-start.ts';
 import { RecordQueue } from './record-queue.ts';
 import type { SegmentFiles } from './segment-files.ts';
@@ -31,10 +32,15 @@ interface ContinuousBackupDeps {
 
 export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
 
-/** Identifies the cluster when a stopping node completes a change log that another node wrote. */
+interface KnownSnapshot {
+  readonly id: string;
+  readonly lineage: string;
+}
+
+/** Identifies the cluster when a node completes a change log that another node may have written. */
 export interface LogOwner {
   readonly lineage: string;
-  readonly endpoint: EtcdEndpoint;
+  readonly endpoint: LogSource;
 }
 
 /**
@@ -51,6 +57,9 @@ export class ContinuousBackup {
   #early: EarlyChangeLog | null = null;
   /** Settles once the upload has released the spool, however it ended. */
   #uploading: Promise<unknown> = Promise.resolve();
+  /** Settles once the last call of `storeLast` has ended. */
+  #storingLast: Promise<unknown> = Promise.resolve();
+  #newest: KnownSnapshot | null = null;
   #abandonedId: string | null = null;
   readonly #compactions = new WeakMap<ChangeLog, BackgroundCompaction>();
 
@@ -91,7 +100,7 @@ export class ContinuousBackup {
    * etcd could compact later revisions during a long upload. The segments are held until `follow`.
    */
   async followDuring<T>(
-    endpoint: EtcdEndpoint,
+    endpoint: LogSource,
     save: (onStarted: (snapshot: StartedSnapshot) => void) => Promise<T>,
   ): Promise<T> {
     let early: EarlyChangeLog | undefined;
@@ -114,26 +123,68 @@ export class ContinuousBackup {
 
   /** Uploads all segments that are ready, in order. */
   store(signal: AbortSignal): Promise<StoredChanges | null> {
-    const uploading = this.#store(signal);
+    const uploading = this.#uploading.then(() => this.#store(signal));
     this.#uploading = uploading.catch(() => undefined);
     return uploading;
   }
 
   /**
-   * Stores everything that the local etcd has now, with or without quorum. With `owner`, the change
-   * log is looked up in the backup store instead of being the one that this node followed.
+   * Stores everything that the local etcd has now, with or without quorum. With `owner`, it may be
+   * any change log of that lineage, and the result is null if only a new snapshot would help.
    */
-  async storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
-    await Promise.all([this.close(), this.#uploading]);
+  storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
+    const storing = this.#storeLast(this.#storingLast, signal, owner);
+    this.#storingLast = storing.catch(() => undefined);
+    return storing;
+  }
+
+  /** Notes a snapshot that was just taken from the cluster, and from which a log can start. */
+  noteSnapshot(snapshot: KnownSnapshot): void {
+    this.#newest = snapshot;
+  }
+
+  async #storeLast(previous: Promise<unknown>, signal: AbortSignal, owner: LogOwner | undefined) {
+    await previous;
+    signal.throwIfAborted();
+    await this.close();
     // Upload the spooled segments first, because etcd may not respond in time.
     await this.store(signal);
-    if (owner !== undefined) {
-      const entry = await findLatestLogBase(await this.#deps.open(), { ...owner, signal });
-      this.#log = entry && this.#createLog({ snapshotId: entry.id, endpoint: owner.endpoint });
+    if (owner === undefined) return this.#complete(this.#log, signal);
+    if (this.#deps.config.backupDelayMs === null) return null;
+    for await (const log of this.#logsToContinue(owner, signal)) {
+      const stored = await this.#complete(log, signal).catch((error: unknown) => {
+        if (changeLogEndReason(error) === null) throw error;
+        return null;
+      });
+      if (stored !== null && !log.lacksUsers) return stored;
     }
-    await this.#log?.catchUp(signal);
+    return null;
+  }
+
+  /** Yields the log that this node wrote last, the newest stored one, and a new one. */
+  async *#logsToContinue({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
+    const own = this.#log?.lineage === lineage ? this.#log : null;
+    const { snapshotId } = own ?? {};
+    if (own !== null) {
+      yield own.endpoint === endpoint
+        ? own
+        : this.#createLog({ snapshotId: own.snapshotId, endpoint });
+    }
+    const base = await findLatestLogBase(await this.#deps.open(), { lineage, endpoint, signal });
+    const newest = this.#newest?.lineage === lineage ? this.#newest : null;
+    for (const id of new Set([base?.id, newest?.id])) {
+      if (id !== undefined && id !== snapshotId)
+        yield this.#createLog({ snapshotId: id, endpoint });
+    }
+  }
+
+  async #complete(log: ChangeLog | null, signal: AbortSignal): Promise<StoredChanges | null> {
+    // The backup chart may have started a new watch since it cancelled this call.
+    signal.throwIfAborted();
+    this.#log = log;
+    await log?.catchUp(signal);
     const stored = await this.store(signal);
-    await this.#log?.recordIdle(signal);
+    await log?.recordIdle(signal);
     return stored;
   }
 

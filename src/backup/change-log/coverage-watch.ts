@@ -2,8 +2,9 @@ import type { ChainPoint } from '../../../machines/backup/change-log-segments.ts
 import type { CoverageRecord } from '../../../machines/backup/coverage-records.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { pollUntilAborted } from '../../clock/polling.ts';
-import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { CallOptions } from '../../etcd/client/endpoint.ts';
 import type { ChangeFollower } from './change-follower.ts';
+import type { LogSource } from './log-source.ts';
 import type { LogStart } from './log-start.ts';
 import type { RecordQueue } from './record-queue.ts';
 import { UsersWatch } from './watch-users.ts';
@@ -18,7 +19,7 @@ const idleIntervalFraction = 0.1;
 const finalReadTimeoutMs = 1_000;
 
 interface CoverageDeps {
-  readonly endpoint: Pick<EtcdEndpoint, 'linearizableRead' | 'status' | 'usersMark'>;
+  readonly endpoint: Pick<LogSource, 'linearizableRead' | 'status' | 'usersMark'>;
   readonly clock: Clock;
   readonly delayMs: number;
   readonly log: Pick<LogStart, 'start' | 'usersMark' | 'users'>;

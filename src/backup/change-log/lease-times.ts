@@ -1,6 +1,6 @@
 import type { StoredEvent, StoredLease } from '../../../machines/backup/change-log-segments.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { inParallel } from '../catalogue/in-parallel.ts';
+import type { LogSource } from './log-source.ts';
 
 /** The maximum number of concurrent TTL queries. */
 const atMost = 16;
@@ -11,10 +11,10 @@ const maxRememberedLeases = 100_000;
  * Queries the TTL of each lease when its ID first appears, because watch events do not include it.
  */
 export class LeaseTimes {
-  readonly #endpoint: Pick<EtcdEndpoint, 'grantedTime'>;
+  readonly #endpoint: Pick<LogSource, 'grantedTime'>;
   readonly #seen = new Set<string>();
 
-  constructor(endpoint: Pick<EtcdEndpoint, 'grantedTime'>) {
+  constructor(endpoint: Pick<LogSource, 'grantedTime'>) {
     this.#endpoint = endpoint;
   }
 

@@ -1,6 +1,6 @@
 import type { LiveHash } from '../../../machines/backup/change-log-segments.ts';
 import type { Timers } from '../../clock/clock.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { LogSource } from './log-source.ts';
 
 /** Hashing is expensive, because it reads all keys. */
 const hashIntervalMs = 3_600_000;
@@ -8,12 +8,12 @@ const timeoutMs = 5 * 60_000;
 
 /** Periodically asks etcd to hash all keys, so that a restore test can verify the change log. */
 export class LiveHashes {
-  readonly #endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>;
+  readonly #endpoint: Pick<LogSource, 'hashKv' | 'status'>;
   readonly #clock: Pick<Timers, 'nowMs'>;
   #requestedAtMs: number;
   #latest: LiveHash | undefined;
 
-  constructor(endpoint: Pick<EtcdEndpoint, 'hashKv' | 'status'>, clock: Pick<Timers, 'nowMs'>) {
+  constructor(endpoint: Pick<LogSource, 'hashKv' | 'status'>, clock: Pick<Timers, 'nowMs'>) {
     this.#endpoint = endpoint;
     this.#clock = clock;
     // A full snapshot has just been taken, and it usually has its own hash.

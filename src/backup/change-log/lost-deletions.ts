@@ -1,5 +1,5 @@
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { CompactedError, EtcdError } from '../../etcd/client/etcd-error.ts';
+import type { LogSource } from './log-source.ts';
 
 /** A very large transaction blocks reads for seconds, and must not restart the watch. */
 const timeoutMs = 60_000;
@@ -15,7 +15,7 @@ export function losesDeletions(version: string): boolean {
 
 /** Throws `CompactedError` if etcd has been compacted at this revision or a later one. */
 export async function requireUncompacted(
-  endpoint: Pick<EtcdEndpoint, 'serializableRead' | 'status'>,
+  endpoint: Pick<LogSource, 'serializableRead' | 'status'>,
   revision: number,
   signal: AbortSignal,
 ): Promise<void> {

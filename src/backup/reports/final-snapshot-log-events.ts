@@ -1,3 +1,5 @@
+import type { FinishedBackup } from '../../../machines/backup/snapshot-facts.ts';
+import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 
@@ -10,7 +12,8 @@ type Step = Pick<DriverEntry, 'event' | 'snapshot'>;
 export function finalSnapshotLogEvents(): (step: Step) => readonly LogEvent[] {
   let wasTaking = false;
   return ({ event, snapshot }) => {
-    const changes = finalChangesLogEvent({ event, snapshot });
+    const changes =
+      finalChangesLogEvent({ event, snapshot }) ?? finishLogEvent({ event, snapshot });
     if (changes !== null) return [changes];
     const isTaking = snapshot.matches({ stopping: 'backingUp' });
     const hasFinished = wasTaking && !isTaking;
@@ -50,4 +53,41 @@ function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
     "stopping without backing up the latest changes. They exist only on the members' disks " +
     `until a running node uploads them. ${reason}`;
   return { level: 'warn', news: 'snapshot.last', rule: 'S19', sentence: message };
+}
+
+/** S30: says how far the backup reaches once etcd has stopped, and which revisions it lacks. */
+function finishLogEvent({ event, snapshot: { context } }: Step): LogEvent | null {
+  const common = { news: 'snapshot.last', rule: 'S30' } as const;
+  const known = Math.max(
+    context.changes?.stored?.revision ?? 0,
+    context.backup.last?.revision ?? 0,
+  );
+  if (event.type === 'xstate.done.actor.finishBackup') {
+    const finished: FinishedBackup = event['output'];
+    const { possibleRevision, storedRevision } = finished;
+    if (storedRevision === null || storedRevision < possibleRevision) {
+      return { ...common, level: 'warn', sentence: describeUnstored(finished, known) };
+    }
+    const message = `etcd has stopped, and the backup has all of its writes, up to revision ${storedRevision}`;
+    return { ...common, level: 'info', sentence: message };
+  }
+  const hasFailed = event.type === 'xstate.error.actor.finishBackup';
+  if (!hasFailed && event.type !== 'timer.finishBackupDeadline') return null;
+  const reason = hasFailed ? toErrorInfo(event['error']).message : 'Reading them timed out.';
+  const writes = known === 0 ? 'the last writes' : `any writes after revision ${known}`;
+  return { ...common, level: 'warn', sentence: `this node did not back up ${writes}. ${reason}` };
+}
+
+/** `known` is the last revision that this node has seen in the backup store, or 0. */
+function describeUnstored(finished: FinishedBackup, known: number): string {
+  const { possibleRevision: to, storedRevision, problem } = finished;
+  const from = (storedRevision ?? known) + 1;
+  if (from > to)
+    return `the backup had all writes up to revision ${to}, but cannot be checked now. ${problem}`;
+  const range = from === to ? `revision ${to}` : `revisions ${from} to ${to}`;
+  const which = from === 1 ? `the last writes, up to revision ${to}` : range;
+  const cause =
+    problem ??
+    'etcd was killed before its database had them. They may never have been acknowledged.';
+  return `this node did not back up ${which}. They are still in its data. ${cause}`;
 }

@@ -72,6 +72,7 @@ export class SnapshotTaker {
     const currentState = { ...status, raftIndex, members, encryptionKeyId };
     const current = newestIfCurrent(lineageState, currentState);
     if (current !== null && current.id !== request.replaces) {
+      this.#deps.changes.noteSnapshot(current);
       return { kind: 'skipped', ...this.#summaryOf(current) };
     }
     const { clock, config, changes, onProblem, onTaken, environment } = this.#deps;
@@ -89,6 +90,7 @@ export class SnapshotTaker {
       ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted }))
       : save({}));
     this.#lister.recordTaken(record.id);
+    changes.noteSnapshot(record);
     if (withHashKv && record.hashKv === null) this.#hashFailedAtMs = clock.nowMs();
     await onTaken(record);
     const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;

@@ -53,15 +53,15 @@ export function decodeWatchAnswer(message: Buffer): WatchResponse {
   }
   return {
     revision: response.header?.revision.toNumber() ?? 0,
-    events: response.events.map(({ type, pair }) => eventOf(type, pair ?? emptyPair)),
+    events: response.events.map(({ type, pair }) => eventOf(type === deletion, pair ?? emptyPair)),
     isPartial: response.fragment,
   };
 }
 
-function eventOf(type: number, pair: Responses['KeyValue']): WatchedEvent {
+export function eventOf(isDeletion: boolean, pair: Responses['KeyValue']): WatchedEvent {
   const { key, value } = pair;
   const revision = pair.modRevision.toNumber();
-  if (type === deletion) return { revision, event: { kind: 'delete', key } };
+  if (isDeletion) return { revision, event: { kind: 'delete', key } };
   const [createRevision, version] = [pair.createRevision.toNumber(), pair.version.toNumber()];
   const leaseId = pair.lease.toString();
   const lease = leaseId === '0' ? {} : { leaseId };

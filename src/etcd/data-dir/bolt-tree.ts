@@ -30,13 +30,18 @@ export async function withBoltTree<T>(
 ): Promise<T> {
   const file = await open(path, 'r');
   try {
-    const meta = await newestMeta(file);
-    if (meta === null) throw throwDamaged();
-    const tree = new Tree(file, meta);
-    return await read(tree, await tree.page(meta.rootPage));
+    const { tree, root } = await openBoltTree(file);
+    return await read(tree, root);
   } finally {
     await file.close();
   }
+}
+
+export async function openBoltTree(file: FileHandle): Promise<{ tree: Tree; root: Page }> {
+  const meta = await newestMeta(file);
+  if (meta === null) throw throwDamaged();
+  const tree = new Tree(file, meta);
+  return { tree, root: await tree.page(meta.rootPage) };
 }
 
 export class Tree {
@@ -83,6 +88,24 @@ export class Tree {
     for (const element of elementsOf(page).reverse()) {
       if ((page.readUInt16LE(8) & leafFlag) !== 0) yield element;
       else yield* this.backwards(await this.page(element.child), depth + 1);
+    }
+  }
+
+  /** Yields the entries of a bucket in order, from the first key that is not below `from`. */
+  async *forwards(
+    page: Page,
+    from: Buffer,
+    depth = 0,
+  ): AsyncGenerator<Pick<Element, 'key' | 'value'>> {
+    if (depth > maxDepth) throw throwDamaged();
+    const elements = elementsOf(page);
+    if ((page.readUInt16LE(8) & leafFlag) !== 0) {
+      yield* elements.filter(({ key }) => Buffer.compare(key, from) >= 0);
+      return;
+    }
+    const first = elements.findLastIndex(({ key }) => Buffer.compare(key, from) <= 0);
+    for (const { child } of elements.slice(Math.max(0, first))) {
+      yield* this.forwards(await this.page(child), from, depth + 1);
     }
   }
 

@@ -26,6 +26,7 @@ export function readDatabaseEnd(path: string): Promise<DatabaseEnd> {
   });
 }
 
-function numberIn(bytes: Buffer | null): number {
+/** Reads the big-endian number in the first eight bytes; 0 if there is none. */
+export function numberIn(bytes: Buffer | null): number {
   return bytes === null || bytes.length < 8 ? 0 : Number(bytes.readBigUInt64BE(0));
 }

@@ -12,7 +12,7 @@ export type ChangedTimer =
   /** The timer now has this delay in some cases. */
   | { readonly id: string; readonly delayMs: number }
   /** The timer is new. It may also be set where the earlier release set `insteadOf`. */
-  | { readonly id: string; readonly insteadOf: string };
+  | { readonly id: string; readonly insteadOf: string | null };
 
 /** The differences from a log that replay accepts without reporting them. */
 export interface Allowances {
@@ -43,6 +43,12 @@ const changes: readonly (Allowances & { readonly revision: number })[] = [
       // This timer belongs to the intended change `replacement-snapshot`.
       { id: 'replacementPause', insteadOf: 'snapshotPause' },
     ],
+  },
+  {
+    revision: 3,
+    fields: [],
+    // The backup continues while the node decides, restores or stops (S30).
+    timers: [{ id: 'nextBackup', insteadOf: null }],
   },
 ];
 

@@ -127,7 +127,7 @@ function differingTimer(
     if ('insteadOf' in change) {
       now.delete(change.id);
       before.delete(change.id);
-      if (!now.has(change.insteadOf)) before.delete(change.insteadOf);
+      if (change.insteadOf !== null && !now.has(change.insteadOf)) before.delete(change.insteadOf);
     } else if (timer.delayMs === change.delayMs && before.delete(change.id)) now.delete(change.id);
   }
   for (const id of new Set([...before.keys(), ...now.keys()])) {

@@ -41,7 +41,10 @@ export const intendedChanges: readonly IntendedChange[] = [
     revision: 1,
     reason:
       'A member reports its stop in the backup store, so that new machines can restore a cluster that shut down cleanly (S29).',
-    undo: (step) => skip(step, 'reportStop', { isDown: false }),
+    undo: (step) => {
+      const skipped = skip(step, 'reportStop', { isDown: false });
+      return skipped && (skip({ ...step, ...skipped }, 'finishBackup', null) ?? skipped);
+    },
   },
   {
     id: 'replacement-snapshot',
@@ -107,7 +110,8 @@ export const intendedChanges: readonly IntendedChange[] = [
     id: 'rollback-grace',
     revision: 2,
     reason: 'In a rollback, the replaced etcd gets one second to stop before it is killed (S4).',
-    undo: (step) => {
+    undo: (replayed) => {
+      const step = { ...replayed, ...skip(replayed, 'uploadBeforeRollback', null) };
       const stop = started(step, 'stopReplacedEtcd');
       if (stop === null) return null;
       const input = { ...Object(stop.input), graceMs: step.snapshot.context.settings.stopGraceMs };
@@ -116,6 +120,16 @@ export const intendedChanges: readonly IntendedChange[] = [
         effects: step.effects.map((one) => (one === stop ? { ...stop, input } : one)),
       };
     },
+  },
+  {
+    id: 'finish-backup',
+    revision: 3,
+    reason:
+      'Every stop and rollback uploads the last changes, also those that etcd accepts while it stops (S30).',
+    undo: (step) =>
+      skip(step, 'finishBackup', null) ??
+      skip(step, 'uploadBeforeRollback', null) ??
+      skip(step, 'storeLastChanges', null),
   },
 ];
 

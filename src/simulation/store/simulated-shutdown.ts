@@ -28,12 +28,24 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
       const { revision, config } = replayLog(data, 'committed');
       return {
         memberId: data.memberId,
+        clusterId: data.clusterId,
         memberIds: config.members.map(({ id }) => id),
         appliedIndex: data.commit,
         logIndex: lastIndex(data),
         revision,
         loggedRevision: replayLog(data, 'whole').revision,
       };
+    },
+    history: {
+      async *eventsFrom(revision) {
+        const events = replayLog(await readData(), 'committed').history.since(revision);
+        if (events instanceof Error) throw events;
+        yield* events;
+      },
+      async leases() {
+        const { leases } = replayLog(await readData(), 'committed');
+        return new Map([...leases].map(([id, { ttlSeconds }]) => [id, ttlSeconds]));
+      },
     },
     async saveStoppedData(newest, signal) {
       const data = await readData();

@@ -62,7 +62,7 @@ test('the event logs of 3c31f5e0 are compared to the end, past an intended chang
       entries: events.length,
       intendedChanges: [
         ...(events.includes('xstate.done.actor.stopReplacedEtcd')
-          ? [{ id: 'rollback-grace' }]
+          ? [{ id: 'rollback-grace' }, { id: 'finish-backup' }]
           : []),
         { id: 'stop-report' },
       ],

@@ -1,6 +1,7 @@
 import type { CertificateReading } from '../../../machines/certificates/facts.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
 import { votersKeyOf } from '../../../machines/quorum.ts';
+import { backupWalks } from '../../support/backup-walks.ts';
 import {
   acknowledgedBootstrapRun,
   acknowledgedRollbackRun,
@@ -234,6 +235,7 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
 
 /** All walks. Each takes one or more transitions that no seed takes. */
 export const walks: Readonly<Record<string, () => ChartRun>> = {
+  ...Object.fromEntries(Object.entries(backupWalks).map(([name, [walk]]) => [name, walk])),
   ...Object.fromEntries(
     Object.entries({ ...shutdownScenarios, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),
   ),

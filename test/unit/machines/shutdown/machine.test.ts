@@ -57,7 +57,7 @@ test('S29: a returning member does not start etcd before its claim, or after a t
 
 test('S29: no stop is reported while a peer does not know this rule', () => {
   expect(stoppedMember().state).toBe('stopping.reportingStop');
-  expect(stoppedMember({}).state).toBe('stopping.leavingGossip');
+  expect(stoppedMember({}).state).toBe('stopping.finishingBackup');
 });
 
 test('S29: a stopping member still announces that it supports this rule', () => {
