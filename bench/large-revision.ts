@@ -13,7 +13,7 @@ import { RunningHash } from '../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../src/backup/chain/store-segment.ts';
 import { replayChanges } from '../src/backup/restore/offline/replay-changes.ts';
-import { openFileStore } from '../src/backup/store/file-store.ts';
+import { openFileStore } from '../src/backup/store/directory/store.ts';
 import { watchKeys } from '../src/etcd/client/watch-stream.ts';
 import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
 import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';

@@ -1,7 +1,9 @@
 import {
   type Defragmented,
   databasesOf,
+  type LatestDefragmentation,
   type MemberDatabase,
+  measuredDefragSpeed,
   shouldDefragmentAutomatically,
 } from '../../machines/defrag/defragmentation.ts';
 import { checkDefragmentationSpace, type NodeDisk } from '../../machines/defrag/disk-space.ts';
@@ -14,8 +16,9 @@ import {
 import { type Finding, findingText } from '../../machines/preflight/finding.ts';
 import { pause } from '../clock/pause.ts';
 import { startPolling } from '../clock/polling.ts';
-import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
+import type { CallOptions, EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { plainErrorOf } from '../etcd/client/etcd-error.ts';
+import { defragmentationPrefix } from '../etcd/membership/keys.ts';
 import { attemptLock, type ClusterDeps, stepOptionsOf } from '../etcd/membership/locked-work.ts';
 import { type MembershipLock, releaseLock } from '../etcd/membership/membership-lock.ts';
 import { desiredStateReader } from '../etcd/membership/pause.ts';
@@ -27,7 +30,6 @@ import {
   refuseOnLowDisk,
   type Voter,
 } from './defragment-member.ts';
-import { readDefragStats, writeDefragStats } from './latest-defragmentation.ts';
 
 /** How much longer than the longest stall the lock lasts if its holder dies. */
 const lockMarginSeconds = 30;
@@ -228,5 +230,48 @@ async function waitForCatchUp(endpoint: EtcdEndpoint, deps: ClusterDeps) {
     if (status.raftAppliedIndex >= raftIndex) return status;
     if (deps.clock.nowMs() >= untilMs) return null;
     await pause(pollIntervalMs, deps.clock, bounds.signal);
+  }
+}
+
+const speedKeyOf = (id: MemberId) => `${defragmentationPrefix}pace/${id}`;
+const sizeKeyOf = (id: MemberId) => `${defragmentationPrefix}size/${id}`;
+const ttlSeconds = 86_400;
+
+/** Reads the statistics of each member's latest defragmentation. */
+async function readDefragStats(
+  etcd: EtcdEndpoint,
+  bounds: CallOptions,
+): Promise<(id: MemberId) => LatestDefragmentation> {
+  const success = [{ kind: 'get', key: defragmentationPrefix, prefix: true }] as const;
+  const { found } = await etcd.transact({ conditions: [], success }, bounds);
+  const values = new Map(found[0]?.map(({ key, value }) => [key, Number(value)]));
+  const positive = (key: string) => {
+    const value = values.get(key) ?? 0;
+    return value > 0 ? value : null;
+  };
+  return (id) => ({
+    bytesPerSecond: positive(speedKeyOf(id)),
+    formerSizeBytes: positive(sizeKeyOf(id)),
+  });
+}
+
+/**
+ * Best effort. The values affect only the next estimate, and how soon the member is tried again.
+ */
+async function writeDefragStats(
+  etcd: EtcdEndpoint,
+  result: Defragmented,
+  bounds: CallOptions,
+): Promise<void> {
+  const speed = measuredDefragSpeed(result);
+  const { memberId, sizeBytes } = result;
+  try {
+    const leaseId = await etcd.grantLease(ttlSeconds, bounds);
+    const size = { key: sizeKeyOf(memberId), value: String(sizeBytes), leaseId };
+    const speeds = speed === null ? [] : [{ key: speedKeyOf(memberId), value: String(speed) }];
+    const success = [size, ...speeds].map((put) => ({ kind: 'put', ...put }) as const);
+    await etcd.transact({ conditions: [], success }, bounds);
+  } catch {
+    // The defragmentation itself has succeeded.
   }
 }

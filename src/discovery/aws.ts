@@ -10,9 +10,9 @@ import {
   type Instance,
   paginateDescribeInstances,
 } from '@aws-sdk/client-ec2';
-import { reloadAwsConfigFiles } from '../backup/store/aws-files.ts';
-import { limitResponseBody } from '../backup/store/s3-answers.ts';
-import { reasonOf } from '../backup/store/s3-errors.ts';
+import { limitResponseBody } from '../backup/store/s3/client.ts';
+import { reloadAwsConfigFiles } from '../backup/store/s3/credentials.ts';
+import { reasonOf } from '../backup/store/s3/errors.ts';
 import { deadline } from '../clock/deadline.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import type { FindPeers } from './find-peers.ts';

@@ -1,11 +1,11 @@
 import { type IncomingHttpHeaders, request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
 import type { z } from 'zod';
-import { systemClock } from '../clock/clock.ts';
+import { type Clock, systemClock } from '../clock/clock.ts';
 import { deadline } from '../clock/deadline.ts';
+import { pause } from '../clock/pause.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
-import { RateLimit } from './rate-limit.ts';
 
 const timeoutMs = 30_000;
 
@@ -158,4 +158,43 @@ export function send(
 
 function jsonHeaders(json: string) {
   return { 'content-type': 'application/json', 'content-length': Buffer.byteLength(json) };
+}
+
+/** This many requests are never delayed, so that a new cluster forms quickly. */
+const burst = 12;
+/** A wrong header must not switch off discovery permanently. */
+const maxRetryAfterMs = 3_600_000;
+
+/** Keeps the requests of this process to one server within that server's rate limit. */
+export class RateLimit {
+  /** When the next request would be due if there were no burst allowance. */
+  #dueAtMs = 0;
+  #retryAtMs = 0;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** True until the time that the server gave in `Retry-After`. */
+  get isBackingOff(): boolean {
+    return this.#clock.nowMs() < this.#retryAtMs;
+  }
+
+  /** Waits as long as it takes to average at most one request per `intervalMs`. */
+  async pace(intervalMs: number, signal: AbortSignal): Promise<void> {
+    const waitMs = () => this.#dueAtMs - (burst - 1) * intervalMs - this.#clock.nowMs();
+    while (waitMs() > 0) await pause(waitMs(), this.#clock, signal);
+    this.#dueAtMs = Math.max(this.#dueAtMs, this.#clock.nowMs()) + intervalMs;
+  }
+
+  /** Records `Retry-After`, which holds seconds or a date. Any other value is ignored. */
+  backOff({ 'retry-after': retryAfter = '', date = '' }: IncomingHttpHeaders): void {
+    // S21: a date is compared with the server's own clock if the response includes it.
+    const serverNowMs = Date.parse(date) || this.#clock.wallTime().getTime();
+    const waitMs = /^\d+$/.test(retryAfter)
+      ? Number(retryAfter) * 1_000
+      : Date.parse(retryAfter) - serverNowMs;
+    if (waitMs > 0) this.#retryAtMs = this.#clock.nowMs() + Math.min(waitMs, maxRetryAfterMs);
+  }
 }

@@ -1,6 +1,5 @@
 import { formatAddress, type SocketAddress } from './address.ts';
 import type { AddressResolver } from './address-resolver.ts';
-import { backOffMs } from './back-off.ts';
 import type { CoreDeps } from './core-deps.ts';
 import { isGone, type MemberRecord, sameAddress } from './member-record.ts';
 import type { Membership } from './membership.ts';
@@ -233,4 +232,16 @@ function isKnown(node: PushPullNode, known: MemberRecord | undefined): boolean {
 function isAt({ addr, port }: SocketAddress, record: MemberRecord): boolean {
   const known = socketAddressOf(record);
   return known?.addr === addr && known.port === port;
+}
+
+/** Delays that double from `minMs` up to `maxMs`. */
+export interface BackOff {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** The delay after that many failures in a row, before jitter. */
+export function backOffMs(limits: BackOff, failures: number): number {
+  const doublings = Math.min(Math.max(failures - 1, 0), 30);
+  return Math.min(limits.maxMs, limits.minMs * 2 ** doublings);
 }

@@ -1,4 +1,4 @@
-import { bytesToIp, formatAddress } from './address.ts';
+import { bytesToIp, formatAddress, sameBytes } from './address.ts';
 import type { CoreDeps } from './core-deps.ts';
 import {
   evaluateAlive,
@@ -9,12 +9,6 @@ import {
   sameAddress,
 } from './member-record.ts';
 import type { Alive, Dead, PacketMessage, PushPullNode, Suspect } from './messages.ts';
-import { Newcomers, type ProbeDirectly } from './newcomers.ts';
-import {
-  evaluateAliveAboutSelf,
-  mustRefuteAccusation,
-  refutingIncarnation,
-} from './self-record.ts';
 import { Suspicions } from './suspicions.ts';
 import { hasSaneVersions, versionConflict } from './versions.ts';
 
@@ -269,4 +263,88 @@ export class Membership {
 function asPushPullNode(record: MemberRecord): PushPullNode {
   const { name, addr, port, meta, incarnation, state, vsn } = record;
   return { name, addr, port, meta, incarnation, state, vsn };
+}
+
+const MAX_INCARNATION = 0xffff_ffff;
+
+/** Returns the incarnation that refutes an accusation against incarnation `accused`. */
+export function refutingIncarnation(current: number, accused: number): number {
+  return Math.min(MAX_INCARNATION, Math.max(current, accused) + 1);
+}
+
+/**
+ * We must refute a suspect or dead message about this node, unless it predates our last
+ * announcement.
+ */
+export function mustRefuteAccusation(self: MemberRecord, accusedIncarnation: number): boolean {
+  return accusedIncarnation >= self.incarnation;
+}
+
+/**
+ * Evaluates an alive message about this node. Returns `conflict` if another node has our name,
+ * `refute` if the pool remembers an earlier run (as after a crash), and otherwise `ignored`.
+ */
+export function evaluateAliveAboutSelf(
+  self: MemberRecord,
+  alive: Alive,
+): 'ignored' | 'conflict' | 'refute' {
+  if (!sameAddress(self, alive)) return 'conflict';
+  if (alive.incarnation < self.incarnation) return 'ignored';
+  const same =
+    alive.incarnation === self.incarnation &&
+    sameBytes(alive.meta ?? new Uint8Array(0), self.meta) &&
+    sameBytes(alive.vsn, self.vsn);
+  return same ? 'ignored' : 'refute';
+}
+
+/**
+ * The most nodes that are probed at once. This limits the cost of replayed packets with many names.
+ */
+const MAX_PENDING_NEWCOMERS = 256;
+
+/** Probes a node directly. Returns a function that cancels the probe. */
+type ProbeDirectly = (record: MemberRecord, onDone: (hasAnswered: boolean) => void) => () => void;
+
+interface PendingProbe {
+  /** The latest alive message about the node. */
+  news: Alive;
+  readonly cancel: () => void;
+}
+
+/**
+ * Nodes that are announced as alive, but were unknown, gone or at another address. A packet proves
+ * only that a key holder sent it at some time, and a replayed one could revive a dead node. So a
+ * newcomer becomes a member only after it has answered a fresh probe.
+ */
+class Newcomers {
+  readonly #pending = new Map<string, PendingProbe>();
+  readonly #probeDirectly: ProbeDirectly;
+
+  constructor(probeDirectly: ProbeDirectly) {
+    this.#probeDirectly = probeDirectly;
+  }
+
+  /** Probes a newcomer. If it answers, `onAnswered` receives the latest alive message about it. */
+  probe(record: MemberRecord, alive: Alive, onAnswered: (alive: Alive) => void): void {
+    // The key includes the address, so that a stale message about the node's old address does not
+    // block the probe of its new one.
+    const key = `${record.addr.join('.')} ${record.port} ${record.name}`;
+    const known = this.#pending.get(key);
+    if (known !== undefined) {
+      if (alive.incarnation > known.news.incarnation) known.news = alive;
+      return;
+    }
+    if (this.#pending.size >= MAX_PENDING_NEWCOMERS) return;
+    const cancel = this.#probeDirectly(record, (hasAnswered) => {
+      const pending = this.#pending.get(key);
+      this.#pending.delete(key);
+      if (hasAnswered && pending !== undefined) onAnswered(pending.news);
+    });
+    this.#pending.set(key, { news: alive, cancel });
+  }
+
+  stop(): void {
+    for (const { cancel } of this.#pending.values()) cancel();
+    this.#pending.clear();
+  }
 }

@@ -18,7 +18,7 @@ const bans: readonly Ban[] = [
   {
     use: 'Math.random',
     instead: 'take the random source that is injected',
-    allowedIn: new RegExp(`${CLOCKS.source}|^src/etcd/binaries/download\\.ts$`),
+    allowedIn: new RegExp(`${CLOCKS.source}|^src/etcd/binaries/install-release\\.ts$`),
   },
   { use: 'Date.now', instead: 'take the clock that is injected', allowedIn: WALL_TIME },
   { use: 'new Date()', instead: 'take the clock that is injected', allowedIn: CLOCKS },

@@ -20,7 +20,7 @@ export const gateGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'a claim to be a member’s e2d must be signed with that member’s server key',
     prevents: 'A user gains the root role by claiming to be the e2d of a member.',
-    file: 'src/etcd/users/claim.ts',
+    file: 'src/etcd/users/e2d-users.ts',
     find: 'proof !== undefined && isSigned(textOf(claim), proof, serverKey)',
     without: 'true',
     caughtBy: {

@@ -154,7 +154,7 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a response without the fields of a listing is rejected',
     prevents:
       'A new cluster is created because a web server responded instead of the backup store.',
-    file: 'src/backup/store/s3-page.ts',
+    file: 'src/backup/store/s3/read.ts',
     find: 'if (!page.Name || page.IsTruncated === undefined)',
     without: 'if (page === null)',
     caughtBy: {

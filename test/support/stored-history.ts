@@ -6,7 +6,7 @@ import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import { RunningHash } from '../../src/backup/chain/running-hash.ts';
 import { SegmentWriter } from '../../src/backup/chain/segment-writer.ts';
 import { storeSegment } from '../../src/backup/chain/store-segment.ts';
-import { openFileStore } from '../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../src/backup/store/directory/store.ts';
 
 /** Writes changes to a change log as a node would, with `perSegment` revisions per segment. */
 export async function storeChanges(

@@ -6,7 +6,7 @@ import {
   writeMachineMarker,
 } from '../../disk/machine-marker.ts';
 import { missingMount, readMounts, realPathOf } from '../../disk/mounts.ts';
-import { fileStoreError } from '../store/file-store-error.ts';
+import { fileStoreError } from '../store/directory/errors.ts';
 import { withCallLimit } from '../store/limited-files.ts';
 
 /** What a machine has on record about its backup store. */

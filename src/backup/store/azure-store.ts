@@ -10,10 +10,9 @@ import {
 } from './cloud-objects.ts';
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
-import type { Part } from './parts.ts';
-import type { ObjectResponse } from './resumable-download.ts';
 import type { StoreSettings } from './store-settings.ts';
 import type { CloudLocation } from './store-url.ts';
+import type { ObjectResponse, Part } from './transfer.ts';
 
 /** The default host suffix, for an account name without a domain. */
 const defaultHostSuffix = 'blob.core.windows.net';

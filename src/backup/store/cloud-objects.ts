@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { anySignal, deadline } from '../../clock/deadline.ts';
+import { anySignal } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { listPages, type Page, type PageRequest } from './list-pages.ts';
 import type {
@@ -10,8 +10,6 @@ import type {
   ObjectStore,
   StoredObject,
 } from './object-store.ts';
-import { abortable, type Part, splitIntoParts } from './parts.ts';
-import { type ObjectResponse, resumableDownload } from './resumable-download.ts';
 import { untilAborted, withRetries } from './retry.ts';
 import { TrackedBody } from './source.ts';
 import {
@@ -21,11 +19,16 @@ import {
   storeError,
 } from './store-error.ts';
 import type { CloudLocation } from './store-url.ts';
+import {
+  type ObjectResponse,
+  type Part,
+  type PartReceiver,
+  resumableDownload,
+  uploadInParts,
+} from './transfer.ts';
 
 /** The timeout for the response to one request. Streaming an object's body may take longer. */
 const responseTimeoutMs = 60_000;
-/** The timeout for cleaning up an upload after a failure or an abort. */
-const uploadCleanupTimeoutMs = 10_000;
 
 /** The error for a request that timed out. */
 class ResponseTimeoutError extends Error {
@@ -122,7 +125,12 @@ export class CloudObjects implements ObjectStore {
     try {
       signal.throwIfAborted();
       const begin = (attempt: Bounds) => this.#service.begin(this.#root + key, attempt);
-      await this.#send(source, await this.#withRetries(begin, signal), bounds);
+      const upload = await this.#withRetries(begin, signal);
+      const receiver: PartReceiver = {
+        send: (part) => this.#withRetries((attempt) => upload.send(part, attempt), signal),
+        discard: async (cleanup) => upload.abortUpload?.(cleanup),
+      };
+      await uploadInParts(source, receiver, bounds);
       return true;
     } catch (error) {
       signal.throwIfAborted();
@@ -155,33 +163,6 @@ export class CloudObjects implements ObjectStore {
 
   close(): void {
     // Idle connections close automatically, and do not keep the process alive.
-  }
-
-  /** Fills the next part while one is being sent. No other data is held in memory. */
-  async #send(
-    source: TrackedBody,
-    object: ObjectUpload,
-    { signal, expectedBytes }: CreateBounds,
-  ): Promise<void> {
-    const failed = new AbortController();
-    const body = abortable(source, anySignal([signal, failed.signal]));
-    const parts = splitIntoParts(body, expectedBytes);
-    let sending: Promise<void> = Promise.resolve();
-    try {
-      for await (const part of parts) {
-        await sending;
-        sending = this.#withRetries((bounds) => object.send(part, bounds), signal);
-        // Stop waiting for the body as soon as a part fails.
-        sending.catch((error: unknown) => failed.abort(error));
-      }
-      await sending;
-    } catch (error) {
-      await sending.catch(() => undefined);
-      const cleanupSignal = deadline(uploadCleanupTimeoutMs);
-      const aborting = object.abortUpload?.({ signal: cleanupSignal }) ?? Promise.resolve();
-      await untilAborted(aborting, cleanupSignal).catch(() => undefined);
-      throw error;
-    }
   }
 
   /** Sends a request and retries transient failures. Rejects with the library's error. */

@@ -10,9 +10,8 @@ import {
 } from './cloud-objects.ts';
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
-import type { Part } from './parts.ts';
-import type { ObjectResponse } from './resumable-download.ts';
 import type { CloudLocation } from './store-url.ts';
+import type { ObjectResponse, Part } from './transfer.ts';
 
 const scopes = 'https://www.googleapis.com/auth/devstorage.read_write';
 const credentialsRemedy =

@@ -1,4 +1,4 @@
-import { openFileStore } from './file-store.ts';
+import { openFileStore } from './directory/store.ts';
 import type { OpenStore } from './object-store.ts';
 import type { StoreSettings } from './store-settings.ts';
 import { parseStoreUrl } from './store-url.ts';
@@ -19,6 +19,6 @@ export async function openStore(url: string, settings: StoreSettings): Promise<O
     const { openGoogleStore } = await import('./google-store.ts');
     return openGoogleStore(location);
   }
-  const { openS3Store } = await import('./s3-store.ts');
+  const { openS3Store } = await import('./s3/store.ts');
   return openS3Store(location, settings.s3);
 }

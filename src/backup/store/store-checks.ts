@@ -4,8 +4,8 @@ import { buffer } from 'node:stream/consumers';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { hasOneWinner } from './conditional-writes.ts';
 import type { Bounds, ListBounds, ObjectStore } from './object-store.ts';
-import { partBytesFor } from './parts.ts';
 import { isAlreadyExistsError } from './store-error.ts';
+import { partBytesFor } from './transfer.ts';
 
 export interface TestArea {
   readonly objects: ObjectStore;

@@ -5,7 +5,7 @@ import { corruptError } from '../formats/format-errors.ts';
 import { packSnapshot } from '../formats/pack-snapshot.ts';
 import { PrivateFile } from '../formats/private-file.ts';
 import { Checksum } from '../store/checksum.ts';
-import { FileReadBack } from '../store/file-reread.ts';
+import { FileReadBack } from '../store/directory/write.ts';
 import { type OnProgress, type SnapshotSource, withProgress } from './snapshot-source.ts';
 import { type StallGuardOptions, withStallGuard } from './stall-guard.ts';
 

@@ -1,6 +1,6 @@
 import type { ClusterSpec } from '../../../machines/control-store/control-files.ts';
 import { META_FILE } from '../../backup/catalogue/layout.ts';
-import { makeFileRoot } from '../../backup/store/file-root.ts';
+import { makeFileRoot } from '../../backup/store/directory/paths.ts';
 import type { ObjectStore } from '../../backup/store/object-store.ts';
 import { openStore } from '../../backup/store/open-store.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';

@@ -6,7 +6,7 @@ import type { SnapshotKey } from '../../backup/formats/snapshot-key.ts';
 import { requireSpaceForFile } from '../../backup/restore/disk-space.ts';
 import { snapshotSourceOf } from '../../backup/snapshots/member-snapshot-source.ts';
 import { takeAndUploadSnapshot } from '../../backup/snapshots/take-and-upload-snapshot.ts';
-import { makeFileRoot } from '../../backup/store/file-root.ts';
+import { makeFileRoot } from '../../backup/store/directory/paths.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import { saveToFile } from '../../backup/taking/save-to-file.ts';
 import type { SaveProgress } from '../../backup/taking/snapshot-source.ts';

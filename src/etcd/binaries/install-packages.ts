@@ -1,8 +1,16 @@
 import { mkdir, readdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { type AptSource, parseDeb822Sources, parseOneLineSources } from './apt-sources.ts';
-import { type AptSuite, parseOsRelease, suitesToSearch } from './apt-suites.ts';
+import {
+  type AptSource,
+  type AptSuite,
+  createPrivateApt,
+  type PrivateApt,
+  parseDeb822Sources,
+  parseOneLineSources,
+  parseOsRelease,
+  suitesToSearch,
+} from './apt.ts';
 import { readCached } from './cache.ts';
 import type { EtcdBinaries } from './etcd-binaries.ts';
 import {
@@ -14,7 +22,6 @@ import {
 } from './etcd-version.ts';
 import { installToCache, withWorkDir } from './install-to-cache.ts';
 import type { Installation } from './installation.ts';
-import { createPrivateApt, type PrivateApt } from './private-apt.ts';
 import { runBinary } from './run-binary.ts';
 
 const unpackTimeoutMs = 60_000;

@@ -1,13 +1,14 @@
-import { lstat, open, readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { HostCheck } from '../../../machines/disk-facts.ts';
+import { type FileHandle, lstat, open, readdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { HostCheck, OwnData } from '../../../machines/disk-facts.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { textOf } from '../../errors/e2d-error.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readBoltFile } from './bolt-file.ts';
 import { dataFingerprintOf } from './data-fingerprint.ts';
 import { readDatabaseMembers } from './database-members.ts';
-import { inaccessibleData } from './inaccessible-data.ts';
-import { readWalFiles } from './wal-files.ts';
 import { readOwner } from './wal-owner.ts';
+import { recordAt, recordTypes, walNamesIn } from './wal-records.ts';
 
 type Found = Omit<HostCheck, 'stamp'>;
 
@@ -145,4 +146,95 @@ function foreignDataDir(problem: string): Found {
 
 function unreadable(problem: string): Found {
   return { data: { kind: 'unreadable', problem }, abandonedStart: false };
+}
+
+const firstWalName = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;
+/** Enough bytes to cover the first records, or at least the start of the deciding one. */
+const headBytes = 4096;
+
+export type WalFiles =
+  | { readonly kind: 'missing' }
+  /** The WAL exists but has no entry or vote, so this member never acknowledged anything. */
+  | { readonly kind: 'unused' }
+  | { readonly kind: 'used' };
+
+/**
+ * Finds out whether anything was ever written to `<member>/wal`. Only etcd can tell whether the WAL
+ * is intact, because it repairs the effects of a power loss, such as an empty last file.
+ */
+export async function readWalFiles(directory: string): Promise<WalFiles> {
+  const names = await walNamesIn(directory).catch(nullIfMissing);
+  if (names === null) return { kind: 'missing' };
+  const newest = names.at(-1);
+  if (newest === undefined) return { kind: 'missing' };
+  if (newest !== firstWalName) return { kind: 'used' };
+  const file = await open(join(directory, newest), 'r');
+  try {
+    return { kind: (await isUnusedWal(file)) ? 'unused' : 'used' };
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Returns true if a WAL was created but never used. A used WAL has an entry or a state among its
+ * first records. A file that does not begin like a WAL cannot come from a first start.
+ */
+async function isUnusedWal(file: FileHandle): Promise<boolean> {
+  const head = Buffer.alloc(headBytes);
+  await file.read(head, 0, headBytes, 0);
+  if (recordAt(head, 0)?.type !== recordTypes.crc) return false;
+  let offset = 0;
+  while (offset < headBytes) {
+    const record = recordAt(head, offset);
+    if (record === null) return true;
+    if (record.type === recordTypes.entry || record.type === recordTypes.state) return false;
+    offset = record.nextOffset;
+  }
+  return false;
+}
+
+/** These errors describe the path itself. Any other only means that it is not accessible now. */
+const invalidPathCodes = new Set(['ENOTDIR', 'ELOOP', 'ENAMETOOLONG']);
+
+/**
+ * Returns the state of the data after reading the data dir failed. A missing permission, an
+ * unresponsive disk or too many open files say nothing about the data itself (S1).
+ */
+export async function inaccessibleData(dataDir: string, error: unknown): Promise<OwnData> {
+  const { code = '', path = dataDir } = error as NodeJS.ErrnoException;
+  const problem = `${dataDir} cannot be read: ${textOf(error)}`;
+  if (invalidPathCodes.has(code)) return { kind: 'unreadable', problem };
+  if (code === 'EACCES' || code === 'EPERM') return permissionDenied(dataDir, path);
+  if (code === 'EIO') return { kind: 'unknown', problem, remedy: brokenDiskRemedy };
+  return { kind: 'unknown', problem };
+}
+
+const brokenDiskRemedy =
+  'check the kernel log; if the disk has failed permanently, mount an empty disk in its place';
+
+async function permissionDenied(dataDir: string, path: string): Promise<OwnData> {
+  const user = process.geteuid?.() ?? 0;
+  const group = process.getegid?.() ?? 0;
+  const { shown: visiblePath, uid } = await nearestVisible(path);
+  return {
+    kind: 'unknown',
+    problem: `e2d runs as user ${user} and cannot access ${visiblePath}, which belongs to user ${uid}`,
+    remedy:
+      uid === user
+        ? `chmod -R u+rwX ${shellQuote(dataDir)}`
+        : `chown -R ${user}:${group} ${shellQuote(dataDir)}`,
+  };
+}
+
+/** Returns the path itself, or its nearest ancestor whose owner can be read. */
+async function nearestVisible(
+  path: string,
+): Promise<{ readonly shown: string; readonly uid: number }> {
+  try {
+    return { shown: path, uid: (await lstat(path)).uid };
+  } catch (error) {
+    if (path === dirname(path)) throw error;
+    return nearestVisible(dirname(path));
+  }
 }

@@ -1,5 +1,4 @@
-import { lzwDecode } from './lzw-decode.ts';
-import { lzwEncode } from './lzw-encode.ts';
+import { lzwDecode, lzwEncode } from './lzw.ts';
 import { MessageType } from './message-type.ts';
 import type { MsgpackReader } from './msgpack-decode.ts';
 import { MsgpackWriter } from './msgpack-encode.ts';

@@ -1,14 +1,20 @@
-import type { StreamMessage } from '../messages.ts';
+import type { StreamError, StreamMessage, UserMessage } from '../messages.ts';
 import { inflate } from './compression.ts';
 import { decrypt } from './encryption.ts';
-import { GrowingBuffer } from './growing-buffer.ts';
 import { labelBytes, labelHeaderLength } from './label.ts';
+import { readAck, readPing } from './message-decode.ts';
 import { MessageType } from './message-type.ts';
 import { MsgpackReader } from './msgpack-decode.ts';
+import { count, lossyText, readStruct } from './msgpack-struct.ts';
 import type { DecodeOptions } from './packet-decode.ts';
+import { PushPullReader } from './push-pull.ts';
 import { ENCRYPTED_HEADER_BYTES, type StreamRole } from './stream-encode.ts';
-import { StreamMessageReader } from './stream-message-reader.ts';
-import { DEFAULT_LIMITS, MAX_ENCRYPTED_STREAM_BYTES, type WireLimits } from './wire-limits.ts';
+import {
+  DEFAULT_LIMITS,
+  MAX_ENCRYPTED_STREAM_BYTES,
+  MAX_ERROR_TEXT_BYTES,
+  type WireLimits,
+} from './wire-limits.ts';
 import { problemOf, WireError, type WireProblem } from './wire-problem.ts';
 
 export interface StreamDecodeOptions extends DecodeOptions {
@@ -169,5 +175,106 @@ function withFinalErrors<T>(decode: () => T): T {
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
     throw new WireError(error.code, error.message);
+  }
+}
+
+const ERROR = { Error: lossyText(MAX_ERROR_TEXT_BYTES) } as const;
+const USER_HEADER = { UserMsgLen: count } as const;
+
+/** The first byte of "HTTP/1.1 400", which is how an HTTP server answers unreadable input. */
+const httpFirstByte = 'H'.charCodeAt(0);
+
+/** Reads a bare message of a stream, from input that may still be growing. */
+class StreamMessageReader {
+  readonly #start: number;
+  readonly #limits: WireLimits;
+  #pushPull: PushPullReader | undefined;
+
+  /** `start` is the offset of the type byte. */
+  constructor(start: number, limits: WireLimits) {
+    this.#start = start;
+    this.#limits = limits;
+  }
+
+  get problems(): readonly WireProblem[] {
+    return this.#pushPull?.problems ?? [];
+  }
+
+  /**
+   * Reads the message. `bytes` must begin with those of the previous call.
+   * @throws WireError, with `neededBytes` when more input may help.
+   */
+  read(bytes: Uint8Array): StreamMessage {
+    const type = bytes[this.#start];
+    const bodyAt = this.#start + 1;
+    switch (type) {
+      case undefined:
+        throw new WireError('truncated', 'no message', bodyAt);
+      case MessageType.pushPull:
+        this.#pushPull ??= new PushPullReader(bodyAt, this.#limits);
+        return this.#pushPull.read(bytes);
+      case MessageType.ping:
+        return readPing(new MsgpackReader(bytes, bodyAt));
+      case MessageType.ack:
+        return readAck(new MsgpackReader(bytes, bodyAt));
+      case MessageType.user:
+        return this.#readUser(new MsgpackReader(bytes, bodyAt));
+      case MessageType.error:
+        return readError(new MsgpackReader(bytes, bodyAt));
+      case httpFirstByte:
+        throw new WireError(
+          'unknown-type',
+          "this is an HTTP port, possibly etcd's: --bootstrap-addrs needs the gossip port " +
+            '(7980 by default)',
+        );
+      default:
+        throw new WireError('unknown-type', `message type ${type} is not valid in a stream`);
+    }
+  }
+
+  #readUser(reader: MsgpackReader): UserMessage {
+    const { UserMsgLen: bodyBytes } = readStruct(reader, USER_HEADER);
+    const { userStateBytes } = this.#limits;
+    if (bodyBytes > userStateBytes) {
+      throw new WireError('too-large', `a user message of more than ${userStateBytes} bytes`);
+    }
+    return { type: 'user', body: new Uint8Array(reader.take(bodyBytes)) };
+  }
+}
+
+function readError(reader: MsgpackReader): StreamError {
+  return { type: 'error', message: readStruct(reader, ERROR).Error };
+}
+
+const INITIAL_BYTES = 1024;
+
+/** Collects chunks. It grows with the bytes that have arrived, never with an announced length. */
+class GrowingBuffer {
+  #bytes = new Uint8Array(0);
+  #length = 0;
+
+  get length(): number {
+    return this.#length;
+  }
+
+  append(chunk: Uint8Array): void {
+    const length = this.#length + chunk.length;
+    if (length > this.#bytes.length) {
+      const larger = new Uint8Array(Math.max(length, INITIAL_BYTES, this.#bytes.length * 2));
+      larger.set(this.view());
+      this.#bytes = larger;
+    }
+    this.#bytes.set(chunk, this.#length);
+    this.#length = length;
+  }
+
+  /** Returns the collected bytes; valid until the next change. */
+  view(): Uint8Array {
+    return this.#bytes.subarray(0, this.#length);
+  }
+
+  clear(): void {
+    this.#bytes = new Uint8Array(0);
+    this.#length = 0;
   }
 }

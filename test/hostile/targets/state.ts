@@ -3,14 +3,16 @@ import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { removeStaleScratch } from '../../../src/backup/restore/offline/scratch-directory.ts';
-import { parseDeb822Sources, parseOneLineSources } from '../../../src/etcd/binaries/apt-sources.ts';
-import { parseOsRelease } from '../../../src/etcd/binaries/apt-suites.ts';
+import {
+  parseDeb822Sources,
+  parseOneLineSources,
+  parseOsRelease,
+} from '../../../src/etcd/binaries/apt.ts';
 import { readCached } from '../../../src/etcd/binaries/cache.ts';
 import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
 import { readIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
-import { inspectDataDir } from '../../../src/etcd/data-dir/inspect-data-dir.ts';
+import { inspectDataDir, readWalFiles } from '../../../src/etcd/data-dir/inspect-data-dir.ts';
 import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
-import { readWalFiles } from '../../../src/etcd/data-dir/wal-files.ts';
 import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
 import { identity } from '../../support/builders.ts';
 import { databaseOf } from '../../unit/backup/formats/databases.ts';

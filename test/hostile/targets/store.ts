@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import { openS3Store, type S3Store } from '../../../src/backup/store/s3-store.ts';
+import { openS3Store, type S3Store } from '../../../src/backup/store/s3/store.ts';
 import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
 import { isDocumented, type Target } from '../fuzz.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { SnapshotKey } from '../../../src/backup/formats/snapshot-key.ts';
-import { openFileStore } from '../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../src/backup/store/directory/store.ts';
 import { readKeysAt } from '../../../src/etcd/data-dir/database-keys.ts';
 import { BusyLog, saveEmptySnapshot } from '../../support/busy-backup.ts';
 import { TestCluster } from '../../support/cluster.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { AptSuite } from '../../../src/etcd/binaries/apt-suites.ts';
+import type { AptSuite } from '../../../src/etcd/binaries/apt.ts';
 import { type FakeEtcd, writeFakeEtcd } from './fake-etcd.ts';
 
 /** The packages of a suite. `clientVersion` is set if etcd-client has a different version. */

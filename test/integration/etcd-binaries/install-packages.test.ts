@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { AptSuite } from '../../../src/etcd/binaries/apt-suites.ts';
+import type { AptSuite } from '../../../src/etcd/binaries/apt.ts';
 import { parseVersionPin, supportOf } from '../../../src/etcd/binaries/etcd-version.ts';
 import { installEtcd } from '../../../src/etcd/binaries/install.ts';
 import { installFromSuites } from '../../../src/etcd/binaries/install-packages.ts';

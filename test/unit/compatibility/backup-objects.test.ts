@@ -12,7 +12,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { readMerged } from '../../../src/backup/chain/merged-format.ts';
 import { parseMergedName } from '../../../src/backup/chain/merged-names.ts';
 import { SnapshotKey } from '../../../src/backup/formats/snapshot-key.ts';
-import { openFileStore } from '../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../src/backup/store/directory/store.ts';
 import { ShutdownLog } from '../../../src/shutdown/shutdown-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, unpack } from './releases.ts';

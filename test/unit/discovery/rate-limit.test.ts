@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { systemClock } from '../../../src/clock/clock.ts';
-import { RateLimit } from '../../../src/discovery/rate-limit.ts';
+import { RateLimit } from '../../../src/discovery/request-json.ts';
 
 beforeEach(() => void vi.useFakeTimers({ now: new Date('2030-01-01T00:00:00Z') }));
 afterEach(() => void vi.useRealTimers());

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { FloodGuard } from '../../../src/gossip/flood-guard.ts';
 import { type GossipProblem, Problems } from '../../../src/gossip/problems.ts';
-import { type Slot, StreamSlots } from '../../../src/gossip/stream-slots.ts';
+import { type Slot, StreamSlots } from '../../../src/gossip/stream-server.ts';
 import { Keyring } from '../../../src/gossip/wire/keyring.ts';
 import { encodePacket } from '../../support/encode-packet.ts';
 import { VirtualClock } from '../../support/gossip-network.ts';

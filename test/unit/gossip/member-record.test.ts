@@ -7,12 +7,12 @@ import {
   type MemberRecord,
   type RecordState,
 } from '../../../src/gossip/member-record.ts';
-import type { Alive } from '../../../src/gossip/messages.ts';
 import {
   evaluateAliveAboutSelf,
   mustRefuteAccusation,
   refutingIncarnation,
-} from '../../../src/gossip/self-record.ts';
+} from '../../../src/gossip/membership.ts';
+import type { Alive } from '../../../src/gossip/messages.ts';
 
 const here = Uint8Array.of(10, 0, 0, 1);
 const elsewhere = Uint8Array.of(10, 0, 0, 2);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { ProbeOrder } from '../../../src/gossip/probe-order.ts';
+import { ProbeOrder } from '../../../src/gossip/failure-detector.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
 
 const anyNode = () => true;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { suspicionTerms, suspicionTimeoutMs } from '../../../src/gossip/suspicion-timeout.ts';
+import { suspicionTerms, suspicionTimeoutMs } from '../../../src/gossip/suspicions.ts';
 
 const lan = { suspicionMult: 4, suspicionMaxTimeoutMult: 6, probeIntervalMs: 1000 };
 

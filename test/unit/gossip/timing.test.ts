@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { backOffMs } from '../../../src/gossip/back-off.ts';
+import { backOffMs } from '../../../src/gossip/bootstrapper.ts';
 import { pushPullDelayMs, retransmitLimit } from '../../../src/gossip/gossip-scaling.ts';
 import { jittered, randomIndex, shuffled } from '../../../src/gossip/random.ts';
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts';

@@ -9,7 +9,7 @@ import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { transactionOf } from '../../../../src/backup/restore/offline/change-transaction.ts';
 import { testRestore } from '../../../../src/backup/restore/offline/verify-snapshot.ts';
 import { restoreTestEntry } from '../../../../src/backup/restore/restore-test-entry.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { storeChanges } from '../../../support/stored-history.ts';

@@ -11,7 +11,7 @@ import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
 import { ContinuousBackup } from '../../../../src/backup/change-log/continuous-backup.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import type { ObjectStore } from '../../../../src/backup/store/object-store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';

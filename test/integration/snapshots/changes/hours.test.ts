@@ -10,7 +10,7 @@ import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
 import { ContinuousBackup } from '../../../../src/backup/change-log/continuous-backup.ts';
 import { findLatestLogBase } from '../../../../src/backup/change-log/find-log-to-continue.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
 import { callE2d, callE2dJson } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';

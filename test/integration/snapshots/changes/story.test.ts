@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import { listChangeLog } from '../../../../src/backup/chain/change-log-layout.ts';
 import { readChangeLog } from '../../../../src/backup/chain/read-change-log.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { TestCluster } from '../../../support/cluster.ts';
 import { type FileTestStore, fileTestStore } from '../../../support/shelf.ts';

@@ -17,8 +17,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { makeFileRoot } from '../../../../src/backup/store/file-root.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { makeFileRoot } from '../../../../src/backup/store/directory/paths.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { openStore } from '../../../../src/backup/store/open-store.ts';
 import {
   blocks,

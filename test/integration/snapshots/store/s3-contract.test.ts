@@ -1,4 +1,4 @@
-import { openS3Store } from '../../../../src/backup/store/s3-store.ts';
+import { openS3Store } from '../../../../src/backup/store/s3/store.ts';
 import { startS3Server } from '../../../support/s3-server/s3-server.ts';
 import { describeStoreContract } from '../../../support/store-contract.ts';
 import { KEY, location, noSettings } from './s3-fixture.ts';

@@ -229,7 +229,7 @@ test.each([
   ['taken from the URL', null, undefined, 'fra1', 'fra1'],
   ['the default for other services', null, undefined, null, 'us-east-1'],
 ])('the signing region is %s', async (_, region, environment, regionHint, expected) => {
-  const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
+  const { regionOf } = await import('../../../../src/backup/store/s3/credentials.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   vi.stubEnv('AWS_REGION', environment);
   vi.stubEnv('AWS_CONFIG_FILE', '/nowhere');
@@ -239,7 +239,7 @@ test.each([
 });
 
 test('on AWS, the region comes from the instance or must be set', async () => {
-  const { regionOf } = await import('../../../../src/backup/store/s3-region.ts');
+  const { regionOf } = await import('../../../../src/backup/store/s3/credentials.ts');
   const { location, noSettings } = await import('./s3-fixture.ts');
   await startInstance('allowed');
   vi.stubEnv('AWS_REGION', undefined);

@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { openS3Store } from '../../../../src/backup/store/s3-store.ts';
+import { openS3Store } from '../../../../src/backup/store/s3/store.ts';
 import type { Fault } from '../../../support/s3-server/s3-server.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 import {

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { openS3Store, type S3Store } from '../../../../src/backup/store/s3-store.ts';
+import { openS3Store, type S3Store } from '../../../../src/backup/store/s3/store.ts';
 import type { S3Settings } from '../../../../src/backup/store/store-settings.ts';
 import type { S3Location } from '../../../../src/backup/store/store-url.ts';
 import { type S3Server, startS3Server } from '../../../support/s3-server/s3-server.ts';

@@ -1,5 +1,5 @@
 /** A test runs this in a separate process, so that it measures only the store's memory. */
-import { openS3Store } from '../../../../src/backup/store/s3-store.ts';
+import { openS3Store } from '../../../../src/backup/store/s3/store.ts';
 import { bounds, KEY, location, mebibytes, noSettings } from './s3-fixture.ts';
 
 const [endpoint = '', sizeText = ''] = process.argv.slice(2);

@@ -10,7 +10,7 @@ import {
   storeIdentityVerifier,
 } from '../../../../src/backup/snapshots/store-identity.ts';
 import { storeRecordAt } from '../../../../src/backup/snapshots/store-record.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { markerPathOf, readMachineMarker } from '../../../../src/disk/machine-marker.ts';
 import { bodyOf, bounds } from './s3-fixture.ts';
 

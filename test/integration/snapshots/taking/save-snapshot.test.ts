@@ -13,7 +13,7 @@ import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { SnapshotKey } from '../../../../src/backup/formats/snapshot-key.ts';
 import { unpackSnapshot } from '../../../../src/backup/formats/unpack-snapshot.ts';
 import { snapshotSourceOf } from '../../../../src/backup/snapshots/member-snapshot-source.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import type { Bounds, OpenStore } from '../../../../src/backup/store/object-store.ts';
 import {
   type SaveSnapshotOptions,

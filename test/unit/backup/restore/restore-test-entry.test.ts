@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { restoreTestEntry } from '../../../../src/backup/restore/restore-test-entry.ts';
 import type { OpenSnapshots } from '../../../../src/backup/snapshots/open-snapshots.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
 import type { EtcdBinaries } from '../../../../src/etcd/binaries/etcd-binaries.ts';
 import { buildEntry } from '../catalogue/build-entries.ts';

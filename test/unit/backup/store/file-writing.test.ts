@@ -2,7 +2,7 @@ import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openTemporary, writeBody } from '../../../../src/backup/store/file-writing.ts';
+import { openTemporary, writeBody } from '../../../../src/backup/store/directory/write.ts';
 
 const megabyte = 1024 * 1024;
 const { signal } = new AbortController();

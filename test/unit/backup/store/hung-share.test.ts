@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { fileCallTimeoutMs } from '../../../../src/backup/store/call-limits.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { defaultBounds, textOf } from '../../../support/store-contract.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { partBytesFor, splitIntoParts } from '../../../../src/backup/store/parts.ts';
+import { partBytesFor, splitIntoParts } from '../../../../src/backup/store/transfer.ts';
 
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;

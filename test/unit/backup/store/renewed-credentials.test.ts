@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { RenewingCredentials } from '../../../../src/backup/store/renewed-credentials.ts';
+import { RenewingCredentials } from '../../../../src/backup/store/s3/renewed-credentials.ts';
 
 const minuteMs = 60_000;
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { resumableDownload } from '../../../../src/backup/store/resumable-download.ts';
+import { resumableDownload } from '../../../../src/backup/store/transfer.ts';
 
 function download(body: Readable, sizeBytes: number) {
   const resume = vi.fn(async () => Readable.from([Buffer.from('rest')]));

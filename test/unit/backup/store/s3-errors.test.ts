@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { s3Error } from '../../../../src/backup/store/s3-errors.ts';
+import { s3Error } from '../../../../src/backup/store/s3/errors.ts';
 
 const operation = { place: 's3://backups', doing: 'list ""' };
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fileStoreError } from '../../../../src/backup/store/file-store-error.ts';
+import { fileStoreError } from '../../../../src/backup/store/directory/errors.ts';
 import { storeError } from '../../../../src/backup/store/store-error.ts';
 
 const operation = { place: 's3://b/p', doing: 'list "a/"' };

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { openFileStore } from '../../../../src/backup/store/file-store.ts';
+import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
 import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
 import { storeRevisions } from '../../backup/chain/samples.ts';
 

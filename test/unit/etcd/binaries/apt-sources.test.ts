@@ -3,7 +3,7 @@ import {
   formatSource,
   parseDeb822Sources,
   parseOneLineSources,
-} from '../../../../src/etcd/binaries/apt-sources.ts';
+} from '../../../../src/etcd/binaries/apt.ts';
 
 describe('deb822 sources', () => {
   test('are parsed with comments, folded values and multiple entries', () => {

@@ -1,6 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { AptSource } from '../../../../src/etcd/binaries/apt-sources.ts';
-import { parseOsRelease, suitesToSearch } from '../../../../src/etcd/binaries/apt-suites.ts';
+import {
+  type AptSource,
+  parseOsRelease,
+  suitesToSearch,
+} from '../../../../src/etcd/binaries/apt.ts';
 
 const debian = parseOsRelease('ID=debian\nVERSION_CODENAME=bookworm\nNAME="Debian GNU/Linux"\n');
 

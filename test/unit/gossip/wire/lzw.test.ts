@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { lzwDecode } from '../../../../src/gossip/wire/lzw-decode.ts';
-import { lzwEncode } from '../../../../src/gossip/wire/lzw-encode.ts';
+import { lzwDecode, lzwEncode } from '../../../../src/gossip/wire/lzw.ts';
 import { fromHex, toHex, vectors } from './vectors.ts';
 
 const LIMIT = 1 << 20;

@@ -1,12 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
-import { corruptError } from '../formats/format-errors.ts';
-import { writeAll } from '../formats/private-file.ts';
-import { Checksum } from './checksum.ts';
-import { TEMPORARY_PREFIX } from './file-key.ts';
-import { FileReadBack, type ReadBackResult } from './file-reread.ts';
-import { codeOf, syncDirectory } from './file-store-error.ts';
-import { ignoreMissing } from './file-walk.ts';
+import { corruptError } from '../../formats/format-errors.ts';
+import { writeAll } from '../../formats/private-file.ts';
+import { Checksum } from '../checksum.ts';
 import {
   chown,
   type link,
@@ -17,8 +13,11 @@ import {
   rename,
   stat,
   unlink,
-} from './limited-files.ts';
-import { untilAborted } from './retry.ts';
+} from '../limited-files.ts';
+import { untilAborted } from '../retry.ts';
+import { codeOf, syncDirectory } from './errors.ts';
+import { TEMPORARY_PREFIX } from './paths.ts';
+import { ignoreMissing } from './read.ts';
 
 export interface TemporaryFile {
   readonly path: string;
@@ -258,5 +257,49 @@ async function renameUnderClaim(from: string, to: string): Promise<void> {
   } finally {
     // A leftover claim is harmless, and is cleaned up later.
     await unlink(claim).catch(() => undefined);
+  }
+}
+
+const bufferBytes = 1024 * 1024;
+
+/** The size and `Checksum` of a file, to compare it with what was written. */
+interface ReadBackResult {
+  readonly sizeBytes: number;
+  readonly checksum: string;
+}
+
+/** Reads a file back, optionally in steps while it is still being written. */
+export class FileReadBack {
+  readonly #file: Pick<OpenFile, 'read'>;
+  readonly #buffer = Buffer.allocUnsafe(bufferBytes);
+  readonly #checksum = new Checksum();
+  #bytes = 0;
+
+  constructor(file: Pick<OpenFile, 'read'>) {
+    this.#file = file;
+  }
+
+  /**
+   * Reads up to the offset `end`, or to the end of a shorter file. `onRead` receives the number of
+   * bytes read so far, and can throw to stop the read.
+   */
+  async upTo(end: number, onRead?: (bytes: number) => void): Promise<void> {
+    while (this.#bytes < end) {
+      const length = Math.min(bufferBytes, end - this.#bytes);
+      const { bytesRead } = await this.#file.read(this.#buffer, 0, length, this.#bytes);
+      if (bytesRead === 0) return;
+      this.#checksum.add(this.#buffer.subarray(0, bytesRead));
+      this.#bytes += bytesRead;
+      onRead?.(this.#bytes);
+    }
+  }
+
+  /**
+   * Reads the rest, and returns the size and checksum of the whole file, including any unexpected
+   * bytes.
+   */
+  async readToEnd(onRead?: (bytes: number) => void): Promise<ReadBackResult> {
+    await this.upTo(Number.POSITIVE_INFINITY, onRead);
+    return { sizeBytes: this.#bytes, checksum: this.#checksum.finish() };
   }
 }

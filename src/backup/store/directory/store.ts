@@ -1,18 +1,36 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
-import { isKeyPart, keyParts } from './file-key.ts';
-import { readRegularFile } from './file-reading.ts';
-import { type FileRoot, fileUrlOf, findFileRoot } from './file-root.ts';
-import { fileStoreError, mayPass, syncDirectory } from './file-store-error.ts';
+import {
+  link,
+  lstat,
+  realpath,
+  stat,
+  unlink,
+  unlinkEventually,
+  withCallLimit,
+} from '../limited-files.ts';
+import type {
+  Bounds,
+  ListBounds,
+  ObjectStore,
+  OpenStore,
+  SingleObject,
+  StoredObject,
+} from '../object-store.ts';
+import { untilAborted, withRetries } from '../retry.ts';
+import { refuseReplacing, storeError } from '../store-error.ts';
+import { fileStoreError, mayPass, syncDirectory } from './errors.ts';
+import { type FileRoot, fileUrlOf, findFileRoot, isKeyPart, keyParts } from './paths.ts';
 import {
   type FoundFile,
   filesUnder,
   type InaccessibleDirectory,
   ignoreMissing,
   isTemporary,
+  readRegularFile,
   removeEmptyDirectories,
   removeStaleTemporaryFiles,
-} from './file-walk.ts';
+} from './read.ts';
 import {
   type ErrorWrapper,
   type Link,
@@ -22,26 +40,7 @@ import {
   replaceAtomically,
   type TemporaryFile,
   writeBody,
-} from './file-writing.ts';
-import {
-  link,
-  lstat,
-  realpath,
-  stat,
-  unlink,
-  unlinkEventually,
-  withCallLimit,
-} from './limited-files.ts';
-import type {
-  Bounds,
-  ListBounds,
-  ObjectStore,
-  OpenStore,
-  SingleObject,
-  StoredObject,
-} from './object-store.ts';
-import { untilAborted, withRetries } from './retry.ts';
-import { refuseReplacing, storeError } from './store-error.ts';
+} from './write.ts';
 
 export interface FileStoreOptions {
   /** Replaces link(2). */

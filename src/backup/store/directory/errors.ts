@@ -1,9 +1,9 @@
-import { shellQuote } from '../../../machines/shell-quote.ts';
-import { readOnlyRemedy } from '../../errors/disk-errors.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { NoAnswer } from './call-limits.ts';
-import { open } from './limited-files.ts';
-import { type StoreProblem, storeError } from './store-error.ts';
+import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { readOnlyRemedy } from '../../../errors/disk-errors.ts';
+import { E2dError } from '../../../errors/e2d-error.ts';
+import { NoAnswer } from '../call-limits.ts';
+import { open } from '../limited-files.ts';
+import { type StoreProblem, storeError } from '../store-error.ts';
 
 const problemsByCode: Readonly<Record<string, StoreProblem>> = {
   ENOSPC: 'full',

@@ -1,9 +1,9 @@
 import type { S3, S3ClientConfig } from '@aws-sdk/client-s3';
 import { z } from 'zod';
-import { type Clock, systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { failureOf } from './s3-errors.ts';
+import { type Clock, systemClock } from '../../../clock/clock.ts';
+import { pause } from '../../../clock/pause.ts';
+import { E2dError } from '../../../errors/e2d-error.ts';
+import { failureOf } from './errors.ts';
 
 /** A credentials provider for the SDK. */
 export type CredentialSource = Extract<

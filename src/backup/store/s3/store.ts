@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { changeLogDirectory } from '../../../machines/backup/change-log-segments.ts';
-import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
-import { listPages, type PageRequest } from './list-pages.ts';
+import { changeLogDirectory } from '../../../../machines/backup/change-log-segments.ts';
+import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
+import { listPages, type PageRequest } from '../list-pages.ts';
 import type {
   Bounds,
   ConditionOutcome,
@@ -12,18 +12,15 @@ import type {
   OpenStore,
   SingleObject,
   StoredObject,
-} from './object-store.ts';
-import { type CallOptions, openBucket, type S3Bucket } from './s3-bucket.ts';
-import { download } from './s3-download.ts';
-import { failureOf, isConditionUnsupported, s3Error } from './s3-errors.ts';
-import { headObject } from './s3-head.ts';
-import { listS3Page } from './s3-page.ts';
-import { checksumHeader, putObject, putWithChecksum } from './s3-put.ts';
-import { upload } from './s3-upload.ts';
-import { TrackedBody } from './source.ts';
-import { refuseReplacing, storeError } from './store-error.ts';
-import type { S3Settings } from './store-settings.ts';
-import type { S3Location } from './store-url.ts';
+} from '../object-store.ts';
+import { TrackedBody } from '../source.ts';
+import { refuseReplacing, storeError } from '../store-error.ts';
+import type { S3Settings } from '../store-settings.ts';
+import type { S3Location } from '../store-url.ts';
+import { type CallOptions, openBucket, type S3Bucket } from './client.ts';
+import { failureOf, isConditionUnsupported, s3Error } from './errors.ts';
+import { download, headObject, listS3Page } from './read.ts';
+import { checksumHeader, putObject, putWithChecksum, upload } from './write.ts';
 
 /** A multipart upload older than this was abandoned after a crash or a lost connection. */
 const STALE_UPLOAD_MS = 24 * 3_600_000;
@@ -88,13 +85,14 @@ class S3Objects implements ObjectStore {
   async create(
     key: string,
     body: AsyncIterable<Uint8Array>,
-    { signal, expectedBytes }: CreateBounds,
+    bounds: CreateBounds,
   ): Promise<boolean> {
+    const { signal } = bounds;
     const source = new TrackedBody(body);
     const doing = `write "${key}"`;
     const object = { bucket: this.#bucket, key: this.#root + key, doing, signal };
     try {
-      return await upload(source, { ...object, writer: randomUUID() }, expectedBytes);
+      return await upload(source, { ...object, writer: randomUUID() }, bounds);
     } catch (error) {
       signal.throwIfAborted();
       source.throwIfFailed();

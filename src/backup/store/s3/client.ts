@@ -1,13 +1,19 @@
+import type { Agent } from 'node:http';
+import type { AgentOptions } from 'node:https';
+import { Readable } from 'node:stream';
+import { rootCertificates } from 'node:tls';
 import type { PutObjectCommandInput, S3 } from '@aws-sdk/client-s3';
+import { z } from 'zod';
+import { textOf } from '../../../errors/e2d-error.ts';
+import { unusableTlsFile } from '../../../errors/tls-file.ts';
+import { decodePem } from '../../../files/pem-file.ts';
+import { readFile } from '../limited-files.ts';
+import { untilAborted } from '../retry.ts';
+import type { S3Settings } from '../store-settings.ts';
+import type { S3Location } from '../store-url.ts';
+import { credentialsOf, regionOf } from './credentials.ts';
+import { s3Error } from './errors.ts';
 import { RenewingCredentials } from './renewed-credentials.ts';
-import { untilAborted } from './retry.ts';
-import { agentsFor } from './s3-agents.ts';
-import { limitAnswers, watchServerHeader } from './s3-answers.ts';
-import { credentialsOf } from './s3-credentials.ts';
-import { s3Error } from './s3-errors.ts';
-import { regionOf } from './s3-region.ts';
-import type { S3Settings } from './store-settings.ts';
-import type { S3Location } from './store-url.ts';
 
 const CONNECT_TIMEOUT_MS = 5_000;
 /** The longest time without any traffic on a connection. */
@@ -134,4 +140,89 @@ function isHttp(
   request: unknown,
 ): request is { readonly protocol: string; readonly headers: Record<string, string> } {
   return typeof request === 'object' && request !== null && 'headers' in request;
+}
+
+interface Agents {
+  readonly httpAgent?: Agent;
+  readonly httpsAgent?: Agent | AgentOptions;
+}
+
+/** Creates the HTTP agents for a service that needs its own CA or proxy. */
+async function agentsFor({ caCertFile, proxy }: S3Settings): Promise<Agents> {
+  const trust = caCertFile === undefined ? {} : { ca: await readCaCertificates(caCertFile) };
+  if (proxy === undefined) return caCertFile === undefined ? {} : { httpsAgent: trust };
+  const { HttpsProxyAgent } = await import('https-proxy-agent');
+  const agent = new HttpsProxyAgent(proxy, { keepAlive: true, ...trust });
+  // The constructor's options apply to the proxy connection. These apply to the service behind it.
+  Object.assign(agent.options, trust);
+  return { httpAgent: agent, httpsAgent: agent };
+}
+
+async function readCaCertificates(path: string): Promise<string[]> {
+  try {
+    return [...rootCertificates, decodePem(await readFile(path)).toString()];
+  } catch (cause) {
+    throw unusableTlsFile(path, textOf(cause), cause);
+  }
+}
+
+/** The maximum response size. A listing page has 1,000 keys of at most 1 KiB, plus some markup. */
+const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Aborts responses that are far larger than any valid one, because the SDK buffers a whole response
+ * in memory. Object bodies are exempt, because their reader has its own limit.
+ */
+function limitAnswers(s3: S3): void {
+  s3.middlewareStack.add(
+    (next, { commandName }) =>
+      async (args) => {
+        const output = await next(args);
+        if (commandName !== 'GetObjectCommand') limitResponseBody(output.response);
+        return output;
+      },
+    { step: 'deserialize', priority: 'low', name: 'limitAnswers' },
+  );
+}
+
+const serverHeaderSchema = z.object({ headers: z.object({ server: z.string() }) });
+
+/** Reports the `Server` header of each response that has one. The SDK does not pass it on. */
+function watchServerHeader(s3: S3, onServer: (server: string) => void): void {
+  s3.middlewareStack.add(
+    (next) => async (args) => {
+      const output = await next(args);
+      const server = serverHeaderSchema.safeParse(output.response).data?.headers.server;
+      if (server !== undefined) onServer(server);
+      return output;
+    },
+    { step: 'deserialize', priority: 'low', name: 'watchServerHeader' },
+  );
+}
+
+/** Makes a response body fail if it is too large. */
+export function limitResponseBody(response: unknown): void {
+  if (hasBody(response)) response.body = limitedBody(response.body);
+}
+
+function hasBody(response: unknown): response is { body: Readable } {
+  return (
+    typeof response === 'object' &&
+    response !== null &&
+    'body' in response &&
+    response.body instanceof Readable
+  );
+}
+
+function limitedBody(body: Readable): Readable {
+  return Readable.from(limitBytes(body, MAX_RESPONSE_BYTES), { objectMode: false });
+}
+
+async function* limitBytes(body: Readable, maxBytes: number): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of body as AsyncIterable<Uint8Array>) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw Object.assign(new Error(), { name: 'AnswerTooLong' });
+    yield chunk;
+  }
 }

@@ -1,5 +1,5 @@
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { type StoreErrorDetails, type StoreProblem, storeError } from './store-error.ts';
+import { E2dError, textOf } from '../../../errors/e2d-error.ts';
+import { type StoreErrorDetails, type StoreProblem, storeError } from '../store-error.ts';
 
 /** The relevant details of an SDK error. All of them are optional in the SDK. */
 interface S3Failure {
