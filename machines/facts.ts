@@ -45,6 +45,8 @@ export interface MemberStatus {
 export interface ErrorInfo {
   readonly code: string;
   readonly message: string;
+  /** For a failed restore: the points that the planner offers instead, the best first. */
+  readonly restorePoints?: readonly string[];
 }
 
 /**

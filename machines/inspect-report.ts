@@ -1,4 +1,5 @@
 import type { StateValue } from 'xstate';
+import type { ErrorInfo } from './facts.ts';
 import type { CitedFacts, Decision } from './lifecycle/decision.ts';
 import type { RuleId } from './rules.ts';
 import type { Reason } from './runtime/reason.ts';
@@ -115,6 +116,8 @@ export interface InspectedStep {
   readonly event: string;
   /** A readable one-line summary of the event. */
   readonly summary: string;
+  /** Why an effect failed or a proposal is withdrawn. Absent in reports of earlier versions. */
+  readonly cause?: ErrorInfo;
   /** States in the format of `statePath`. They are equal if the state did not change. */
   readonly from: string;
   readonly to: string;

@@ -76,3 +76,8 @@ export function reportedTestOutcome({
 }: RestoreTestRecord): RestoreTestRecord['outcome'] {
   return withoutChanges === undefined ? outcome : 'failed';
 }
+
+/** Tells whether an error code means that a backup is damaged, incomplete or cannot be opened. */
+export function isBackupDamage(code: string): boolean {
+  return code.startsWith('E2D_SNAPSHOT_') || code === 'E2D_CHAIN_BROKEN';
+}

@@ -6,6 +6,8 @@ export interface E2dErrorOptions {
   readonly code: string;
   /** A sentence that tells the reader how to solve the problem. */
   readonly remedy?: string;
+  /** The names of the restore points that the message offers instead, the best first. */
+  readonly restorePoints?: readonly string[] | undefined;
   readonly cause?: unknown;
 }
 
@@ -14,6 +16,7 @@ export class E2dError extends Error {
   override readonly name = 'E2dError';
   readonly code: string;
   readonly remedy: string | undefined;
+  readonly restorePoints: readonly string[];
   /** The exit code from the table of codes; 1 for a code that is not in it. */
   readonly exit: ExitCode;
 
@@ -21,6 +24,7 @@ export class E2dError extends Error {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = options.code;
     this.remedy = options.remedy;
+    this.restorePoints = options.restorePoints ?? [];
     this.exit = codes[options.code]?.exit ?? 1;
   }
 }

@@ -9,7 +9,12 @@ import { EtcdError } from '../etcd/client/etcd-error.ts';
 export function toErrorInfo(thrown: unknown): ErrorInfo {
   if (thrown instanceof EtcdError) return thrown.toInfo();
   if (thrown instanceof E2dError) {
-    return { code: thrown.code, message: textWithRemedy(thrown) };
+    const { code, restorePoints } = thrown;
+    return {
+      code,
+      message: textWithRemedy(thrown),
+      ...(restorePoints.length > 0 && { restorePoints }),
+    };
   }
   return { code: 'unexpected', message: textOf(thrown) };
 }

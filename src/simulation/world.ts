@@ -154,7 +154,8 @@ export class World implements SharedWorld {
     const recorded = this.etcd.acknowledged.find(
       ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
     );
-    const onDisk = this.machines.find(({ name }) => name === machineName)?.disk.everything[0];
+    const disk = this.machines.find(({ name }) => name === machineName)?.disk;
+    const onDisk = disk?.everything[0] ?? disk?.data;
     const clusterId = (recorded ?? onDisk)?.clusterId;
     if (clusterId !== undefined) this.replaced.add(clusterId);
   }

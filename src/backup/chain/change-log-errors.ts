@@ -4,6 +4,7 @@ interface Details {
   /** The newest revision that is expected to restore; 0 if only the snapshot itself is. */
   readonly lastGoodRevision: number;
   readonly remedy: string;
+  readonly restorePoints?: readonly string[];
   readonly cause?: unknown;
 }
 
@@ -30,7 +31,7 @@ interface Damage {
 export class DamagedSegmentError extends BrokenChangeLogError {
   readonly damage: Damage;
 
-  constructor(damage: Damage, options: Partial<Pick<Details, 'remedy' | 'cause'>> = {}) {
+  constructor(damage: Damage, options: Partial<Omit<Details, 'lastGoodRevision'>> = {}) {
     const { safe: lastGoodRevision, last, what } = damage;
     const lost = `revisions ${lastGoodRevision + 1} to ${last} cannot be restored`;
     super(`The change log is damaged, so ${lost}: ${what}.`, {

@@ -1,3 +1,4 @@
+import { isBackupDamage } from '../../../machines/backup/defects.ts';
 import { historyOf } from '../../../machines/backup/histories.ts';
 import { candidatesOf } from '../../../machines/backup/planner/latest.ts';
 import type {
@@ -5,6 +6,7 @@ import type {
   RestorePoint,
   RestoreRequest,
 } from '../../../machines/backup/planner/types.ts';
+import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
 import {
   discardedByRestore,
   jumpsBeyond,
@@ -28,6 +30,7 @@ import {
   runWithPlan,
 } from '../snapshots/follow-plan.ts';
 import { refuseUnconfirmed, type SnapshotSelection } from '../snapshots/read-store.ts';
+import { bestRestorablePoint } from '../snapshots/restorable-points.ts';
 import type { ChosenSnapshot } from './host.ts';
 import type { RepeatedFailure } from './repeated-failure.ts';
 import type { ClusterPeer } from './restore-peers.ts';
@@ -60,6 +63,48 @@ export async function chooseFromListing(
   restoreRequest: OperatorRestoreRequest | null,
   deps: ChooseDeps,
 ): Promise<ChosenSnapshot> {
+  try {
+    const chosen = await chooseAndVerify(restoreRequest, deps);
+    deps.failure.forgetDamage();
+    return chosen;
+  } catch (error) {
+    if (!(error instanceof E2dError) || !isBackupDamage(error.code)) throw error;
+    // A cluster that serves loses nothing, and an automatic restore already names the best point.
+    const isAnswered = restoreRequest === null && error.restorePoints.length > 0;
+    if (restoreRequest?.kind === 'goBack' || isAnswered) throw error;
+    // The advice must not hide the error if the backup store fails too.
+    throw await withBestPoint(error, restoreRequest, deps).catch(() => error);
+  }
+}
+
+/** S28: adds the best point that is left, given all the damage that this node has found. */
+async function withBestPoint(
+  error: E2dError,
+  restoreRequest: OperatorRestoreRequest | null,
+  { backup, seeker, failure }: ChooseDeps,
+): Promise<E2dError> {
+  const name = restoreRequest?.snapshotId ?? 'latest';
+  const named = backup.listing.entries.find(({ id }) => id === parseRestorePointName(name).id);
+  // An operator who named a snapshot has also chosen its lineage.
+  const lineage = named?.kind === 'e2d' && {
+    lineages: [named.record.lineage],
+    isLineageCertain: true,
+  };
+  const point = await bestRestorablePoint(backup, { ...seeker, ...lineage, ...failure.revealed });
+  if (point === null || point.name === name || point.name === error.restorePoints[0]) return error;
+  const advice = `The newest restore point that is not known to be damaged is ${point.name}.`;
+  return new E2dError(error.message, {
+    code: error.code,
+    remedy: error.remedy === undefined ? advice : `${error.remedy} ${advice}`,
+    restorePoints: [point.name],
+    cause: error,
+  });
+}
+
+async function chooseAndVerify(
+  restoreRequest: OperatorRestoreRequest | null,
+  deps: ChooseDeps,
+): Promise<ChosenSnapshot> {
   const { backup } = deps;
   const name = restoreRequest?.snapshotId ?? null;
   const request = parseRestoreRequest(name ?? 'latest', backup.listing.entries);
@@ -68,7 +113,7 @@ export async function chooseFromListing(
   try {
     return await runWithPlan(
       backup,
-      { request, seeker: requester, optionFor: commandFor },
+      { request, seeker: requester, optionFor: commandFor, revealed: deps.failure.revealed },
       async (plan) => {
         lastPlan = plan;
         const verified = await (restoreRequest === null

@@ -2,7 +2,7 @@ import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from '../chain/change-log-errors.ts';
-import { nameOfPlan } from '../snapshots/follow-plan.ts';
+import { nameOfPlan, type RevealedDamage } from '../snapshots/follow-plan.ts';
 
 /** Tries to restore a revision, or the snapshot alone for null. Returns its name if that works. */
 type Attempt = (revision: number | null) => Promise<string>;
@@ -12,9 +12,16 @@ const maxFailedReplays = 3;
 
 /** Notices that an automatic restore keeps failing at the same point, and finds one that works. */
 export class RepeatedFailure {
+  /** The damage found since the last success. It changes only advice, so a repair takes effect. */
+  readonly revealed: RevealedDamage = { unusable: new Map(), brokenSegments: new Set() };
   #signature = '';
   #count = 0;
   #workingPoint: string | null = null;
+
+  forgetDamage(): void {
+    this.revealed.unusable.clear();
+    this.revealed.brokenSegments.clear();
+  }
 
   /** Returns the error to report for a failed replay of this plan. */
   async explain(
@@ -36,6 +43,7 @@ export class RepeatedFailure {
         remedy:
           'To accept the loss of all later writes, run ' +
           `"e2d restore ${shellQuote(this.#workingPoint)}".`,
+        restorePoints: [this.#workingPoint],
         cause: error,
       },
     );

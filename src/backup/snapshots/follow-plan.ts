@@ -21,6 +21,14 @@ export interface Query {
   readonly isReadOnly?: boolean;
   /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
   readonly optionFor?: (point: RestorePoint) => string;
+  /** Collects the damage that the query finds, so that later advice avoids it. */
+  readonly revealed?: RevealedDamage;
+}
+
+/** Damage that a listing does not show, in the form that the planner takes. */
+export interface RevealedDamage {
+  readonly unusable: Map<string, string>;
+  readonly brokenSegments: Set<string>;
 }
 
 /** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
@@ -93,11 +101,14 @@ export async function runWithPlan<T>(
     try {
       return await work(plan);
     } catch (error) {
+      if (rulesOutSnapshot(error) && !(error instanceof SnapshotTooNewError))
+        query.revealed?.unusable.set(plan.entry.id, error.message);
       if (query.request.kind === 'snapshot') throw error;
       if (error instanceof BrokenChangeLogError) {
         const key = segmentAfter(error.lastGoodRevision, plan);
         if (key === undefined) throw error;
         brokenSegments.add(key);
+        query.revealed?.brokenSegments.add(key);
       } else if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);
       else throw error;
       failure = error;
@@ -113,8 +124,12 @@ function finalError(refusal: Refusal, query: Query, failure: E2dError | undefine
   if (!(failure instanceof BrokenChangeLogError)) return refusalToError(refusal, query, failure);
   if (!(failure instanceof DamagedSegmentError) || refusal.nearest.length === 0) return failure;
   const safe = lastReachable(failure, refusal, query.request);
-  const remedy = `${describeNearestPoints(refusal.nearest)} ${refusalToError(refusal, query).remedy}`;
-  return new DamagedSegmentError({ ...failure.damage, safe }, { remedy, cause: failure.cause });
+  const { restorePoints, remedy: choices } = refusalToError(refusal, query);
+  const remedy = `${describeNearestPoints(refusal.nearest)} ${choices}`;
+  return new DamagedSegmentError(
+    { ...failure.damage, safe },
+    { remedy, restorePoints, cause: failure.cause },
+  );
 }
 
 /** S15: another node may have stored some of the damaged revisions in segments of its own. */
@@ -180,6 +195,7 @@ export function refusalToError(
   const jump = isInRevisionBump ? ' A restore between them made the revision number jump.' : '';
   return new E2dError(`${message} ${describeNearestPoints(nearest)}${jump}`, {
     ...options,
+    restorePoints: nearest.map(nameOfPoint),
     remedy:
       remedy === listRangesRemedy ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
   });

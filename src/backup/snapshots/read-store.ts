@@ -130,6 +130,7 @@ export function refuseUnconfirmed({
         `backup store may still be in progress: ${onceIntact.sentence}`;
   throw new E2dError(`Not restoring snapshot ${id} yet, because ${reasons}`, {
     code: 'E2D_SNAPSHOT_UNCONFIRMED',
+    restorePoints: [name],
     remedy:
       'e2d keeps trying. To restore from the older snapshot now, run ' +
       `"e2d restore ${shellQuote(name)}".`,

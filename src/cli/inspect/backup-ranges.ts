@@ -1,12 +1,12 @@
 import { historiesOfLineage } from '../../../machines/backup/histories.ts';
 import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
+import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { loadValues } from '../../config/load-config.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
-import { restoreTargetFor } from '../snapshot/backup-history.ts';
 import { withStore } from '../snapshot/session.ts';
 
 /**

@@ -82,9 +82,10 @@ async function reportOrNull({ ask, watch, signal }: FollowOptions): Promise<Insp
   }
 }
 
-function failedError({ noun }: RestoreWatch, message: string): E2dError {
+function failedError({ noun, restorePoints }: RestoreWatch, message: string): E2dError {
   return new E2dError(`The ${noun} failed: ${message}.`, {
     code: 'E2D_RESTORE_FAILED',
+    restorePoints,
     remedy:
       'The existing data is unchanged. Run "e2d status", fix the cause, and try again. If the ' +
       'snapshot is damaged, choose an older one from "e2d snapshot list".',

@@ -2,16 +2,18 @@ import { resolve } from 'node:path';
 import type { ManualRestoreSource } from '../../backup/restore/restore-source.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
+import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
+import { laterChangesWarnings, pointsGivenUp } from '../../recovery/restore-point.ts';
 import type { Invocation } from '../command.ts';
 import { usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
-import { readBackup, restoreTargetFor } from '../snapshot/backup-history.ts';
+import { readBackup } from '../snapshot/backup-history.ts';
 import { pointInTimeOf } from '../snapshot/point-in-time.ts';
-import { withStore } from '../snapshot/session.ts';
-import { requestOf, warnOfLaterChanges } from './restore-point.ts';
+import { printWarnings, withStore } from '../snapshot/session.ts';
+import { givenUpLines, requestOf } from './restore-point.ts';
 
 /**
  * Runs `work` with the source that the argument names: a file if that path exists, or else a
@@ -47,7 +49,8 @@ export async function withSource<T>(
       seeker: restoreTargetFor(null, backup),
     };
     const plan = await requirePlan(backup, query);
-    await warnOfLaterChanges(plan, backup, invocation);
+    printWarnings(await laterChangesWarnings(plan, backup), invocation);
+    printWarnings(givenUpLines(await pointsGivenUp(plan, backup, null)), invocation);
     return work({ kind: 'store', snapshots: opened.snapshots, backup, query, plan });
   });
 }

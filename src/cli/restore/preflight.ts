@@ -1,5 +1,3 @@
-import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
-import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import { blocker } from '../../../machines/preflight/finding.ts';
 import {
@@ -9,7 +7,6 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { restoreSpaceForEntry } from '../../backup/restore/disk-space.ts';
 import { enforcePreflight } from '../../preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
@@ -56,24 +53,6 @@ export async function preflightRestore(
     blockerReason === null ? findings : [refusal, ...findings],
     invocation.terminal.err,
   );
-}
-
-/** Describes a snapshot, and any change log `ranges` to replay on it, for the preflight. */
-export function backupSource(
-  entry: SnapshotEntry,
-  ranges: RestorePlan['ranges'] = [],
-): RestoreSource {
-  const version =
-    entry.kind === 'e2d'
-      ? entry.record.etcdVersion
-      : entry.kind === 'single'
-        ? ''
-        : entry.etcdVersion;
-  return {
-    name: `Snapshot ${entry.id}`,
-    neededBytes: restoreSpaceForEntry(entry, { withChanges: ranges.length > 0 }),
-    etcdVersion: /^\d+\.\d+/.test(version) ? version : null,
-  };
 }
 
 function localDataSource(disk: RestoreDisk | null): RestoreSource {

@@ -1,52 +1,30 @@
 import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
-import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import { isBehind, type LogPosition } from '../../../machines/backup/snapshot-order.ts';
+import { isBehind } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { readablePartOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
+import {
+  discardedRangeOf,
+  peerDataBlocker,
+  type RestoreComparison,
+  unreachableVoters,
+} from '../../recovery/plan-restore.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { linesOf, testOutcomeNames } from '../snapshot/render.ts';
-import { damageLines } from './damaged-data.ts';
-import { peerDataBlocker, unreachableVoters } from './peer-data-blocker.ts';
 import { formatRevisionRange } from './receipt.ts';
+import { damageLines } from './render-recovery.ts';
+import { givenUpLines } from './restore-point.ts';
 
 /** What the preview of `e2d restore` needs to know about the cluster and the snapshot. */
-export interface PreviewInput {
-  readonly report: StatusReport;
-  readonly entry: SnapshotEntry;
-  /** The cluster's current revision, term and index. Null if etcd does not answer. */
-  readonly position: LogPosition | null;
-  /** The latest revision of the snapshot's lineage, according to the backup store. */
-  readonly reached?: number;
-  /** True if the cluster was restored earlier from this snapshot or a later one of its lineage. */
-  readonly isOfPast?: boolean;
-  /** True if this snapshot is from the lineage that an operator's last restore replaced. */
-  readonly undoesRestore?: boolean;
-  /** When the last change to replay was seen. Absent if no changes are replayed. */
-  readonly changedAtMs?: number;
+export interface PreviewInput extends RestoreComparison {
   /** True if a Kubernetes API server keeps its data in the running cluster. */
   readonly holdsKubernetes?: boolean;
   /** Wall time. */
   readonly nowMs: number;
-}
-
-/**
- * Returns the revisions that the cluster wrote after the snapshot. Returns null when there are
- * none, or when the two cannot be compared.
- */
-export function discardedRangeOf(preview: PreviewInput): RevisionRange | null {
-  const { report, position, entry, reached = 0 } = preview;
-  if (entry.kind !== 'e2d') return null;
-  const { lineage, revision } = entry.record;
-  if (lineage !== (report.cluster.lineage ?? lineage)) return null;
-  if (position !== null && isBehind(position, entry.record)) return null;
-  const last = position?.revision ?? reached;
-  return last > revision ? { from: revision + 1, to: last } : null;
 }
 
 const kubernetesLines = [
@@ -89,6 +67,7 @@ export function renderApproval(preview: PreviewInput): string {
     ...snapshotLines(preview).split('\n'),
     ...dataAtRiskLines(preview),
     ...(range === null ? [] : [`Will be discarded: at least ${formatRevisionRange(range)}.`]),
+    ...givenUpLines(preview.givenUp),
     '',
   ]
     .map(sanitize)
@@ -117,6 +96,7 @@ export function renderRebuild(preview: PreviewInput): string {
     keptLine(preview),
     ...(isSameLineage ? [] : [`Will be discarded: all writes of lineage ${cluster.lineage}.`]),
     ...(range === null ? [] : [`Will be discarded: ${formatRevisionRange(range)}.`]),
+    ...givenUpLines(preview.givenUp),
     ...salvageable,
     ...damageLines(report),
     ...(unreachable.length === 0

@@ -6,28 +6,16 @@ import type {
   RankedSources,
   Source,
 } from '../../../machines/recovery/rank-sources.ts';
+import { isUnchecked, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
+import { describeUnknownData, type RecoveryView } from '../../recovery/plan-recovery.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { testOutcomeNames } from '../snapshot/render.ts';
-import { describeUnknownData } from './chosen-source.ts';
-import { damageLines } from './damaged-data.ts';
-import type { LatestLineage } from './latest-lineage.ts';
 import { formatRevisionRange } from './receipt.ts';
-
-export interface RecoveryView {
-  readonly report: StatusReport;
-  readonly latest: LatestLineage;
-  readonly ranked: RankedSources;
-  /** Why the backup store was not read, including that there is none. Null if it was read. */
-  readonly storeProblem: string | null;
-  /** The number of older snapshots that are not shown. */
-  readonly olderSnapshots: number;
-  /** Directories on this node that hold old data that was moved aside. */
-  readonly movedAside: readonly string[];
-}
+import { givenUpLines } from './restore-point.ts';
 
 const header = ['SOURCE', 'TERM', 'INDEX', 'REVISION', 'SIZE', 'AGE', 'TESTED', 'WOULD LOSE'];
 
@@ -210,6 +198,7 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
             'cluster.',
         ]),
     describeDiscarded(chosen, view),
+    ...moreCompleteLines(chosen, view),
     ...damageLines(report),
     `Will be moved aside: the original data on ${joinWithAnd([report.node.name, ...others])}.`,
     ...(others.length === 0
@@ -220,6 +209,20 @@ export function renderIntent(chosen: RankedSource, view: RecoveryView): string {
   ]
     .map(sanitize)
     .join('\n');
+}
+
+/** S15: names the more complete sources that an operator's choice gives up. */
+function moreCompleteLines(chosen: RankedSource, { ranked, givenUp = [] }: RecoveryView) {
+  const [best] = ranked.sources;
+  const stored = givenUpLines(givenUp, '--source ');
+  if (best === undefined || best.excludedBecause !== null) return stored;
+  if ((best.revision ?? 0) <= (chosen.revision ?? 0)) return stored;
+  const name = sourceName(best.source);
+  if (givenUp.some((point) => point.name === name)) return stored;
+  return [
+    `More complete source that will NOT be used: ${name}, at revision ${best.revision}.`,
+    ...stored,
+  ];
 }
 
 function describeDiscarded(
@@ -252,4 +255,21 @@ function describeDiscarded(
 
 function isFromOtherLineage(source: Source, lineage: string | null): boolean {
   return source.kind === 'snapshot' && source.snapshot.lineage !== lineage;
+}
+
+/** Warns that damaged data may hold more than can be read. Empty if no data is damaged. */
+export function damageLines({ node, etcd, peers }: StatusReport): readonly string[] {
+  const nodes = [{ name: node.name, data: etcd.data, ...reportOfCheck(etcd.check) }, ...peers];
+  const names = nodes.filter(({ data }) => data === 'unreadable').map(({ name }) => name);
+  const unchecked = nodes.filter(isUnchecked).map(({ name }) => name);
+  if (names.length === 0) return [];
+  return [
+    `The data on ${joinWithAnd(names.toSorted())} is damaged. Later writes that only it holds ` +
+      'will be lost.',
+    'Their number is unknown.',
+    ...unchecked.map(
+      (name) =>
+        `The database on ${name} may still be readable. Run "e2d recover" there to check it.`,
+    ),
+  ];
 }

@@ -2,6 +2,7 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { sanitize } from '../../errors/sanitize.ts';
+import { refused, refuseOtherLineage } from '../../recovery/refusals.ts';
 import {
   askInspection,
   askReceipt,
@@ -18,7 +19,6 @@ import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { followRestore } from './follow.ts';
 import { renderReceipt } from './receipt.ts';
-import { refused, refuseOtherLineage } from './refusals.ts';
 import { RestoreWatch } from './watch.ts';
 
 /** Not every command that requests a restore has the `--timeout` and `--wait` flags. */

@@ -1,4 +1,4 @@
-import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
+import type { ErrorInfo, OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectedStep, InspectReport } from '../../../machines/inspect-report.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { enteredStates, leavesOf } from '../../../machines/state-path.ts';
@@ -65,6 +65,7 @@ export class RestoreWatch {
   /** True after the step in which the node accepted the request. */
   #isAccepted = false;
   #lastError: string | null = null;
+  #restorePoints: readonly string[] = [];
   /** The first nodes seen in a cluster that others rebuilt. Nodes that join later do not count. */
   #rebuilders: readonly string[] = [];
   /** The cluster that the request targets. */
@@ -88,6 +89,11 @@ export class RestoreWatch {
   /** What messages call the request. */
   get noun(): 'recovery' | 'restore' {
     return this.#request.kind === 'rebuild' ? 'recovery' : 'restore';
+  }
+
+  /** The points that the node offered when it last failed, the best first. */
+  get restorePoints(): readonly string[] {
+    return this.#restorePoints;
   }
 
   /** The number of the last step seen. The next report needs only later steps. */
@@ -123,7 +129,7 @@ export class RestoreWatch {
   }
 
   #noteStep(step: InspectedStep): readonly string[] {
-    const { event, from, to, summary } = step;
+    const { event, from, to } = step;
     if (isRestoring(to)) this.#hasStarted = true;
     const entered = enteredStates(from, to);
     if (entered.includes('restoringFromSnapshot.staging')) this.#isStaged = true;
@@ -135,16 +141,17 @@ export class RestoreWatch {
       .flatMap((state) => overrides[state] ?? describeRestoreSteps([state]))
       .filter((line) => line !== this.#lastStepLine);
     this.#lastStepLine = lines.at(-1) ?? this.#lastStepLine;
-    const withdrawal = step.effects.find(({ id }) => id === 'withdrawProposal')?.reason;
-    if (withdrawal) this.#lastError = withdrawal.sentence.replace(/^.*? cannot be restored: /, '');
+    const cause = step.cause ?? causeInText(step);
+    if (cause !== null) {
+      this.#lastError = cause.message.replace(/\.$/, '');
+      this.#restorePoints = cause.restorePoints ?? [];
+    }
     if (isRestoreRequest(step)) {
       const isAnother = this.#isAccepted || step.times > 1;
       this.#isAccepted = true;
       return isAnother ? [replacedMessage, ...lines] : lines;
     }
     if (!event.startsWith('xstate.error.actor.')) return lines;
-    // Drop the statechart actor's name from a summary like "chooseSnapshot failed: no answer".
-    this.#lastError = summary.replace(/^\S+ failed: /, '').replace(/\.$/, '');
     return [`A step failed: ${this.#lastError}.`, ...lines];
   }
 
@@ -248,6 +255,16 @@ function hasJoined({ path }: InspectReport['node']): boolean {
 
 const replacedMessage =
   'This node received another restore or recovery request, which replaces this one.';
+
+/** Nodes of earlier versions report the cause of a failure only as part of a text. */
+function causeInText({ event, summary, effects }: InspectedStep): Omit<ErrorInfo, 'code'> | null {
+  if (event.startsWith('xstate.error.actor.'))
+    return { message: summary.replace(/^\S+ failed: /, '') };
+  const withdrawal = effects.find(({ id }) => id === 'withdrawProposal')?.reason;
+  return withdrawal
+    ? { message: withdrawal.sentence.replace(/^.*? cannot be restored: /, '') }
+    : null;
+}
 
 function isRestoreRequest({ event }: InspectedStep): boolean {
   return event === 'operator.restore.requested';

@@ -4,12 +4,9 @@ import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import {
-  anyEtcdVersion,
-  BackupReader,
-  type RestoreRequester,
-} from '../../backup/snapshots/backup-reader.ts';
+import { BackupReader, type RestoreRequester } from '../../backup/snapshots/backup-reader.ts';
 import type { Query } from '../../backup/snapshots/follow-plan.ts';
+import { hasLineage, restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { resolvePaths } from '../../config/paths.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
@@ -27,19 +24,6 @@ export async function readBackup(
   const backup = await BackupReader.open(snapshots, { signal });
   printWarnings(backup.listing.problems, invocation);
   return backup;
-}
-
-/** Selects the lineage if the backup store has it, and otherwise the only cluster in the store. */
-export function restoreTargetFor(
-  lineage: string | null,
-  { listing }: BackupReader,
-): RestoreRequester {
-  const isStored = lineage !== null && hasLineage(listing.entries, lineage);
-  return {
-    lineages: isStored ? [lineage] : [],
-    isLineageCertain: isStored,
-    etcdVersion: anyEtcdVersion,
-  };
 }
 
 /** One cluster's history in the backup store. */
@@ -102,10 +86,6 @@ export async function localLineage({ values, environment }: Session): Promise<st
     throw problem;
   });
   return report?.cluster.lineage ?? null;
-}
-
-function hasLineage(entries: readonly SnapshotEntry[], lineage: string): boolean {
-  return entries.some((entry) => isE2dEntry(entry) && entry.record.lineage === lineage);
 }
 
 function lineageNamed(text: string, entries: readonly SnapshotEntry[]): string {

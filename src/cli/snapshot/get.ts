@@ -12,13 +12,15 @@ import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { type FetchRequest, fetchSnapshot } from '../../backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
 import { nameOfPlan, runWithPlan } from '../../backup/snapshots/follow-plan.ts';
+import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { laterChangesWarnings } from '../../recovery/restore-point.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
-import { requestOf, warnOfLaterChanges } from '../restore/restore-point.ts';
-import { localLineage, readBackup, restoreTargetFor } from './backup-history.ts';
+import { requestOf } from '../restore/restore-point.ts';
+import { localLineage, readBackup } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
 import { pointInTimeOf } from './point-in-time.ts';
 import { inStore, printWarnings, type StoreSession } from './session.ts';
@@ -130,7 +132,7 @@ async function getPlanned({
     await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
     printWarnings(plan.warnings, invocation);
-    await warnOfLaterChanges(plan, backup, invocation);
+    printWarnings(await laterChangesWarnings(plan, backup), invocation);
     if (id === plan.entry.id) {
       const fetched = await fetchSnapshot(plan.entry, snapshots, request);
       const { contentBytes: sizeBytes, contentSha256: sha256, hasTrailer } = fetched;

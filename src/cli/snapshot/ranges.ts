@@ -2,11 +2,12 @@ import { historiesOfLineage } from '../../../machines/backup/histories.ts';
 import { rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { sanitizeLines } from '../../errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
-import { readBackup, restoreTargetFor } from './backup-history.ts';
+import { readBackup } from './backup-history.ts';
 import { printWarnings, type StoreSession } from './session.ts';
 
 /** Prints the ranges that can be restored with the given keys, the latest first. */

@@ -8,13 +8,14 @@ import { isCorruptSnapshot } from '../../backup/restore/offline/tool-failure.ts'
 import { restoreTestEntry } from '../../backup/restore/restore-test-entry.ts';
 import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
 import { verifyStored } from '../../backup/snapshots/fetch-stored.ts';
+import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { reportedRestoreTest } from '../../backup/snapshots/restore-test-status.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
-import { readBackup, restoreTargetFor } from './backup-history.ts';
+import { readBackup } from './backup-history.ts';
 import { locateEtcdFor } from './locate-etcd.ts';
 import { inStore, type StoreSession } from './session.ts';
 

@@ -1,5 +1,7 @@
+import type { ErrorInfo } from '../../../machines/facts.ts';
 import type { InspectedDecision, InspectedStep } from '../../../machines/inspect-report.ts';
 import type { Decision } from '../../../machines/lifecycle/decision.ts';
+import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
@@ -41,6 +43,7 @@ export class InspectSteps {
     const to = statePath(snapshot.value);
     const decided = JSON.stringify(decision);
     const isNew = decision !== null && decided !== this.#decision;
+    const cause = causeOf({ event, snapshot, effects });
     this.#state = to;
     this.#decision = decided;
     return {
@@ -51,6 +54,7 @@ export class InspectSteps {
       times: 1,
       event: event.type,
       summary: summaryOf(event),
+      ...(cause && { cause }),
       from: from === '' ? to : from,
       to,
       effects: effects.flatMap((effect) =>
@@ -91,4 +95,15 @@ function isNoOp({ from, to, effects, decision }: InspectedStep): boolean {
 
 export function inspectedDecision({ kind, rule, reason, facts }: Decision): InspectedDecision {
   return { kind, rule, reason, facts };
+}
+
+/** Returns the error of a failed effect, or the one for which a restore proposal is withdrawn. */
+function causeOf({
+  event,
+  snapshot,
+  effects,
+}: Pick<DriverEntry, 'event' | 'snapshot' | 'effects'>): ErrorInfo | null {
+  if (event.type.startsWith('xstate.error.actor.')) return toErrorInfo(event['error']);
+  const isWithdrawn = effects.some((one) => one.kind === 'start' && one.id === 'withdrawProposal');
+  return isWithdrawn ? snapshot.context.fault : null;
 }

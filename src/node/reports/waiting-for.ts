@@ -1,3 +1,4 @@
+import { isBackupDamage } from '../../../machines/backup/defects.ts';
 import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/rollback.ts';
 import { clusterIsForeign } from '../../../machines/member/status.ts';
@@ -83,18 +84,20 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
 
 /** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
-  const isBackupError = /^E2D_(SNAPSHOT_|CHAIN_BROKEN)/.test(fault?.code ?? '');
-  if (!isBackupError || order?.kind === 'goBack') return {};
-  const command = order?.kind === 'rebuild' ? 'e2d recover --source ID' : 'e2d restore ID';
+  if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
+  const args = order?.kind === 'rebuild' ? ['recover', '--source'] : ['restore'];
+  const [point] = fault.restorePoints ?? [];
+  const when = 'If they are permanently lost';
   return {
     remedies: [
       takeAction(
         'repair-backup-store',
         'Put the missing or damaged files back into the backup store.',
       ),
+      ...(point === undefined ? [] : [runCommand([...args, point], { when })]),
       takeAction(
         'choose-backup',
-        `If they are permanently lost, run "${command}" with the point that the error names, or with an earlier one from "e2d snapshot list --ranges".`,
+        `${point === undefined ? when : 'For an earlier state'}, run "e2d ${args.join(' ')} ID" with a point from "e2d snapshot list --ranges".`,
       ),
       abandonBackup(),
     ],

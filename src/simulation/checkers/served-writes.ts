@@ -45,12 +45,14 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
  * and that another cluster has replaced.
  */
 function writesOnDisks(world: World): ReadonlySet<string> {
-  const { machines, givenUp } = world;
+  const { machines, givenUp, replaced } = world;
+  // The data of a cluster that was lost before it wrote its record does not name its lineage.
+  const isGivenUp = (data: DataDir) => givenUp.has(lineageOf(data)) || replaced.has(data.clusterId);
   const dataDirs = machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
     .filter((data) => data !== null)
-    .filter((data) => !(givenUp.has(lineageOf(data)) && world.hasSuccessor(data.clusterId)));
+    .filter((data) => !(isGivenUp(data) && world.hasSuccessor(data.clusterId)));
   return new Set(dataDirs.flatMap(({ log }) => [...writesIn(log)]));
 }
 

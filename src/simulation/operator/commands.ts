@@ -1,17 +1,26 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { RankedSource, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
+import type { Remedy } from '../../../machines/remedy.ts';
 import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import type { Invocation } from '../../cli/command.ts';
-import { restoreCommands } from '../../cli/restore/commands.ts';
-import { planRecovery, recoveryViewOf } from '../../cli/restore/plan-recovery.ts';
-import { recoverableLineage, refused, restoreModeOf } from '../../cli/restore/refusals.ts';
-import type { RecoveryView } from '../../cli/restore/render-recovery.ts';
-import { findInBackup, planRequest } from '../../cli/restore/restore.ts';
-import { plannedSources, withoutStore } from '../../cli/restore/stored-sources.ts';
-import { askSurvivors, survivorsIn } from '../../cli/restore/survivors.ts';
+import { parseRestoreRequest } from '../../backup/snapshots/follow-plan.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import {
+  chooseSource,
+  planRecoveryRequest,
+  type RecoveryView,
+  recoveryViewOf,
+  sourceRemedies,
+} from '../../recovery/plan-recovery.ts';
+import {
+  findRestoreTarget,
+  planRestoreRequest,
+  type RestoreTarget,
+} from '../../recovery/plan-restore.ts';
+import { recoverableLineage, refused, restoreModeOf } from '../../recovery/refusals.ts';
+import { plannedSources, withoutStore } from '../../recovery/stored-sources.ts';
+import { askSurvivors, survivorsIn } from '../../recovery/survivors.ts';
 import { endOfLog } from '../etcd/log-end.ts';
 import type { StatedLoss } from '../events.ts';
 import type { SimulatedMachine } from '../simulated-machine.ts';
@@ -25,20 +34,27 @@ interface Request {
   /** The operator's request. */
   readonly order: OperatorRestoreRequest;
   readonly loss: StatedLoss;
-  /** The other sources in the table of `e2d recover`, the most complete first. */
-  readonly otherSources?: readonly string[];
+  /** Returns the sources that are left after a failure, given the point that the node offers. */
+  readonly sourcesLeft?: (point: string | undefined) => readonly Remedy[];
 }
 
 /** The node accepted a request, but could not carry it out. */
 export class RestoreFailed extends E2dError {
   /** The node's status when it failed, which names the remedies. */
   readonly report: StatusReport;
-  readonly otherSources: readonly string[];
+  readonly sourcesLeft: readonly Remedy[];
 
-  constructor(report: StatusReport, otherSources: readonly string[]) {
-    super(report.waitingFor?.sentence ?? 'The restore failed.', { code: 'E2D_RESTORE_FAILED' });
+  constructor(
+    report: StatusReport,
+    sourcesLeft: readonly Remedy[],
+    restorePoints?: readonly string[],
+  ) {
+    super(report.waitingFor?.sentence ?? 'The restore failed.', {
+      code: 'E2D_RESTORE_FAILED',
+      restorePoints,
+    });
     this.report = report;
-    this.otherSources = otherSources;
+    this.sourcesLeft = sourcesLeft;
   }
 }
 
@@ -50,46 +66,40 @@ const watchMs = 30_000;
 export async function runE2d(world: World, machine: SimulatedMachine, args: readonly string[]) {
   const report = statusOf(machine);
   if (report === null) throw refused('e2d is not running on this machine.', 'Start it.');
-  const invocation = invocationOf(args);
   const node = { machine, report };
-  const request = await (args[0] === 'recover' ? recover : restore)(node, invocation);
+  const [command, first, second] = args;
+  if (command !== 'recover' && command !== 'restore')
+    throw new Error(`"e2d ${command}" is not simulated`);
+  const request = await (command === 'recover'
+    ? recover(node, second ?? null)
+    : restore(node, first ?? ''));
   submit(world, machine, request);
   await watch(world, machine, request);
 }
 
-function invocationOf([commandName, ...rest]: readonly string[]): Invocation {
-  const command = restoreCommands.find(({ words }) => words[0] === commandName);
-  if (command === undefined) throw new Error(`"e2d ${commandName}" is not simulated`);
-  const [first = '', text = 'true'] = rest;
-  const given = first.startsWith('--') ? [{ option: first.slice(2), origin: first, text }] : [];
-  const args = given.length === 0 ? rest : [];
-  const terminal = { out: () => undefined, err: () => undefined, errIsTerminal: false };
-  const flags = { given, problems: [], warnings: [] };
-  return { command, commands: [], flags, argument: args[0], args, terminal };
-}
-
-async function recover({ machine, report }: Node, invocation: Invocation): Promise<Request> {
+async function recover({ machine, report }: Node, named: string | null): Promise<Request> {
   recoverableLineage(report);
   const { identity, world, address } = machine;
-  const { cluster, etcd } = report;
   const { signal, openBackup, nowMs } = commandEnvironmentOn(machine);
-  const { parentLineage } = identity?.lineage === cluster.lineage ? identity : {};
-  const criteria = { cluster, parentLineage, etcdVersion: etcd.version, nowMs };
+  const query = { report, identity, named, nowMs };
   const backup = await openBackup();
   const stored = backup
-    ? await plannedSources(backup, criteria, invocation)
-    : withoutStore('no backup store is configured', criteria);
+    ? await plannedSources(backup, query)
+    : withoutStore('no backup store is configured', query);
   const pool = createEndpointPool({}, (url) => world.etcd.endpoint(address, url));
   const readOwn = async () => localDataStatus(machine, report);
   const survivorQuery = askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs });
   const survivors = await survivorQuery.finally(() => pool.close());
-  const view = recoveryViewOf(report, { survivors, stored, parentLineage, movedAside: [] });
-  const { order, chosen } = planRecovery({ daemonReport: report, view, stored }, invocation);
-  const otherSources = view.ranked.sources
-    .filter(({ excludedBecause }) => excludedBecause === null)
-    .flatMap(sourceArgument)
-    .filter((name) => name !== (order.snapshotId ?? 'this-node'));
-  return { order, loss: statedLoss(chosen, view), otherSources };
+  const view = recoveryViewOf(report, { survivors, stored, movedAside: [] });
+  const choice = { named, commandFor: (source: string) => `e2d recover --source ${source}` };
+  const chosen = chooseSource(view.ranked, stored, choice);
+  const failed = chosen.source;
+  const otherPoint = failed.kind === 'survivor' ? stored.bestPoint?.name : undefined;
+  return {
+    order: planRecoveryRequest({ daemonReport: report, view, chosen }, choice),
+    loss: statedLoss(chosen, view),
+    sourcesLeft: (point = otherPoint) => sourceRemedies(view.ranked, { ...choice, point, failed }),
+  };
 }
 
 function localDataStatus(
@@ -109,36 +119,51 @@ function localDataStatus(
   };
 }
 
-function sourceArgument({ source }: RankedSource): readonly string[] {
-  if (source.kind === 'snapshot') return [source.snapshot.id];
-  return source.survivor.isOwn ? ['this-node'] : [];
-}
-
-function statedLoss(chosen: RankedSource, { latest, ranked }: RecoveryView): StatedLoss {
+function statedLoss(chosen: RankedSource, view: RecoveryView): StatedLoss {
+  const { latest, ranked, givenUp = [] } = view;
   const { source, excludedBecause, lost } = chosen;
   const isForeign = source.kind === 'snapshot' && source.snapshot.lineage !== latest.lineage;
   if (excludedBecause !== null || isForeign) return allRevisions;
+  if (source.kind === 'snapshot' && givesUpOtherHistory(source.snapshot, givenUp))
+    return allRevisions;
   const isOpenEnded = ranked.withUnknownRevision.some(
     ({ name }) => source.kind === 'snapshot' || source.survivor.name !== name,
   );
   return isOpenEnded ? { ...allRevisions, from: (chosen.revision ?? 0) + 1 } : lost;
 }
 
-async function restore({ machine, report }: Node, invocation: Invocation): Promise<Request> {
+/** The revisions of two histories cannot be compared, so any write of the other may be lost. */
+function givesUpOtherHistory(
+  chosen: { readonly lineage: string | null; readonly ordinal: number } | null,
+  givenUp: RestoreTarget['givenUp'] = [],
+): boolean {
+  return givenUp.some(
+    ({ entry }) =>
+      entry.kind === 'e2d' &&
+      (entry.record.lineage !== chosen?.lineage || entry.record.ordinal !== chosen.ordinal),
+  );
+}
+
+async function restore({ machine, report }: Node, argument: string): Promise<Request> {
   const { lineage } = report.cluster;
-  if (invocation.flags.given.some(({ option }) => option === 'call-off')) {
+  if (argument === '--call-off') {
     return { order: { kind: 'callOff', snapshotId: null, lineage }, loss: null };
   }
   const mode = restoreModeOf(report);
   // The cluster has recovered since the operator read the remedy, so the operator does not confirm.
   if (mode === 'goBack') throw refused('The cluster is running.', 'Nothing was changed.');
-  const { openBackup, nowMs } = commandEnvironmentOn(machine);
-  const backup = await openBackup();
+  const backup = await commandEnvironmentOn(machine).openBackup();
   if (backup === null) throw refused('No backup store is configured.', 'Nothing was changed.');
   const query = { report, mode, askPosition: async () => null };
-  const found = await findInBackup(backup, query, invocation);
-  const { order, leftBehind } = planRequest(found, nowMs, invocation);
-  return { order, loss: leftBehind };
+  const request = parseRestoreRequest(argument, backup.listing.entries);
+  const target = await findRestoreTarget(request, backup, query);
+  const { order, leftBehind } = planRestoreRequest(target);
+  const { entry, givenUp = [] } = target;
+  const record = entry.kind === 'e2d' ? entry.record : null;
+  if (givesUpOtherHistory(record, givenUp)) return { order, loss: allRevisions };
+  const to = givenUp[0]?.revision ?? null;
+  const named = record === null || to === null ? null : { from: record.revision + 1, to };
+  return { order, loss: leftBehind ?? named };
 }
 
 function submit(
@@ -172,6 +197,7 @@ async function watch(world: World, machine: SimulatedMachine, request: Request):
     const isBusy =
       request.order.kind !== 'approve' && e2dProcess.node.driver.snapshot.matches(failureState);
     if (!report || isBusy) continue;
-    throw new RestoreFailed(report, request.otherSources ?? []);
+    const points = failed.snapshot.context.fault?.restorePoints;
+    throw new RestoreFailed(report, request.sourcesLeft?.(points?.[0]) ?? [], points);
   }
 }

@@ -24,6 +24,8 @@ export class Operator {
   readonly #runCounts = new Map<string, number>();
   /** When each step was first offered since the operator last acted. */
   readonly #offeredAtMs = new Map<string, number>();
+  /** What each failed step suggested instead. The operator returns to these if they are refused. */
+  readonly #followUps = new Map<string, readonly Step[]>();
   #isStopped = false;
 
   constructor(world: World, onLogLine: (line: string) => void) {
@@ -66,15 +68,20 @@ export class Operator {
   /** Tries the steps, the least risky first, until e2d accepts one. */
   async #runSafestStep(steps: readonly Step[]): Promise<boolean> {
     const queue = [...steps];
-    const refused = new Set<string>();
+    const seen = new Set<string>();
     for (;;) {
       const step = queue.sort((a, b) => a.risk - b.risk).shift();
       if (step === undefined) return false;
-      if (!this.#hasAttemptsLeft(step) || refused.has(step.text)) continue;
-      const refusal = await this.#runStep(step);
-      if (refusal === null) return true;
-      refused.add(step.text);
-      queue.push(...((await step.instead?.(refusal)) ?? []));
+      if (seen.has(step.text)) continue;
+      seen.add(step.text);
+      if (this.#hasAttemptsLeft(step)) {
+        const refusal = await this.#runStep(step);
+        if (refusal === null) return true;
+        const instead = (await step.instead?.(refusal)) ?? [];
+        if (refusal instanceof RestoreFailed) this.#followUps.set(step.text, instead);
+        else queue.push(...instead);
+      }
+      queue.push(...(this.#followUps.get(step.text) ?? []));
     }
   }
 

@@ -1,10 +1,12 @@
 import type { Remedy } from '../../../machines/remedy.ts';
-import { type E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
+import type { E2dError } from '../../errors/e2d-error.ts';
+import { RefusalWithRemedies } from '../../recovery/refusals.ts';
+import { bestPointFor } from '../../recovery/restore-point.ts';
 import type { World } from '../world.ts';
 import { changeGossipKey, moveDataAside, raiseRemovalLimit, replaceMachine } from './actions.ts';
-import { listedBackups, parseRestorePoints } from './choose-backup.ts';
 import { RestoreFailed, runE2d } from './commands.ts';
 import { resetNodes } from './reset.ts';
+import { commandEnvironmentOn } from './shell.ts';
 import { type Node, risks, type Step } from './step.ts';
 import { certificateSteps, enableTlsStep } from './tls-steps.ts';
 
@@ -21,8 +23,11 @@ export async function stepsFor(
   nodes: readonly Node[],
   world: World,
 ): Promise<readonly Step[]> {
-  const context = { node, nodes, world };
-  const steps = (node.report.waitingFor?.remedies ?? []).map((remedy) =>
+  return remedySteps(node.report.waitingFor?.remedies ?? [], { node, nodes, world });
+}
+
+async function remedySteps(remedies: readonly Remedy[], context: RemedyContext) {
+  const steps = remedies.map((remedy) =>
     remedy.kind === 'command' ? commandSteps(remedy, context) : actionSteps(remedy, context),
   );
   return (await Promise.all(steps)).flat();
@@ -34,11 +39,15 @@ function commandSteps(
 ): Step[] {
   const targets = nodesNamed(on, context);
   if (args[0] !== 'reset') {
-    const risk = args.includes('--source') ? risks.picked : risks.proposed;
-    return targets.map((node) => commandStep(args, risk, { ...context, node }));
+    return targets.map((node) => commandStep(args, riskOf(args), { ...context, node }));
   }
   const text = `e2d reset on ${namesOf(targets)}`;
   return [{ text, risk: risks.reset, take: () => resetNodes(context.world, targets) }];
+}
+
+function riskOf([command, argument]: readonly string[]): number {
+  if (argument === undefined || ['latest', '--call-off'].includes(argument)) return risks.proposed;
+  return command === 'restore' ? risks.suggested : risks.picked;
 }
 
 function commandStep(args: readonly string[], risk: number, context: RemedyContext): Step {
@@ -47,41 +56,31 @@ function commandStep(args: readonly string[], risk: number, context: RemedyConte
     text: `e2d ${args.join(' ')} on ${machine.name}`,
     risk,
     take: () => runE2d(context.world, machine, args),
-    instead: (error) => suggestedSteps(error, { args, risk }, context),
+    instead: (error) => suggestedSteps(error, args, context),
   };
 }
 
 /** Reads an error, which may name another node to run the command on, or another source. */
 async function suggestedSteps(
   error: E2dError,
-  { args, risk }: { readonly args: readonly string[]; readonly risk: number },
+  [command]: readonly string[],
   context: RemedyContext,
 ): Promise<readonly Step[]> {
-  const refusal = textWithRemedy(error);
-  const [, name = ''] = /Run "e2d recover" on ([^\s;,.]+)/.exec(refusal) ?? [];
-  const otherNodeSteps = nodesNamed([name], context).map((node) =>
-    commandStep(['recover'], risk, { ...context, node }),
+  if (error instanceof RefusalWithRemedies) return remedySteps(error.remedies, context);
+  const [point] = error.restorePoints;
+  const args = command === 'recover' ? ['recover', '--source'] : ['restore'];
+  const pointSteps = (risk: number) =>
+    point === undefined ? [] : [commandStep([...args, point], risk, context)];
+  if (!(error instanceof RestoreFailed)) return pointSteps(risks.suggested);
+  const inStatus = await stepsFor(
+    { ...context.node, report: error.report },
+    context.nodes,
+    context.world,
   );
-  const atLeast = (minRisk: number) => Math.max(risk, minRisk);
-  const localDataSteps = refusal.includes('--source this-node')
-    ? [commandStep(['recover', '--source', 'this-node'], atLeast(risks.picked), context)]
-    : [];
   // All nodes read the same backup, so a failed restore is not worth repeating on the others first.
-  const isFailedRestore = error instanceof RestoreFailed && args[0] === 'restore';
-  const pointRisk = isFailedRestore ? risks.next : atLeast(risks.suggested);
-  const points = parseRestorePoints(refusal).map((point) =>
-    commandStep(withSource(args[0], point), pointRisk, context),
-  );
-  if (!(error instanceof RestoreFailed)) return [...otherNodeSteps, ...points, ...localDataSteps];
-  const others = error.otherSources.map((source) =>
-    commandStep(['recover', '--source', source], atLeast(risks.picked), context),
-  );
-  const failing = { ...context.node, report: error.report };
-  return [...points, ...others, ...(await stepsFor(failing, context.nodes, context.world))];
-}
-
-function withSource(command: string | undefined, point: readonly string[]): readonly string[] {
-  return command === 'recover' ? ['recover', '--source', ...point] : ['restore', ...point];
+  if (command === 'restore') return [...pointSteps(risks.next), ...inStatus];
+  const sourcesLeft = await remedySteps(error.sourcesLeft, context);
+  return [...sourcesLeft.map((step) => ({ ...step, risk: risks.suggested })), ...inStatus];
 }
 
 /** Returns no step for an action that is impossible, such as bringing back a destroyed disk. */
@@ -104,12 +103,9 @@ async function actionSteps(
     case 'choose-cluster':
       return [moveStep(nodesOfOtherClusters(context.nodes), world)];
     case 'choose-backup': {
-      const suggested = parseRestorePoints(node.report.waitingFor?.sentence ?? '');
-      const listed = await listedBackups(node);
-      return [
-        ...suggested.map((point) => commandStep(['restore', ...point], risks.suggested, context)),
-        ...listed.map((point) => commandStep(['restore', point], risks.picked, context)),
-      ];
+      const backup = await commandEnvironmentOn(node.machine).openBackup();
+      const point = backup && (await bestPointFor(node.report, backup));
+      return point ? [commandStep(['restore', point.name], risks.picked, context)] : [];
     }
     case 'replace-backup-store': {
       const take = () => resetNodes(world, context.nodes, () => world.store?.replaceWithEmpty());

@@ -5,8 +5,8 @@ import {
 } from '../../../../src/backup/restore/choose-from-listing.ts';
 import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure.ts';
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
-import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
 import { textWithRemedy } from '../../../../src/errors/e2d-error.ts';
+import { previewPlan } from '../../../../src/recovery/restore-point.ts';
 import { parseRestorePoints } from '../../../../src/simulation/operator/choose-backup.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
 

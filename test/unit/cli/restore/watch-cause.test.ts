@@ -22,5 +22,21 @@ test('keeps the whole cause of a withdrawn proposal, including the lost revision
     node: { ...report.node, state: 'failed' },
     recent: [step],
   });
-  expect(verdict).toMatchObject({ message: expect.stringContaining(error.message) });
+  expect(verdict).toMatchObject({ message: expect.stringContaining(error.message.slice(0, -1)) });
+});
+
+test('reads the cause of a failure from its field, whatever the summary says', () => {
+  const report = new InspectedRun().report();
+  const step = {
+    seq: 1,
+    event: 'xstate.error.actor.chooseSnapshot',
+    summary: 'any text',
+    cause: { code: 'E2D_SNAPSHOT_CORRUPT', message: 'b is damaged.', restorePoints: ['a@7'] },
+    from: 'failed',
+    to: 'failed',
+    effects: [],
+  } as unknown as InspectedStep;
+  const watch = new RestoreWatch({ kind: 'rebuild', lineage: null, afterSeq: 0, pid: 1 });
+  expect(watch.note({ ...report, recent: [step] }).lines).toContain('A step failed: b is damaged.');
+  expect(watch.restorePoints).toEqual(['a@7']);
 });

@@ -5,7 +5,7 @@ import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
-import { previewPlan } from '../../../../src/cli/restore/restore-point.ts';
+import { previewPlan } from '../../../../src/recovery/restore-point.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { storedValue } from '../../../support/kubernetes/stored-values.ts';
 import { savedForms } from '../../../support/saved-text.ts';

@@ -6,8 +6,9 @@ import {
   type StoredSource,
   type Survivor,
 } from '../../../../machines/recovery/rank-sources.ts';
-import { chosenSource } from '../../../../src/cli/restore/chosen-source.ts';
 import { E2dError } from '../../../../src/errors/e2d-error.ts';
+import { chooseSource, sourceRemedies } from '../../../../src/recovery/plan-recovery.ts';
+import type { StoredSources } from '../../../../src/recovery/stored-sources.ts';
 
 type Status = NonNullable<Survivor['status']>;
 
@@ -56,7 +57,6 @@ const nameOf = (source: Source) =>
   source.kind === 'survivor' ? source.survivor.name : source.snapshot.id;
 const namesOf = (ranked: ReturnType<typeof rank>) =>
   ranked.sources.map(({ source }) => nameOf(source));
-const command = 'e2d recover --source this-node';
 const unexpectedLookup = (text: string): StoredSource => {
   throw new Error(`${text} is not looked up here`);
 };
@@ -248,6 +248,28 @@ describe('the best recovery source', () => {
 describe('the operator', () => {
   const ranked = rank([survivor('a', { revision: 890 }), survivor('b')], [snapshot('s')]);
 
+  function chosenSource(
+    from: typeof ranked,
+    named: string | null,
+    find: StoredSources['find'],
+    more: Partial<StoredSources> = {},
+  ) {
+    const latest = { lineage: 'l1', sentence: null };
+    const stored = {
+      snapshots: [],
+      latest,
+      reached: 0,
+      problem: null,
+      find,
+      sourceOf: unexpectedLookup,
+      ...more,
+    };
+    return chooseSource(from, stored, {
+      named,
+      commandFor: (source) => `e2d recover --source ${source}`,
+    });
+  }
+
   function refusal(act: () => unknown): E2dError {
     try {
       act();
@@ -259,9 +281,7 @@ describe('the operator', () => {
   }
 
   test('is directed to the node with the most data', () => {
-    const { code, message, remedy } = refusal(() =>
-      chosenSource(ranked, null, unexpectedLookup, command),
-    );
+    const { code, message, remedy } = refusal(() => chosenSource(ranked, null, unexpectedLookup));
     expect(code).toBe('E2D_RESTORE_REFUSED');
     expect(message).toBe('The most complete data is on b, not on this node.');
     expect(remedy).toContain('Run "e2d recover" on b');
@@ -269,37 +289,52 @@ describe('the operator', () => {
 
   test('gets the best source by default if it is available here', () => {
     const own = rank([survivor('a')], [snapshot('s')]);
-    expect(chosenSource(own, null, unexpectedLookup, command)).toBe(own.best);
+    expect(chosenSource(own, null, unexpectedLookup)).toBe(own.best);
     const stored = rank([withoutData('a')], [snapshot('s')]);
-    expect(chosenSource(stored, null, unexpectedLookup, command)).toBe(stored.best);
+    expect(chosenSource(stored, null, unexpectedLookup)).toBe(stored.best);
   });
 
   test('S1: must name a source while a survivor may have more data', () => {
     const inDoubt = rank([survivor('a'), unreachable('b')], [snapshot('s')]);
-    const { message, remedy } = refusal(() =>
-      chosenSource(inDoubt, null, unexpectedLookup, command),
-    );
+    const { message, remedy } = refusal(() => chosenSource(inDoubt, null, unexpectedLookup));
     expect(message).toMatch(/^The latest revision on b is unknown/);
     expect(remedy).toMatch(
       /^Wait until etcd responds there.* "e2d recover --source this-node" .* or pass --source ID/,
     );
-    expect(chosenSource(inDoubt, 'this-node', unexpectedLookup, command)).toMatchObject({
+    expect(chosenSource(inDoubt, 'this-node', unexpectedLookup)).toMatchObject({
       revision: 900,
     });
   });
 
+  test('S28: is offered the best point in the backup if no source is recommended', () => {
+    const other = rank([withoutData('a')], [snapshot('s', { lineage: 'l9' })]);
+    const bestPoint = { name: 's@870' } as StoredSources['bestPoint'];
+    const error = refusal(() => chosenSource(other, null, unexpectedLookup, { bestPoint }));
+    expect(error.remedy).toContain('run "e2d recover --source s@870"');
+    expect(error).toMatchObject({ remedies: [{ args: ['recover', '--source', 's@870'] }] });
+  });
+
+  test('S15: is offered a survivor before a backup that has less', () => {
+    const commandFor = (source: string) => source;
+    const offered = (point: string) =>
+      sourceRemedies(ranked, { point, commandFor }).map(
+        (one) => `${one.on ?? 'here'} ${one.kind === 'command' && one.args[2]}`,
+      );
+    expect(offered('s@895')).toEqual(['b this-node', 'here s@895', 'here this-node']);
+  });
+
   test('can choose an older source, and is told what will be lost', () => {
-    expect(chosenSource(ranked, 'this-node', unexpectedLookup, command).lost).toEqual({
+    expect(chosenSource(ranked, 'this-node', unexpectedLookup).lost).toEqual({
       from: 891,
       to: 900,
     });
-    const named = chosenSource(ranked, 's-7', (text) => snapshot(text, { revision: 700 }), command);
+    const named = chosenSource(ranked, 's-7', (text) => snapshot(text, { revision: 700 }));
     expect(named).toMatchObject({ revision: 700, lost: { from: 701, to: 900 } });
   });
 
   test('can name a source that would never be proposed, unless it cannot be restored', () => {
     const chooseWith = (overrides: Partial<StoredSource>) =>
-      chosenSource(ranked, 's', () => snapshot('s', overrides), command);
+      chosenSource(ranked, 's', () => snapshot('s', overrides));
     expect(chooseWith({ lineage: 'l9', revision: 10 })).toMatchObject({ revision: 10, lost: null });
     expect(chooseWith({ proof: 'failed' }).lost).toEqual({ from: 851, to: 900 });
     expect(refusal(() => chooseWith({ obstacle: 'It is encrypted.' })).message).toContain(
@@ -309,11 +344,11 @@ describe('the operator', () => {
 
   test('cannot choose a source that does not exist', () => {
     const nothing = rank([withoutData('a')], []);
-    expect(refusal(() => chosenSource(nothing, null, unexpectedLookup, command)).message).toMatch(
+    expect(refusal(() => chosenSource(nothing, null, unexpectedLookup)).message).toMatch(
       /^There is no usable source/,
     );
-    expect(
-      refusal(() => chosenSource(nothing, 'this-node', unexpectedLookup, command)).message,
-    ).toContain('no answer (deadline)');
+    expect(refusal(() => chosenSource(nothing, 'this-node', unexpectedLookup)).message).toContain(
+      'no answer (deadline)',
+    );
   });
 });

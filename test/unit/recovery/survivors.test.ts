@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { rankSources, type SurvivorStatus } from '../../../../machines/recovery/rank-sources.ts';
-import type { StatusReport } from '../../../../machines/status-report.ts';
-import { askSurvivors, survivorsIn } from '../../../../src/cli/restore/survivors.ts';
+import { rankSources, type SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { askSurvivors, survivorsIn } from '../../../src/recovery/survivors.ts';
 import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
-import { degraded } from '../status-example.ts';
+import { degraded } from '../cli/status-example.ts';
 
 const [member] = degraded.members;
 const [peer] = degraded.peers;

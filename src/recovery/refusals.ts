@@ -1,6 +1,7 @@
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { joinWithAnd } from '../../machines/join-with-and.ts';
+import type { Remedy } from '../../machines/remedy.ts';
+import type { StatusReport } from '../../machines/status-report.ts';
+import { E2dError } from '../errors/e2d-error.ts';
 
 /** The requests that `e2d restore` can make, depending on the node's state. */
 export type RestoreMode = 'approve' | 'goBack' | 'rebuild';
@@ -110,4 +111,14 @@ export function refuseOtherLineage(named: string, lineage: string): void {
 
 export function refused(message: string, remedy: string): E2dError {
   return new E2dError(message, { code: 'E2D_RESTORE_REFUSED', remedy });
+}
+
+/** S28: a refusal that names the commands that would be accepted instead, the safest first. */
+export class RefusalWithRemedies extends E2dError {
+  readonly remedies: readonly Remedy[];
+
+  constructor(message: string, remedy: string, remedies: readonly Remedy[]) {
+    super(message, { code: 'E2D_RESTORE_REFUSED', remedy });
+    this.remedies = remedies;
+  }
 }

@@ -1,8 +1,14 @@
-import type { Survivor, SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
-import { reportOfCheck, survivorOf } from '../../../machines/recovery/survivor.ts';
-import type { StatusReport } from '../../../machines/status-report.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { join } from 'node:path';
+import type { OperatorRestoreRequest } from '../../machines/facts.ts';
+import type { Survivor, SurvivorStatus } from '../../machines/recovery/rank-sources.ts';
+import { readablePartOf, reportOfCheck, survivorOf } from '../../machines/recovery/survivor.ts';
+import type { StatusReport } from '../../machines/status-report.ts';
+import { textOf } from '../errors/e2d-error.ts';
+import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
+import { checkData } from '../etcd/data-dir/check-data.ts';
+import { readDataEnd } from '../etcd/data-dir/data-end.ts';
+import { dataFingerprintOf } from '../etcd/data-dir/data-fingerprint.ts';
+import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 
 /**
  * Returns the nodes to query: this node, the peers that gossip does not report dead, and the other
@@ -92,4 +98,64 @@ export async function askSurvivors(
 function mergeFileStatus(reported: SurvivorStatus | null, inFiles: SurvivorStatus): SurvivorStatus {
   const revision = Math.max(reported?.revision ?? 0, inFiles.revision ?? 0) || null;
   return { ...reported, ...inFiles, revision };
+}
+
+/**
+ * Reads the position of this node's data from its files, because its etcd may be hung. Returns null
+ * if the files are unreadable or belong to another member.
+ */
+export async function ownDataEnd(
+  dataDir: string,
+  { etcd }: StatusReport,
+): Promise<SurvivorStatus | null> {
+  const member = join(dataDir, 'member');
+  try {
+    const { memberId, clusterId } = await readOwner(join(member, 'wal'));
+    if (memberId !== etcd.memberId) return null;
+    const { term, index, revision = null } = await readDataEnd(member);
+    return { clusterId, raftTerm: term, index, revision, dbSizeBytes: null, isAtRest: true };
+  } catch {
+    // The caller may be allowed to query the node, but not to read its files.
+    return null;
+  }
+}
+
+/**
+ * Checks this node's files if its daemon has not. A running etcd notices damage only when it reads
+ * the damaged part, and the daemon checks only after that.
+ */
+export async function withLocalDataCheck(
+  report: StatusReport,
+  dataDir: string,
+  signal: AbortSignal,
+): Promise<StatusReport> {
+  const { etcd } = report;
+  const isRejected = etcd.data === 'unreadable';
+  if (etcd.check !== undefined || !(isRejected || etcd.data === 'readable')) return report;
+  const member = join(dataDir, 'member');
+  try {
+    const before = await dataFingerprintOf(member);
+    // With only --state-dir, the default data directory may belong to another node.
+    if ((await readOwner(join(member, 'wal'))).memberId !== etcd.memberId) return report;
+    const check = await checkData(member, signal);
+    const isDamaged =
+      (isRejected || check.damaged !== null) && (await dataFingerprintOf(member)) === before;
+    return isDamaged ? { ...report, etcd: { ...etcd, data: 'unreadable', check } } : report;
+  } catch {
+    // The caller may be allowed to query the node, but not to read its files.
+    signal.throwIfAborted();
+    return report;
+  }
+}
+
+/** Returns the revision of the damaged data that the operator saw, for the daemon to compare. */
+export function damagedDataRevision({
+  etcd,
+}: StatusReport): Pick<OperatorRestoreRequest, 'ownRevision'> {
+  return etcd.check === undefined ? {} : { ownRevision: readablePartOf(etcd.check)?.revision ?? 0 };
+}
+
+/** Returns the last revision that is known to be in this node's damaged data, or 0. */
+export function lastDamagedRevision({ etcd: { check } }: StatusReport): number {
+  return (check?.damaged === 'database' ? check.reached : check?.end.revision) ?? 0;
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { latestLineage } from '../../../../src/cli/restore/latest-lineage.ts';
-import { entry, record } from '../restore-example.ts';
-import { degraded } from '../status-example.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { latestLineage } from '../../../src/recovery/stored-sources.ts';
+import { entry, record } from '../cli/restore-example.ts';
+import { degraded } from '../cli/status-example.ts';
 
 function taken(lineage: string, parent: SnapshotRecord['parent'] = null) {
   const id = `${record.id}-${lineage}`;

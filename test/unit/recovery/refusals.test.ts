@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { StatusReport } from '../../../../machines/status-report.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
 import {
   recoverableLineage,
   refuseOtherLineage,
   restoreModeOf,
-} from '../../../../src/cli/restore/refusals.ts';
-import { degraded, surveying } from '../status-example.ts';
+} from '../../../src/recovery/refusals.ts';
+import { degraded, surveying } from '../cli/status-example.ts';
 
 const awaiting = (rule: 'S1' | 'S2' | 'S4' | 'S6' | 'S8'): StatusReport => ({
   ...surveying,
