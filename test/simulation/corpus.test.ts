@@ -3,7 +3,7 @@ import { memoize } from '../../machines/memoize.ts';
 import { drawScenario } from '../../src/simulation/draw.ts';
 import { failureLines } from '../../src/simulation/report-failure.ts';
 import { runScenario, type ScenarioResult } from '../../src/simulation/run-scenario.ts';
-import { readCorpus, readKnownFailures } from './corpus.ts';
+import { readCorpus } from './corpus.ts';
 import { coverageGaps } from './coverage-gaps.ts';
 
 // These tests share a file, so that each scenario runs once and V8 warms up once.
@@ -15,20 +15,10 @@ const seeds = [...Array.from({ length: 30 }, (_, at) => at + 1), ...coverageSeed
   (seed) => [seed, drawScenario(seed)] as const,
 );
 const corpus = readCorpus().map(({ sentence, scenario }) => [sentence, scenario] as const);
-const knownFailures = readKnownFailures().map((one) => [one.sentence, one.scenario, one] as const);
 
 test.each(corpus)('never again: %s', async (_, scenario) => {
   const { violations } = await resultOf(scenario);
   expect(violations).toEqual([]);
-});
-
-test.each(knownFailures)('still fails: %s', async (_, scenario, { violations, remedy }) => {
-  const result = await resultOf(scenario);
-  expect(
-    result.violations.map(({ rule, sentence }) => `${rule} ${sentence}`),
-    'If you fixed this bug, move its scenario to corpus.json.',
-  ).toEqual(violations.map((violation) => expect.stringMatching(violation)));
-  expect(result.remedies).toContainEqual(expect.stringMatching(remedy));
 });
 
 test.each(seeds)('seed %i holds', async (_, scenario) => {
@@ -55,8 +45,7 @@ test('a seed repeats its own trace, with or without a backup store', async () =>
 
 test('every fault is injected, and every state and transition is reached', async () => {
   const results: ScenarioResult[] = [];
-  for (const [, scenario] of [...seeds, ...corpus, ...knownFailures])
-    results.push(await resultOf(scenario));
+  for (const [, scenario] of [...seeds, ...corpus]) results.push(await resultOf(scenario));
   const { notSimulatedShare, ...gaps } = coverageGaps(results);
   expect(gaps, 'See "Coverage" in docs/development/simulation.md.').toEqual({
     faults: [],

@@ -40,17 +40,7 @@ const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
 /** What once failed: the whole scenario, since a seed means another one when the draw changes. */
 const entrySchema = z.object({ sentence: z.string().endsWith('.'), scenario: scenarioSchema });
 
-const pattern = z.string().transform((source) => new RegExp(source));
-
-/** A bug that is not fixed yet, with all of its violations and one action of the operator. */
-const knownFailureSchema = entrySchema.extend({
-  violations: z.array(pattern).min(1),
-  remedy: pattern,
-});
-
-export const readCorpus = () => readEntries('./corpus.json', entrySchema);
-export const readKnownFailures = () => readEntries('./known-failures.json', knownFailureSchema);
-
-function readEntries<Entry>(file: string, schema: z.ZodType<Entry>): readonly Entry[] {
-  return z.array(schema).parse(JSON.parse(readFileSync(new URL(file, import.meta.url), 'utf8')));
+export function readCorpus(): readonly z.infer<typeof entrySchema>[] {
+  const text = readFileSync(new URL('./corpus.json', import.meta.url), 'utf8');
+  return z.array(entrySchema).parse(JSON.parse(text));
 }

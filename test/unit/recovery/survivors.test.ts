@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { rankSources, type SurvivorStatus } from '../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { askSurvivors, survivorsIn } from '../../../src/recovery/survivors.ts';
-import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
 import { degraded } from '../cli/status-example.ts';
+import { scriptedEndpoint } from '../etcd/scripted-endpoint.ts';
 
 const [member] = degraded.members;
 const [peer] = degraded.peers;

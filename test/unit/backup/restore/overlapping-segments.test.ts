@@ -7,7 +7,6 @@ import { RepeatedFailure } from '../../../../src/backup/restore/repeated-failure
 import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
 import { textWithRemedy } from '../../../../src/errors/e2d-error.ts';
 import { previewPlan } from '../../../../src/recovery/restore-point.ts';
-import { parseRestorePoints } from '../../../../src/simulation/operator/choose-backup.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
 
 /** One node stored 16-20 in one segment, and another stored 16 to 19 one by one. */
@@ -42,11 +41,16 @@ async function storedTwice(damaged: readonly (readonly [number, number])[]) {
   return { id: record.id, parts };
 }
 
+const offering = (point: string) => ({
+  restorePoints: [point],
+  remedy: expect.stringContaining(`e2d restore ${point}`),
+});
+
 test('S15: the suggested restore point includes what an intact second copy holds', async () => {
   const { id, parts } = await storedTwice([[16, 20]]);
   const failure = () => chooseFromListing(null, parts).then(() => 'restored', textWithRemedy);
   expect(await failure()).toContain('revisions 20 to 25 cannot be restored');
-  expect(new Set(parseRestorePoints(await failure()).flat())).toEqual(new Set([`${id}@19`]));
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject(offering(`${id}@19`));
   const order = { kind: 'approve', snapshotId: `${id}@19`, lineage: 'oak' } as const;
   expect((await chooseFromListing(order, parts)).choice.revision).toBe(19);
 });
@@ -58,7 +62,7 @@ test('S15: the suggestion skips a second copy that is listed but turns out damag
   ]);
   const failure = () => chooseFromListing(null, parts).then(() => 'restored', textWithRemedy);
   await failure();
-  expect(new Set(parseRestorePoints(await failure()).flat())).toEqual(new Set([`${id}@17`]));
+  await expect(chooseFromListing(null, parts)).rejects.toMatchObject(offering(`${id}@17`));
 });
 
 test('S28: the preview of the suggested point does not read the damaged copy', async () => {
