@@ -8,6 +8,8 @@ export interface ErrorResponse {
      * ready yet.
      */
     readonly code?: string;
+    /** Set if this e2d does not have the method. */
+    readonly isUnknownMethod?: true;
   };
 }
 

@@ -125,7 +125,8 @@ export async function serveLine(
   async function call({ method, token: _, ...parameters }: Request) {
     const { methods } = service;
     const handler = Object.hasOwn(methods, method) ? methods[method] : undefined;
-    if (handler === undefined) return refusal(`it knows no method "${method}"`);
+    if (handler === undefined)
+      return refusal(`it knows no method "${method}"`, { isUnknownMethod: true });
     return { result: await handler(parameters, caller) };
   }
 }

@@ -50,8 +50,8 @@ export class StateExchange {
       message: this.#ownState(join),
       timeoutMs: settings.tcpTimeoutMs,
       onAnswer: (answer) => onDone(answer.type === 'pushPull' ? this.#merge(answer, to) : null),
-      onFailure: (reason) => {
-        if (reason.startsWith('it refused')) {
+      onFailure: (reason, isRefused) => {
+        if (isRefused) {
           const where = formatAddress(to);
           problems.report('refusedByPeer', where, `${where} rejected this node: ${reason}`);
         }

@@ -15,8 +15,8 @@ export interface StreamRequest {
   readonly message: StreamMessage;
   readonly timeoutMs: number;
   onAnswer(answer: StreamMessage): void;
-  /** `reason` is a clause: "the connection was refused". */
-  onFailure(reason: string): void;
+  /** `reason` is a clause: "the connection was refused". `isRefused`: the peer sent an error. */
+  onFailure(reason: string, isRefused: boolean): void;
 }
 
 export interface StreamClientDeps {
@@ -57,7 +57,7 @@ export class StreamClient {
       stream.destroy();
       report?.();
     };
-    const fail = (reason: string) => settle(() => request.onFailure(reason));
+    const fail = (reason: string) => settle(() => request.onFailure(reason, false));
     const cancel = () => settle();
     const timer = clock.setTimeout(
       () => fail(`no answer within ${Math.round(request.timeoutMs)} ms`),
@@ -90,9 +90,9 @@ export class StreamClient {
       if (result.problem.code !== 'truncated') {
         reportWireProblem(problems, 'malformedStream', result.problem, request.to);
       }
-      request.onFailure(result.problem.detail);
+      request.onFailure(result.problem.detail, false);
     } else if (result.message.type === 'error') {
-      request.onFailure(`it refused: ${result.message.message}`);
+      request.onFailure(`it refused: ${result.message.message}`, true);
     } else {
       request.onAnswer(result.message);
     }

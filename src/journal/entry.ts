@@ -1,16 +1,12 @@
 import type { StateValue } from 'xstate';
 import { z } from 'zod';
+import { formatName, formatVersion } from './line-syntax.ts';
 
 /**
  * The lines of the event log. A log covers one run of e2d and is split into segments. Each segment
  * is a file of JSON lines that starts with a header and can be replayed on its own. These schemas
  * also generate `docs/event-log.schema.json`.
  */
-
-export const formatName = 'e2d-events';
-
-/** The version that e2d writes. Version 1 is translated when it is read (`format-1.ts`). */
-export const formatVersion = 2;
 
 /** Increases with each release that adds to `intended-changes.ts` or `allowances.ts`. */
 export const decisionRevision = 3;

@@ -1,10 +1,11 @@
 import { E2dError } from '../errors/e2d-error.ts';
 import { LineTooLong, type RawLine, splitLines } from '../files/split-lines.ts';
-import { decodeHeader, decodeLine, HeaderProblem, LineProblem } from './decode-line.ts';
+import { decodeHeader, decodeLine } from './decode-line.ts';
 import type { Entry, Header, LogLine, Repeat } from './entry.ts';
 import { expandRepeat } from './entry-encoder.ts';
 import { Format1Translator } from './format-1.ts';
 import { HashChain } from './hash-chain.ts';
+import { HeaderProblem, LineProblem } from './line-syntax.ts';
 import { bytesOf, type LogSource, sourceName } from './log-bytes.ts';
 
 /** A problem in a log that is reported but does not stop the reader. */

@@ -27,9 +27,12 @@ const MAX_BYTES = 1 << 20;
 export class ObjectReader<Value> {
   readonly #objects: ObjectStore;
   readonly #schema: z.ZodType<Value>;
+  readonly #writer: string;
   readonly #cache = new Map<string, ReadResult<Value>>();
 
-  constructor(objects: ObjectStore, schema: z.ZodType<Value>) {
+  /** `writer` names the tool whose format the schema describes. */
+  constructor(objects: ObjectStore, schema: z.ZodType<Value>, writer = 'e2d') {
+    this.#writer = writer;
     this.#objects = objects;
     this.#schema = schema;
   }
@@ -47,7 +50,7 @@ export class ObjectReader<Value> {
   async #fetch(key: string, bounds: Bounds): Promise<ReadResult<Value>> {
     try {
       const text = await this.#readText(key, bounds);
-      return text === null ? tooLarge : parse(text, this.#schema);
+      return text === null ? tooLarge : parse(text, this.#schema, this.#writer);
     } catch (error) {
       bounds.signal.throwIfAborted();
       if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
@@ -84,7 +87,7 @@ function invalidObject(problem: string) {
   return { ok: false, problem, isBroken: true } as const;
 }
 
-function parse<Value>(text: string, schema: z.ZodType<Value>): ReadResult<Value> {
+function parse<Value>(text: string, schema: z.ZodType<Value>, writer: string): ReadResult<Value> {
   let content: unknown;
   try {
     content = JSON.parse(text);
@@ -106,7 +109,7 @@ function parse<Value>(text: string, schema: z.ZodType<Value>): ReadResult<Value>
     path.length === 0 ? message : `${path.join('.')}: ${message}`,
   );
   return invalidObject(
-    `does not match what e2d writes (${truncateText(issues[0] ?? 'unknown', 300)})`,
+    `does not match what ${writer} writes (${truncateText(issues[0] ?? 'unknown', 300)})`,
   );
 }
 

@@ -135,7 +135,7 @@ async function checkServices(services: readonly PlannedObject[], check: Check): 
       refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
     } else if (object === undefined) {
       planned.warnings.push('It is encrypted, so its cluster IP and node ports were not checked.');
-    } else if (addresses.some((address) => address.startsWith('node port'))) {
+    } else if (nodePortsOf(object).length > 0) {
       planned.warnings.push(
         'The API server reserves its node ports again within 3 minutes. Until then, a new ' +
           'Service could take them.',
@@ -147,11 +147,15 @@ async function checkServices(services: readonly PlannedObject[], check: Check): 
 }
 
 function addressesOf(service: ObjectSummary | undefined): readonly string[] {
-  const { clusterIP, clusterIPs = [], ports = [], healthCheckNodePort } = service?.spec ?? {};
+  const { clusterIP, clusterIPs = [] } = service?.spec ?? {};
   const ips = [clusterIP, ...clusterIPs].filter((ip) => ip && ip !== 'None');
-  const nodePorts = [healthCheckNodePort, ...ports.map(({ nodePort }) => nodePort)].filter(Boolean);
   const addresses = ips.map((ip) => `cluster IP ${ip}`);
-  return [...new Set(addresses.concat(nodePorts.map((port) => `node port ${port}`)))];
+  return [...new Set(addresses.concat(nodePortsOf(service).map((port) => `node port ${port}`)))];
+}
+
+function nodePortsOf(service: ObjectSummary | undefined) {
+  const { ports = [], healthCheckNodePort } = service?.spec ?? {};
+  return [healthCheckNodePort, ...ports.map(({ nodePort }) => nodePort)].filter(Boolean);
 }
 
 const volumeWarning =

@@ -1,7 +1,7 @@
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import { Readable } from 'node:stream';
 import type { BlockBlobClient, ContainerClient, RestError } from '@azure/storage-blob';
-import { E2dError } from '../../errors/e2d-error.ts';
+import type { E2dError } from '../../errors/e2d-error.ts';
 import {
   type CloudFailure,
   CloudObjects,
@@ -10,6 +10,7 @@ import {
 } from './cloud-objects.ts';
 import type { Page, PageRequest } from './list-pages.ts';
 import type { Bounds, OpenStore } from './object-store.ts';
+import { StoreAccountError } from './store-error.ts';
 import type { StoreSettings } from './store-settings.ts';
 import type { CloudLocation } from './store-url.ts';
 import type { ObjectResponse, Part } from './transfer.ts';
@@ -65,7 +66,7 @@ async function openContainer(
 }
 
 function badConfigError(storeUrl: string, reason: string): E2dError {
-  return new E2dError(`Cannot open the backup store ${storeUrl}: ${reason}.`, {
+  return new StoreAccountError(`Cannot open the backup store ${storeUrl}: ${reason}.`, {
     code: 'E2D_BAD_CONFIG',
     remedy: 'Pass --azure-account, or set AZURE_STORAGE_ACCOUNT.',
   });

@@ -97,3 +97,6 @@ export function isAlreadyExistsError(error: unknown): boolean {
 export function isMissingError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.missing.code;
 }
+
+/** The backup store cannot be opened, because its account setting is missing or invalid. */
+export class StoreAccountError extends E2dError {}

@@ -11,7 +11,7 @@ import {
 } from '../../inspect-page/page/bundle-format.ts';
 import { maxSegmentBytes } from '../../node/bundle/state-files.ts';
 import { askStatus } from '../client/ask-reports.ts';
-import { askNode } from '../client/control-client.ts';
+import { askNode, UnknownMethodError } from '../client/control-client.ts';
 import { formatNodeAddress, type RemoteNode } from '../client/remote-node.ts';
 import { type CollectOptions, emptyPart, type NodePart } from './node-part.ts';
 
@@ -51,7 +51,9 @@ export async function remotePart(node: RemoteNode, options: CollectOptions): Pro
 
 /** An older e2d tells a viewer that every unknown method needs the operator role. */
 function isUnknownMethod(error: unknown): boolean {
-  return /knows no method|takes the role of an operator/.test(textOf(error));
+  return (
+    error instanceof UnknownMethodError || textOf(error).includes('takes the role of an operator')
+  );
 }
 
 async function askOverview(node: RemoteNode, sinceMs: number) {

@@ -9,7 +9,7 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import type { MemberComparison, MemberView } from '../../member/compare-members.ts';
 import { isInspectReport } from '../inspect/report-shape.ts';
 import { isStatusReport } from '../status/report-shape.ts';
-import { type AskOptions, askNode } from './control-client.ts';
+import { type AskOptions, askNode, UnknownMethodError } from './control-client.ts';
 import { formatNodeAddress, type NodeAddress, type RemoteNode } from './remote-node.ts';
 import { matchesShape, maybeNumber, maybeText, type Shape } from './shape.ts';
 
@@ -187,7 +187,7 @@ export async function askInspection(
   const request = { method: 'inspect', ...(since === undefined ? {} : { since }) };
   const response = askNode(controlAddressOf(node), request, options);
   const report = await response.catch((error: unknown) => {
-    throw isTooOld(error) ? versionMismatchError(node, error) : error;
+    throw error instanceof UnknownMethodError ? versionMismatchError(node, error) : error;
   });
   if (isInspectReport(report)) return report;
   throw versionMismatchError(node);
@@ -196,15 +196,6 @@ export async function askInspection(
 /** Returns the address for `askNode`. For a state directory, that is its control socket. */
 export function controlAddressOf(node: NodeAddress): string | RemoteNode {
   return typeof node === 'string' ? controlSocketOf(node) : node;
-}
-
-/** Checks whether the node's e2d is too old to support the method. */
-function isTooOld(error: unknown): boolean {
-  return (
-    error instanceof E2dError &&
-    error.code === 'E2D_CONTROL_REFUSED' &&
-    error.message.includes('knows no method')
-  );
 }
 
 export function versionMismatchError(node: NodeAddress, cause?: unknown): E2dError {

@@ -253,6 +253,9 @@ function invalidResponseError(target: string, cause?: unknown): E2dError {
   });
 }
 
+/** The node's e2d is too old to have the requested method. */
+export class UnknownMethodError extends E2dError {}
+
 function refusedError(error: unknown): E2dError {
   const payload = typeof error === 'object' && error !== null ? error : {};
   const message =
@@ -265,6 +268,13 @@ function refusedError(error: unknown): E2dError {
   const code = 'code' in payload ? payload.code : null;
   if (code === 'E2D_NOT_READY') return new E2dError(message, { code, ...remedyField });
   const refusalMessage = `e2d refused the request: ${message}`;
+  const isUnknownMethod =
+    ('isUnknownMethod' in payload && payload.isUnknownMethod === true) ||
+    // An older e2d says so only in its message.
+    message.includes('knows no method');
+  if (isUnknownMethod) {
+    return new UnknownMethodError(refusalMessage, { code: 'E2D_CONTROL_REFUSED', ...remedyField });
+  }
   return code === 'E2D_CONTROL_DENIED'
     ? new E2dError(refusalMessage, { code: 'E2D_CONTROL_DENIED', ...remedyField })
     : new E2dError(refusalMessage, { code: 'E2D_CONTROL_REFUSED', ...remedyField });

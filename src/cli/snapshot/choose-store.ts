@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import type { StatusReport } from '../../../machines/status-report.ts';
+import { StoreAccountError } from '../../backup/store/store-error.ts';
 import { parseStoreUrl } from '../../backup/store/store-url.ts';
 import type { SnapshotConfig, SnapshotKeyFile } from '../../config/node-config.ts';
 import { findOption, type OptionName, type OptionValues } from '../../config/options.ts';
@@ -61,7 +62,7 @@ export async function chooseStore(
 export function explainMissing(problem: unknown, missing: readonly string[]): unknown {
   const codes = ['E2D_STORE_DENIED', 'E2D_STORE_UNREACHABLE'];
   if (missing.length === 0 || !(problem instanceof E2dError)) return problem;
-  const lacksAccount = problem.code === 'E2D_BAD_CONFIG' && problem.remedy?.includes('AZURE_');
+  const lacksAccount = problem instanceof StoreAccountError;
   if (!codes.includes(problem.code) && !lacksAccount) return problem;
   const names = sanitize(missing.join(', '));
   return new E2dError(`${problem.message} The node uses ${names}, which this command lacks.`, {

@@ -41,7 +41,7 @@ export async function readControl(objects: ObjectStore, bounds: Bounds): Promise
   }
   const read = <Value>(object: StoredObject, schema: z.ZodType<Value>) =>
     // Use a new reader each time, because a reader caches and these files change.
-    new ObjectReader(objects, schema).read(object, bounds);
+    new ObjectReader(objects, schema, 'etcd-manager').read(object, bounds);
   const spec = listed.find(({ key }) => key === specKey);
   const specRead = spec && (await read(spec, clusterSpecSchema));
   const problems = readProblems(specKey, specRead);
@@ -90,6 +90,5 @@ function byTime(a: ControlCommand, b: ControlCommand): number {
 
 function readProblems(key: string, reading: ReadResult<unknown> | undefined): string[] {
   if (reading === undefined || reading.ok) return [];
-  const problem = reading.problem.replace('what e2d writes', 'what etcd-manager writes');
-  return [sanitize(`${key} ${problem}`)];
+  return [sanitize(`${key} ${reading.problem}`)];
 }

@@ -94,8 +94,8 @@ export function isCertificateError({ code, message }: ErrorInfo): boolean {
 }
 
 /** Returns true if no connection could be made, so etcd cannot have received the request. */
-export function wasNeverSent({ code, message }: ErrorInfo): boolean {
-  return code === 'unavailable' && message.includes('no connection (');
+export function wasNeverSent({ code, cause }: EtcdError): boolean {
+  return code === 'unavailable' && notConnected.test(grpcStatusIn(textOf(cause)).message ?? '');
 }
 
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
@@ -168,10 +168,15 @@ const notConnected =
 export function toEtcdError(thrown: unknown): EtcdError {
   if (thrown instanceof EtcdError) return thrown;
   const text = textOf(thrown);
-  const [, status, statusMessage] = /^(?:\w+: )?\d+ ([A-Z_]+): (.*)$/s.exec(text) ?? [];
+  const { status, message: statusMessage } = grpcStatusIn(text);
   const details = statusMessage?.replace(notConnected, 'no connection ($1)');
   const matched = codesByMessage.find(([part]) => (details ?? text).includes(part));
   const code =
     matched?.[1] ?? (status === undefined ? undefined : codesByStatus[status]) ?? 'unknown';
   return new EtcdError(code, details ?? text, thrown);
+}
+
+function grpcStatusIn(text: string) {
+  const [, status, message] = /^(?:\w+: )?\d+ ([A-Z_]+): (.*)$/s.exec(text) ?? [];
+  return { status, message };
 }

@@ -1,7 +1,17 @@
 // Reads a recorded event log (docs/development/event-log.md) into the steps that the page shows.
 
 import type { Peer } from '../../../machines/facts.ts';
+import { actorEndOf } from '../../../machines/runtime/actor-end.ts';
 import type { Reason } from '../../../machines/runtime/reason.ts';
+import { delayNameOf, timerEvent } from '../../../machines/runtime/timers.ts';
+import {
+  HeaderProblem,
+  type JsonObject,
+  parseHeader,
+  parseLine,
+  readableVersions,
+} from '../../journal/line-syntax.ts';
+import { isObject } from '../../journal/replay/same-json.ts';
 import type { LogActor, LogFacts, LogStep, LogTimer, Step } from './step.ts';
 
 /** A file cannot be shown. The message is written for the user. */
@@ -69,10 +79,6 @@ interface ScheduleEffect {
   readonly event: LogEvent;
 }
 
-type JsonObject = Readonly<Record<string, unknown>>;
-
-const formatName = 'e2d-events';
-const knownVersions: readonly unknown[] = [1, 2];
 const maxLogBytes = 400 * 1024 * 1024;
 
 /** Returns the text of a file, decompressed if necessary. */
@@ -104,7 +110,7 @@ export function readLog(name: string, text: string): Log {
   for (let number = 1; number < lines.length; number += 1) {
     const line = lines[number];
     if (!line) continue;
-    const entry = parse(line);
+    const entry = parseLine(line);
     if (isEntry(entry)) reader.take(entry);
     else if (isRepeat(entry)) reader.takeRepeat(entry);
     else if (number === lines.length - 1)
@@ -118,17 +124,13 @@ export function readLog(name: string, text: string): Log {
 }
 
 function readHeader(name: string, line: string): LogHeader {
-  const header = parse(line);
-  if (!isObject(header) || header['format'] !== formatName) {
+  const header = parseHeader(line);
+  if (header instanceof HeaderProblem) {
     throw new BadLog(
-      `${name} is not an e2d event log: its first line does not contain "format": "${formatName}".`,
-    );
-  }
-  if (!knownVersions.includes(header['version'])) {
-    throw new BadLog(
-      `${name} has format version ${JSON.stringify(header['version'])}, but this page reads ` +
-        `only versions ${knownVersions.join(' and ')}. Use the e2d that recorded it, or a newer ` +
-        'one.',
+      header.kind === 'version'
+        ? `Cannot read ${name}: ${header.problem}, but this page reads only versions ` +
+            `${readableVersions.join(' and ')}. Use the e2d that recorded it, or a newer one.`
+        : `${name} is not an e2d event log: ${header.problem}.`,
     );
   }
   if (!hasStartTime(header)) {
@@ -140,14 +142,6 @@ function readHeader(name: string, line: string): LogHeader {
 function hasStartTime(header: JsonObject): header is JsonObject & LogHeader {
   const { begunAt, begunAtMs } = header;
   return Number.isFinite(Date.parse(String(begunAt))) && Number.isFinite(begunAtMs);
-}
-
-function parse(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch {
-    return undefined;
-  }
 }
 
 function isEntry(entry: unknown): entry is LogEntry {
@@ -165,10 +159,6 @@ function isEntry(entry: unknown): entry is LogEntry {
 
 function isRepeat(entry: unknown): entry is LogRepeat {
   return isObject(entry) && Number.isInteger(entry['seq']) && Number.isInteger(entry['again']);
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null;
 }
 
 /** Turns entries into steps, and tracks the facts, timers and actors after each of them. */
@@ -201,16 +191,17 @@ class LogReader {
   take({ seq, atMs, event, state, effects }: LogEntry): void {
     this.#updateFacts(event);
     this.#timers.delete(event.type);
-    const ended = /^xstate\.(?:done|error)\.actor\.(.+)$/.exec(event.type)?.[1];
+    const ended = actorEndOf(event.type)?.id;
     if (ended !== undefined) this.#actors.delete(ended);
     const started = effects.flatMap((effect) => this.#applyEffect(effect, atMs));
+    const delay = delayNameOf(event.type);
     const step: LogStep = {
       node: this.#node ?? this.#nameIn(event),
       run: this.#header.run,
       seq,
       atMs,
       wallMs: Date.parse(this.#header.begunAt) + atMs - this.#header.begunAtMs,
-      event: event.type.replace(/^xstate\.after\.([^.]+)\..+$/, 'timer.$1'),
+      event: delay === null ? event.type : timerEvent(delay).type,
       summary: summaryOf(event),
       from: this.#state ?? state,
       to: state,

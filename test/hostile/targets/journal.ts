@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { decodeHeader, decodeLine, LineProblem } from '../../../src/journal/decode-line.ts';
+import { decodeHeader, decodeLine } from '../../../src/journal/decode-line.ts';
 import type { Entry, Header } from '../../../src/journal/entry.ts';
+import { LineProblem } from '../../../src/journal/line-syntax.ts';
 import { readLog } from '../../../src/journal/read-log.ts';
 import { explainRecorded } from '../../../src/journal/replay/explain-entry.ts';
 import { mergeRuns } from '../../../src/journal/replay/timeline.ts';

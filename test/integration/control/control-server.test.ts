@@ -135,6 +135,7 @@ describe('the control socket', () => {
 
   test.each([
     ['an unknown method', 'fly', 'knows no method \\"fly\\"'],
+    ['an unknown method with a field for programs', 'fly', '"isUnknownMethod":true'],
     ['a method of Object', 'toString', 'knows no method \\"toString\\"'],
     ['a method that fails', 'fail', 'not today'],
   ])('refuses %s and says why', async (_, method, message) => {

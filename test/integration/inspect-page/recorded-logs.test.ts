@@ -125,7 +125,7 @@ test.each([
   ['of another tool', 'pod.log', '{"level":"info","msg":"hi"}\n', /not an e2d event log/],
   ['that are no text', 'x.jsonl', '\u0000\u0001\u0002', /not an e2d event log/],
   ['that are empty', 'x.jsonl', '', /x\.jsonl is empty/],
-  ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version 9/],
+  ['of a later version', 'x.jsonl', '{"format":"e2d-events","version":9}\n', /format version is 9/],
 ])('files %s are refused with a clear message', async (_, name, content, message) => {
   await drop({ name, content: Buffer.from(content) });
   await opened().page.getByRole('alert').getByText(message).waitFor();

@@ -161,7 +161,9 @@ describe('a recorded log', () => {
 
   test('is refused, or shown in part, with a message', () => {
     expect(() => readLog('x', '{"a":1}')).toThrow('x is not an e2d event log');
-    expect(() => readLog('x', JSON.stringify({ ...header, version: 3 }))).toThrow('version 3');
+    expect(() => readLog('x', JSON.stringify({ ...header, version: 3 }))).toThrow(
+      'format version is 3',
+    );
     expect(() => readLog('x', `${log(entry(1, {}))}{}\n${JSON.stringify(entry(2, {}))}`)).toThrow(
       'line 3',
     );

@@ -1,9 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import {
   EtcdError,
+  errorAtEndpoint,
   isCertificateError,
   plainErrorOf,
   toEtcdError,
+  wasNeverSent,
 } from '../../../../src/etcd/client/etcd-error.ts';
 
 describe('the classification of an etcd error', () => {
@@ -66,4 +68,12 @@ test.each([
   ['no connection (connect ECONNREFUSED 127.0.0.1:2379)', false],
 ])('%s is a certificate error: %s', (message, expected) => {
   expect(isCertificateError({ code: 'unavailable', message })).toBe(expected);
+});
+
+test.each([
+  ['No connection established. Last error: connect ECONNREFUSED. Resolution note: ', true],
+  ['Connection dropped', false],
+])('a request that failed with "%s" was never sent: %s', (text, expected) => {
+  const error = toEtcdError(new Error(`14 UNAVAILABLE: ${text}`));
+  expect(wasNeverSent(errorAtEndpoint('http://a:1', error))).toBe(expected);
 });

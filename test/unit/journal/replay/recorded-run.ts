@@ -8,12 +8,11 @@ import {
   decisionRevision,
   type Entry,
   entrySchema,
-  formatName,
-  formatVersion,
   type Header,
   headerSchema,
 } from '../../../../src/journal/entry.ts';
 import { HashChain } from '../../../../src/journal/hash-chain.ts';
+import { formatName, formatVersion } from '../../../../src/journal/line-syntax.ts';
 import { identity, member, peer, settings, statuses } from '../../../support/builders.ts';
 import { hostCheckReply, observed, prepared, probed } from '../../../support/chart-run.ts';
 
