@@ -29,12 +29,21 @@ export interface StoreReading {
    * The origin of the snapshot that would be restored. Absent if the snapshot does not record it.
    */
   readonly origin?: SnapshotOrigin;
+  /** The best point that can be restored, if the restore planner refuses `latest`. */
+  readonly point?: OfferedPoint;
   /** Restore commands that other tools have left there. Absent if control files are not enabled. */
   readonly commands?: readonly ControlCommand[];
   /** The lineage of the cluster that the commands are for. Absent if none is named. */
   readonly commandsFor?: string;
   /** When the newest snapshot was taken. Present together with `commands`. */
   readonly newestTakenAt?: string;
+}
+
+/** S28: a restore point that the planner has accepted, for a remedy to name. */
+export interface OfferedPoint {
+  readonly name: string;
+  /** The peer URLs of the members that its snapshot lists. */
+  readonly peerUrls: readonly string[];
 }
 
 /** The cluster that a snapshot was taken from, as it was at that time. */

@@ -3,7 +3,7 @@ import { isLoopbackPeerUrl, quorumOf } from '../quorum.ts';
 import { advise, runCommand, takeAction } from '../remedy.ts';
 import type { CleanShutdown, ShutdownRecord, StopReport, Takeover } from '../shutdown/facts.ts';
 import type { CitedFacts, Decision } from './decision.ts';
-import { bootstrapPeers, cite, type LifecycleFacts } from './lifecycle-facts.ts';
+import { bootstrapPeers, cite, type LifecycleFacts, restoreArgs } from './lifecycle-facts.ts';
 
 /**
  * S29: derives the cluster's last revision from the reports of its stopped members. Returns null
@@ -114,7 +114,7 @@ export function waitForMissing(
       `${missing}${claimed}`,
     ...advise(
       takeAction('start-members', 'Start the missing machines.'),
-      runCommand(['restore', 'latest'], { when: 'If their data is permanently lost' }),
+      runCommand(restoreArgs(facts), { when: 'If their data is permanently lost' }),
       takeAction(
         'change-flags',
         'To restore automatically after a wait, start e2d with --restore-presume-lost-after.',

@@ -24,6 +24,7 @@ import {
   peersWithOtherStore,
   presentNodes,
   type ReachableAnswer,
+  restoreArgs,
 } from './lifecycle-facts.ts';
 import { rebuiltElsewhere } from './rival-clusters.ts';
 import { isBoundByRollback, isCalledBack } from './rollback.ts';
@@ -215,6 +216,9 @@ function askAboutNewest(facts: LifecycleFacts, situation: string): Decision | nu
         'repair-backup-store',
         'Make that snapshot usable: supply its encryption key, its etcd version or its missing files.',
       ),
+      ...(facts.storePoint === null
+        ? []
+        : [runCommand(restoreArgs(facts), { when: 'To restore the newest point without it' })]),
       takeAction(
         'choose-backup',
         'If it is permanently lost, pick another from "e2d snapshot list" and run "e2d restore ID".',
@@ -283,7 +287,7 @@ function decideSnapshot(facts: LifecycleFacts, situation: string): Decision {
     rule: 'S4',
     reason: `${situation}. The backup store has a snapshot, but the restore policy is manual`,
     ...advise(
-      runCommand(['restore', 'latest']),
+      runCommand(restoreArgs(facts)),
       takeAction(
         'choose-backup',
         'For an earlier state, pick a snapshot from "e2d snapshot list" and run "e2d restore ID".',

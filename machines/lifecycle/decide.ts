@@ -27,6 +27,7 @@ import {
   namesOf,
   presentNodes,
   type ReachableAnswer,
+  restoreArgs,
 } from './lifecycle-facts.ts';
 import {
   askForeignData,
@@ -422,6 +423,13 @@ function decideNewCluster(facts: LifecycleFacts): Decision {
             'repair-backup-store',
             'Make the backup store readable. e2d retries automatically.',
           ),
+          ...(facts.storePoint?.peerUrls.includes(facts.identity.peerUrl)
+            ? [
+                runCommand(restoreArgs(facts), {
+                  when: 'To continue from an earlier lineage of this cluster',
+                }),
+              ]
+            : []),
           abandonBackup(),
         ],
         facts: cited,

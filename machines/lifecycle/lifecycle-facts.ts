@@ -1,4 +1,4 @@
-import type { SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
+import type { OfferedPoint, SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
 import type { LostMember, OwnData } from '../disk-facts.ts';
 import type {
   BootstrapPlan,
@@ -46,6 +46,8 @@ export interface LifecycleFacts {
   readonly store: StoreFact;
   /** A message that describes the last listing of the backup store. */
   readonly storeSentence: string | null;
+  /** See `StoreReading.point`. */
+  readonly storePoint: OfferedPoint | null;
   /** A digest of the backup store's listing, or null if it is unknown. */
   readonly storeContent: string | null;
   /** The nodes' listings have differed for too long to be explained by a write in progress. */
@@ -168,4 +170,9 @@ export function cite(facts: LifecycleFacts, more: CitedFacts = {}): CitedFacts {
 
 export function namesOf(peers: readonly Peer[]): string {
   return peers.map((peer) => peer.name).join(', ');
+}
+
+/** S28: the arguments that restore as much as possible. `latest` is refused if writes are missing. */
+export function restoreArgs({ storePoint }: LifecycleFacts): readonly string[] {
+  return ['restore', storePoint?.name ?? 'latest'];
 }

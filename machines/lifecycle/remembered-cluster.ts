@@ -1,6 +1,12 @@
 import { advise, type Remedy, resetNodes, restartWith, runCommand, takeAction } from '../remedy.ts';
 import type { Decision } from './decision.ts';
-import { cite, type LifecycleFacts, lostMemberOf, presentNodes } from './lifecycle-facts.ts';
+import {
+  cite,
+  type LifecycleFacts,
+  lostMemberOf,
+  presentNodes,
+  restoreArgs,
+} from './lifecycle-facts.ts';
 
 /** Questions for the operator before machines that remember a cluster create another one. */
 
@@ -51,7 +57,7 @@ export function askForReachedSize(facts: LifecycleFacts): Decision | null {
     reason:
       `the newest snapshot is from a cluster of ${backupSize} members, but this node was started ` +
       `with -n ${own}`,
-    ...(present < own ? advise(start) : advise(start, runCommand(['restore', 'latest'], { when }))),
+    ...(present < own ? advise(start) : advise(start, runCommand(restoreArgs(facts), { when }))),
     facts: cite(facts, { present, reachedSize: backupSize }),
   };
 }
@@ -126,9 +132,11 @@ export function waitForDiscovery(facts: LifecycleFacts, situation: string): Deci
 }
 
 /** S28: a source that depends on this etcd cannot answer before the restore. */
-function restoreWithoutDiscovery({ store }: LifecycleFacts): readonly Remedy[] {
+function restoreWithoutDiscovery(facts: LifecycleFacts): readonly Remedy[] {
+  const { store, storePoint } = facts;
   const when = 'If the source needs this etcd, as Kubernetes may, and no cluster is running';
-  if (store === 'snapshot') return [runCommand(['restore', 'latest'], { when })];
+  if (store === 'snapshot' || (store === 'inDoubt' && storePoint !== null))
+    return [runCommand(restoreArgs(facts), { when })];
   if (store !== 'inDoubt' && store !== 'ambiguous') return [];
   const choose = 'pass a snapshot from "e2d snapshot list" to "e2d restore"';
   return [takeAction('choose-backup', `${when}, ${choose}`)];

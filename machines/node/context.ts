@@ -25,6 +25,7 @@ export const supervisorContext = defineContext({
     condemned: null,
     store: 'unread',
     storeSentence: null,
+    storePoint: null,
     storeOrigin: null,
     storeContent: null,
     storesDiffer: false,

@@ -30,6 +30,7 @@ function lifecycleFacts(context: SupervisorContext): LifecycleFacts {
     etcdVersion: context.etcdVersion,
     lastEtcdVersion: context.lastEtcdVersion,
     storeSentence: context.storeSentence,
+    storePoint: context.storePoint,
     storeContent: context.storeContent,
     storesDiffer: context.storesDiffer,
     storeUrl: context.settings.snapshots?.url ?? null,

@@ -135,11 +135,12 @@ export function recordBackupStore(
   { indexWhenMissed }: SupervisorContext,
   { fact, sentence, ...more }: StoreReading,
 ): SupervisorUpdate {
-  const { origin = null, content = null, commands } = more;
+  const { origin = null, content = null, point = null, commands } = more;
   const read = { store: fact, storeSentence: sentence, storeOrigin: origin, storeContent: content };
   const areAlive = origin !== null && (origin.raftIndex ?? null) !== indexWhenMissed;
   return {
     ...read,
+    storePoint: point,
     storesDiffer: false,
     ...(areAlive && { membersPresumedLost: null }),
     ...(commands && { commandsSeen: commands.map(({ key }) => key) }),
@@ -154,6 +155,7 @@ export function forgetClusterAndStore({ store }: SupervisorContext): SupervisorU
     answer: { kind: 'silent' },
     store: store === 'none' ? 'none' : 'unread',
     storeSentence: null,
+    storePoint: null,
     storeOrigin: null,
     storeContent: null,
   };

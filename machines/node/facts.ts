@@ -1,4 +1,4 @@
-import type { SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
+import type { OfferedPoint, SnapshotOrigin, StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type {
   ClusterAnswer,
@@ -32,6 +32,8 @@ export interface SupervisorFacts {
   readonly store: StoreFact;
   /** A message that describes the last reading of the backup store. */
   readonly storeSentence: string | null;
+  /** See `StoreReading.point`. */
+  readonly storePoint: OfferedPoint | null;
   /** The cluster whose snapshot would be restored, or null if it is unknown. */
   readonly storeOrigin: SnapshotOrigin | null;
   /** A digest of the backup store's listing, or null if it is unknown. */

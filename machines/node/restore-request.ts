@@ -55,6 +55,7 @@ export function recordRestoreFailure(
     ...(fault.code === 'E2D_DATA_AT_STAKE' && { membersPresumedLost: null }),
     store: store === 'none' ? 'none' : 'unreadable',
     storeSentence: fault.message,
+    storePoint: null,
   };
 }
 

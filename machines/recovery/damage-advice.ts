@@ -1,4 +1,4 @@
-import type { StoreFact } from '../backup/snapshot-facts.ts';
+import type { OfferedPoint, StoreFact } from '../backup/snapshot-facts.ts';
 import type { OwnData } from '../disk-facts.ts';
 import type { Identity, Peer, PeerLog } from '../facts.ts';
 import { joinWithAnd } from '../join-with-and.ts';
@@ -27,6 +27,8 @@ export interface DamageFacts {
   readonly identity: Identity;
   readonly peers: readonly Peer[];
   readonly store: StoreFact;
+  /** See `StoreReading.point`. */
+  readonly storePoint?: OfferedPoint | null;
   /** The end of this node's log, if its data is intact. */
   readonly log?: PeerLog | undefined;
 }
@@ -110,7 +112,7 @@ function causeOf(damaged: readonly Node[], size: number): string {
 /** Returns null until the backup store has been read, if the answer depends on it. */
 function bestRecoveryOption(
   nodes: readonly Node[],
-  { store, data }: DamageFacts,
+  { store, storePoint, data, identity }: DamageFacts,
 ): RecoveryOption | null {
   // "e2d recover" needs the node's lineage. Intact data is never skipped for lack of one.
   const eligible = nodes.filter(({ lineage, data }) => lineage !== null || data === 'readable');
@@ -131,11 +133,14 @@ function bestRecoveryOption(
   if (store === 'unread') return null;
   const [host] = eligible;
   if (store === 'none' || store === 'empty') return withoutBackup(survivors, reset);
+  // A backup that this node's lineage does not lead to may be another cluster's.
+  const point =
+    store !== 'unreadable' || storePoint?.peerUrls.includes(identity.peerUrl) ? storePoint : null;
   const restore = (when?: string) =>
     host === undefined
       ? reset(`${when ? `${when}, then to` : 'To'} restore the backup`)
-      : recoverOn(host, when);
-  if (store !== 'unreadable') {
+      : recoverOn(host, when, point ? ['--source', point.name] : []);
+  if (store !== 'unreadable' || point) {
     const reason = 'No usable data is left here, but there is a backup';
     return { reason, remedy: (when) => [restore(when)] };
   }

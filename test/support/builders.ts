@@ -108,6 +108,7 @@ export function lifecycleFacts(changes: Partial<LifecycleFacts> = {}): Lifecycle
     vouchedPlan: null,
     successor: null,
     storeSentence: null,
+    storePoint: null,
     storeContent: null,
     storesDiffer: false,
     storeUrl: null,

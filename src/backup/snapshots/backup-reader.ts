@@ -81,6 +81,11 @@ export class BackupReader {
     );
   }
 
+  /** Continues from a listing that was made with `withSuccessors`. */
+  static of(store: StoreView, listing: Listing, { signal }: Bounds): BackupReader {
+    return new BackupReader(store, listing, signal);
+  }
+
   get listing(): Listing {
     return this.#listing;
   }

@@ -25,9 +25,10 @@ import { BackupHealth } from '../reports/backup-health.ts';
 import type { BackupInputs } from '../reports/snapshot-status.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import type { BackupHost } from './backup-host.ts';
-import type { RestoreRequester } from './backup-reader.ts';
+import { BackupReader, type RestoreRequester } from './backup-reader.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { candidatesIn, seenByRestore, toStoreReading } from './read-store.ts';
+import { pointInsteadOfLatest } from './restorable-points.ts';
 import { restoreTestStatus } from './restore-test-status.ts';
 import type { SnapshotSchedule } from './schedule.ts';
 import { SnapshotTaker } from './snapshot-taker.ts';
@@ -152,7 +153,18 @@ export class StoreManager implements SnapshotManager {
     }
     this.#loggedProblems = listing.problems;
     const requester = await this.seeker(lineages, signal);
-    const reading = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
+    const candidates = candidatesIn(listing, snapshots, requester);
+    const listed = toStoreReading(listing, candidates);
+    // Planning lists the change logs, so it is left to the restore unless an operator is needed.
+    const isAutomatic =
+      listed.fact === 'snapshot' &&
+      candidates.obstructed.length === 0 &&
+      snapshots.config.restorePolicy === 'auto';
+    const isPlanned = !isAutomatic && listed.fact !== 'ambiguous' && listing.entries.length > 0;
+    const point = isPlanned
+      ? await pointInsteadOfLatest(BackupReader.of(snapshots, listing, { signal }), requester)
+      : null;
+    const reading = { ...listed, ...(point && { point }) };
     if (!snapshots.config.controlStore) return reading;
     const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
     const newestTakenAt = listing.entries

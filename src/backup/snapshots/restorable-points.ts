@@ -2,6 +2,7 @@ import { snapshotBlocker } from '../../../machines/backup/candidates.ts';
 import { type History, historiesOfLineage } from '../../../machines/backup/histories.ts';
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import type { OfferedPoint } from '../../../machines/backup/snapshot-facts.ts';
 import {
   type E2dEntry,
   isE2dEntry,
@@ -64,6 +65,18 @@ export async function bestRestorablePoint(
       snapshotBlocker(one, backup.requester(requester)) === null,
   );
   return entry === undefined ? null : { name: entry.id, entry, revision: null };
+}
+
+/** Returns the point for a node's remedies to name, or null if `latest` works or nothing does. */
+export async function pointInsteadOfLatest(
+  backup: BackupReader,
+  requester: RestoreRequester,
+): Promise<OfferedPoint | null> {
+  if ((await backup.plan({ kind: 'latest' }, requester)).kind === 'plan') return null;
+  const point = await bestRestorablePoint(backup, requester);
+  if (point === null) return null;
+  const members = isE2dEntry(point.entry) ? point.entry.record.members : [];
+  return { name: point.name, peerUrls: members.flatMap(({ peerUrls }) => peerUrls) };
 }
 
 /**

@@ -52,6 +52,17 @@ test('S4: a request uses only the snapshot that it names', async () => {
   await expect(named).rejects.toMatchObject({ code: 'E2D_SNAPSHOT_CORRUPT' });
 });
 
+test('S28: a failed request names the best point that is not known to be damaged', async () => {
+  const deps = store([newer.id, older.id]);
+  const restore = (snapshotId: string) =>
+    chooseFromListing({ kind: 'approve', snapshotId, lineage: 'oak' }, deps);
+  await expect(restore(newer.id)).rejects.toMatchObject({
+    restorePoints: [older.id],
+    remedy: expect.stringContaining(older.id),
+  });
+  await expect(restore(older.id)).rejects.toMatchObject({ restorePoints: [] });
+});
+
 test('S2: no snapshot is opened while one of its members is still reachable', async () => {
   const refuseWhileAnswering = async () => {
     throw new E2dError('It answers.', { code: 'E2D_DATA_AT_STAKE' });
