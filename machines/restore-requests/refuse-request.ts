@@ -28,7 +28,7 @@ const notVoterMessage = 'this node is not yet a voter in a cluster with quorum';
 
 const allMustRunMessage = 'a rollback needs all of them';
 
-/** Some refusals also occur for a few seconds after the nodes have started. */
+/** Recognizes the refusals of `mayBeTooEarly` by their text, which is all that older nodes send. */
 export function isTransientAfterStart(refusal: string): boolean {
   return refusal === notVoterMessage || refusal.endsWith(allMustRunMessage);
 }
@@ -112,7 +112,7 @@ function refuseApproval(
 }
 
 function refuseRollback(context: RequestView, request: OperatorRestoreRequest): string | null {
-  const { identity, peers } = context;
+  const { identity } = context;
   const lineageRefusal = refuseLineage(context, request);
   if (lineageRefusal !== null) return lineageRefusal;
   if (!isSettled(context)) {
@@ -127,10 +127,7 @@ function refuseRollback(context: RequestView, request: OperatorRestoreRequest): 
       `has ${listed} voters now. Wait for the resize to finish, or ${cancelHint}`
     );
   }
-  const clusterPeers = peers.filter(
-    ({ liveness, lineage, status }) =>
-      liveness === 'alive' && lineage === identity.lineage && status === 'running',
-  );
+  const clusterPeers = runningPeersOf(context);
   const present = clusterPeers.length + 1;
   if (present === requiredSize) {
     return request.etcdVersion === undefined ? null : refuseCopying(context, clusterPeers);
@@ -141,6 +138,22 @@ function refuseRollback(context: RequestView, request: OperatorRestoreRequest): 
     .map(memberName);
   const missing = absent.length === 0 ? '' : ` (missing: ${absent.join(', ')})`;
   return `${present} of ${requiredSize} nodes are running${missing}, and ${allMustRunMessage}`;
+}
+
+function runningPeersOf({ identity, peers }: RequestView): readonly Peer[] {
+  return peers.filter(
+    ({ liveness, lineage, status }) =>
+      liveness === 'alive' && lineage === identity.lineage && status === 'running',
+  );
+}
+
+/** Tells whether a rollback may be refused only because the nodes have just started. */
+export function mayBeTooEarly(context: RequestView, request: OperatorRestoreRequest): boolean {
+  const { plan, wantedSize, requiredSize } = context.identity;
+  if (request.kind !== 'goBack' || plan !== null || refuseLineage(context, request) !== null)
+    return false;
+  if (!isSettled(context)) return true;
+  return wantedSize === undefined && runningPeersOf(context).length + 1 < requiredSize;
 }
 
 function refuseCopying(context: RequestView, clusterPeers: readonly Peer[]): string | null {

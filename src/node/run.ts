@@ -1,7 +1,10 @@
 import { asyncScheduler } from 'rxjs';
 import type { LogPosition } from '../../machines/backup/snapshot-order.ts';
 import type { Identity, OperatorRestoreRequest } from '../../machines/facts.ts';
-import { refuseRestoreRequest } from '../../machines/restore-requests/refuse-request.ts';
+import {
+  mayBeTooEarly,
+  refuseRestoreRequest,
+} from '../../machines/restore-requests/refuse-request.ts';
 import { removeStaleScratch } from '../backup/restore/offline/scratch-directory.ts';
 import { clearRestoreTestDir } from '../backup/restore/restore-test-dir.ts';
 import { checkTls } from '../certificates/check-tls.ts';
@@ -351,7 +354,10 @@ function restoreMethods(
     restoreDisk: async () =>
       (await import('../backup/restore/restore-disk.ts')).readRestoreDisk(dataDir),
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
-    obstacle: ({ order }) => ({ sentence: restoreBlocker(driver, order) }),
+    obstacle: ({ order }) => ({
+      sentence: restoreBlocker(driver, order),
+      mayPass: order !== undefined && mayBeTooEarly(driver.snapshot.context, order),
+    }),
     restore: ({ order, leftBehind }) => {
       const accepted = acceptRestoreRequest(driver, order);
       receipts.expect(leftBehind ?? null);

@@ -2,6 +2,7 @@ import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
+import { isTransientAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { controlSocketOf } from '../../config/paths.ts';
@@ -111,12 +112,19 @@ export async function askRestoreBlocker(
   node: NodeAddress,
   restoreRequest: OperatorRestoreRequest,
   options: AskOptions,
-): Promise<string | null> {
+): Promise<RestoreBlocker | null> {
   const request = { method: 'obstacle', order: restoreRequest };
   const answer = await askOrNull(node, request, options);
-  return matchesShape<{ sentence: string }>(answer, { fields: { sentence: 'text' } })
-    ? answer.sentence
-    : null;
+  const shape = { fields: { sentence: 'text' } } as const;
+  if (!matchesShape<{ sentence: string; mayPass?: unknown }>(answer, shape)) return null;
+  const { sentence, mayPass = isTransientAfterStart(sentence) } = answer;
+  return { sentence, mayPass: mayPass === true };
+}
+
+export interface RestoreBlocker {
+  readonly sentence: string;
+  /** True if the refusal also occurs for a few seconds after the nodes have started. */
+  readonly mayPass: boolean;
 }
 
 const restoreDiskShape = {

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { isTransientAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { systemClock } from '../../clock/clock.ts';
+import type { RestoreBlocker } from '../client/ask-reports.ts';
 
 const settleTimeoutMs = 20_000;
 const pollIntervalMs = 250;
@@ -11,7 +11,7 @@ const pollIntervalMs = 250;
  * all its nodes run, so such a refusal is final only after a while, or if a node is down.
  */
 export async function settledRestoreBlocker(
-  ask: () => Promise<string | null>,
+  ask: () => Promise<RestoreBlocker | null>,
   { peers, cluster }: StatusReport,
   { print, signal }: { readonly print: (text: string) => void; readonly signal: AbortSignal },
 ): Promise<string | null> {
@@ -19,8 +19,8 @@ export async function settledRestoreBlocker(
   const endMs = systemClock.nowMs() + (present < cluster.requiredSize ? 0 : settleTimeoutMs);
   for (let isFirst = true; ; isFirst = false) {
     const blocker = await ask();
-    if (blocker === null || !isTransientAfterStart(blocker)) return blocker;
-    if (systemClock.nowMs() >= endMs) return blocker;
+    if (blocker === null) return null;
+    if (!blocker.mayPass || systemClock.nowMs() >= endMs) return blocker.sentence;
     if (isFirst) print(`Waiting up to ${settleTimeoutMs / 1_000} s for all nodes to be ready.\n`);
     await pause(pollIntervalMs, undefined, { signal });
   }

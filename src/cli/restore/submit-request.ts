@@ -8,6 +8,7 @@ import {
   askReceipt,
   askRestoreBlocker,
   controlAddressOf,
+  type RestoreBlocker,
 } from '../client/ask-reports.ts';
 import { pauseUntilProgress } from '../client/await-progress.ts';
 import { askNode } from '../client/control-client.ts';
@@ -40,7 +41,7 @@ export async function fetchRestoreBlocker(
   request: OperatorRestoreRequest,
   invocation: Invocation,
   session: Session,
-): Promise<string | null> {
+): Promise<RestoreBlocker | null> {
   const { timeoutMs } = timeoutsIn(invocation);
   const node = await nodeOf(invocation, session);
   return askRestoreBlocker(node, request, { timeoutMs, signal: session.signal });
@@ -58,7 +59,7 @@ export async function throwIfNodeWouldRefuse(
   const blocker = await fetchRestoreBlocker(request, invocation, session);
   if (blocker === null) return;
   throw refused(
-    `The node would refuse this request: ${blocker}.`,
+    `The node would refuse this request: ${blocker.sentence}.`,
     'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
   );
 }

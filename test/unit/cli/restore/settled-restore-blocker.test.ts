@@ -11,8 +11,8 @@ test.each([
   ['does not wait for a node that is down', degraded, notAll, notAll],
   ['does not wait after any other refusal', whole, other, other],
 ])('the preflight of a restore %s', async (_, report, first, expected) => {
-  const ask = vi.fn<() => Promise<string | null>>();
-  ask.mockResolvedValueOnce(first).mockResolvedValue(null);
+  const ask = vi.fn<Parameters<typeof settledRestoreBlocker>[0]>();
+  ask.mockResolvedValueOnce({ sentence: first, mayPass: first === notAll }).mockResolvedValue(null);
   const options = { print: vi.fn(), signal: new AbortController().signal };
   expect(await settledRestoreBlocker(ask, report, options)).toBe(expected);
 });

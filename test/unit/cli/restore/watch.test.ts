@@ -98,7 +98,10 @@ describe('a rollback', () => {
     run.done('secureBeforeRestore', { ...secured, id: 'once more' });
     pinAll(run);
     verdicts.push(note());
-    run.done('stopReplacedEtcd', null).done('installSnapshot', { movedTo: '/data/member.x' });
+    run
+      .done('stopReplacedEtcd', null)
+      .done('finishBackup', null)
+      .done('installSnapshot', { movedTo: '/data/member.x' });
     run.done('launchEtcd', { pid: 8 }).send(
       probed({
         ...healthyProbe,
