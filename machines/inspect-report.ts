@@ -4,6 +4,7 @@ import type { CitedFacts, Decision } from './lifecycle/decision.ts';
 import type { RuleId } from './rules.ts';
 import type { Reason } from './runtime/reason.ts';
 import type { PauseReport, StatusReport } from './status-report.ts';
+import type { Verdicts } from './verdict.ts';
 
 /**
  * The running charts of a node, as `e2d inspect --format json` prints them. Durations are measured
@@ -35,6 +36,8 @@ export interface InspectReport {
    * of them until something changes. `times` counts them.
    */
   readonly recent: readonly InspectedStep[];
+  /** Absent in reports of earlier versions. */
+  readonly verdicts?: Verdicts;
   readonly etcd: StatusReport['etcd'];
   readonly quorum: StatusReport['quorum'];
   readonly cluster: StatusReport['cluster'];

@@ -4,6 +4,7 @@ import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
 import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
+import type { Unknown, Verdicts } from './verdict.ts';
 
 /**
  * A node's status, as `e2d status --json` prints it: what it sees, what it is doing, and why.
@@ -11,6 +12,8 @@ import type { RuleId } from './rules.ts';
  */
 export interface StatusReport {
   readonly node: NodeReport;
+  /** What this node has observed, or why it does not know. Absent in earlier versions. */
+  readonly verdicts?: Verdicts;
   /** The latest lifecycle decision. Null before the first. */
   readonly decision: ReasonReport | null;
   /** What the node is waiting for. Null while it is not waiting. */
@@ -87,7 +90,10 @@ export interface WaitReport {
 }
 
 interface EtcdReport {
-  /** e.g. `healthy`, `unhealthy`, `starting`, `restarting`, `stopped`. */
+  /**
+   * e.g. `healthy`, `unhealthy`, `starting`, `restarting`, `stopped`. `unhealthy` means that etcd
+   * runs, but e2d has not seen it serve. `verdicts.etcd` says why.
+   */
   readonly state: string;
   readonly version: string | null;
   readonly pid: number | null;
@@ -339,13 +345,17 @@ export interface BackupHealthReport {
   readonly restorableRevision: number | null;
   /** The age of `behindMs` itself, on a node that only polls the backup store. */
   readonly checkedAgoMs: number;
+  /** Present while this node cannot tell. `behindMs` is then null, or a worst case. */
+  readonly unknown?: Unknown;
+  /** It has been unknown for longer than `limitMs`, which counts as unhealthy. */
+  readonly isUnknownTooLong?: true;
 }
 
 /** The change log since the newest snapshot, as seen by the node that writes it. */
 export interface ChangesReport {
   /** The last revision in the backup store. Null before the first upload. */
   readonly revision: number | null;
-  /** The same as `health.behindMs`, or 0 while that is unknown. */
+  /** The same as `health.behindMs`. While that is null, the time for which it has been unknown. */
   readonly behindMs: number;
   readonly failures: number;
   /** The last error, or null. */

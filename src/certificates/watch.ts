@@ -1,5 +1,6 @@
 import { type Observable, ReplaySubject } from 'rxjs';
 import type { CertificateReport } from '../../machines/status-report.ts';
+import { type Unknown, unknown } from '../../machines/verdict.ts';
 import type { Clock } from '../clock/clock.ts';
 import { startPolling } from '../clock/polling.ts';
 import type { EtcdUrls, TlsFiles } from '../config/node-config.ts';
@@ -61,12 +62,15 @@ export class CertificateWatch {
   #stages = new Map<string, number | null>();
   /** The problem with the files since they last changed, or null. */
   #loadProblem: string | null = null;
+  /** When the files were last found to be readable and usable, by the wall clock. */
+  #usableAtMs = 0;
   #poller: { readonly stop: () => void } | null = null;
   readonly #checks = new ReplaySubject<void>(1);
 
   private constructor(tls: TlsFiles, deps: CertificateWatchDeps) {
     this.#tls = tls;
     this.#deps = deps;
+    this.#usableAtMs = deps.clock.wallTime().getTime();
     const roles = [
       ['ca', tls.caCertFile, null],
       ['server', tls.server.certFile, tls.caCertFile],
@@ -115,6 +119,13 @@ export class CertificateWatch {
     });
   }
 
+  /** Returns why the dates in `report` do not show that the certificates are valid, or null. */
+  problem(): Unknown | null {
+    const error = this.#fileStates.find(({ problem }) => problem)?.problem ?? this.#loadProblem;
+    const sinceMs = this.#deps.clock.wallTime().getTime() - this.#usableAtMs;
+    return error === null ? null : unknown({ cause: 'tls', error }, sinceMs);
+  }
+
   warnings(): readonly string[] {
     const now = this.#deps.clock.wallTime();
     // A file that is renewed automatically needs no operator action.
@@ -135,6 +146,7 @@ export class CertificateWatch {
     this.#fileStates = await Promise.all(this.#files.map(read));
     const isChanged = before !== '' && before !== fingerprintsOf(this.#fileStates);
     if (isChanged || this.#loadProblem !== null) await this.#reloadAndLog();
+    if (this.problem() === null) this.#usableAtMs = this.#deps.clock.wallTime().getTime();
     if (isChanged) this.#renewals = null;
     await this.#readRenewals();
     this.#logExpiryStages();

@@ -1,4 +1,4 @@
-import { stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellQuote } from '../../machines/shell-quote.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
@@ -41,13 +41,16 @@ export async function findMissingDisk(
 
 /**
  * Like `findMissingDisk`, for a caller that knows only the state dir. It uses the markers of all
- * nodes on this machine.
+ * nodes on this machine. A state dir that has files is not missing, even if a marker from an earlier
+ * version names a mount that existed only for the service.
  */
 export async function findMissingStateDisk(
   stateDir: string,
   env: MarkerLocation['env'],
 ): Promise<MissingDisk | null> {
-  return findMissingDiskByMarkers(stateDir, await readAllMarkers(env));
+  const hasFiles = (await readdir(stateDir).catch(() => [])).length > 0;
+  const markers = (await readAllMarkers(env)).filter(({ mark }) => mark.isApart || !hasFiles);
+  return findMissingDiskByMarkers(stateDir, markers);
 }
 
 /** Finds a path's missing disk using `/etc/fstab` and these markers, or returns null. */
@@ -100,8 +103,8 @@ export async function diskOf(
   dataDir: string,
   markerPath: string,
 ): Promise<Pick<DiskMarker, 'mountPoint' | 'isApart'>> {
-  const { mounted } = await readMounts();
-  const mountPoint = mountPointOf(await realPathOf(dataDir), mounted);
+  const { disks } = await readMounts();
+  const mountPoint = mountPointOf(await realPathOf(dataDir), disks);
   if (mountPoint === '/') return { mountPoint: null, isApart: false };
   return { mountPoint, isApart: !(await areOnSameDevice(dataDir, markerPath)) };
 }
@@ -109,9 +112,14 @@ export async function diskOf(
 /** Records where the data dir is mounted, unless it is on the root file system. */
 export async function recordDisk(location: MarkerLocation): Promise<void> {
   if ((await findMissingDisk(location.dataDir, location)) !== null) return;
-  const { mounted } = await readMounts();
-  const mountPoint = mountPointOf(await realPathOf(location.dataDir), mounted);
-  if (mountPoint === '/') return;
+  const { disks } = await readMounts();
+  const mountPoint = mountPointOf(await realPathOf(location.dataDir), disks);
+  if (mountPoint === '/') {
+    // Earlier versions recorded a service's private mount as a disk.
+    const recorded = (await readMachineMarker(location))?.mountPoint ?? null;
+    if (recorded !== null) await writeMachineMarker(location, { mountPoint: null });
+    return;
+  }
   const markerPath = await writeMachineMarker(location, { mountPoint });
   const isApart = !(await areOnSameDevice(location.dataDir, markerPath));
   await writeMachineMarker(location, { isApart });

@@ -1,5 +1,5 @@
 import { readFile, realpath } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 
 /** The mount points in use now, and those that `/etc/fstab` lists. */
 export interface Mounts {
@@ -7,12 +7,17 @@ export interface Mounts {
   readonly listed: readonly string[];
 }
 
-export async function readMounts(): Promise<Mounts> {
+/** `disks` are the mount points that show something other than the directory beneath them. */
+export async function readMounts(): Promise<Mounts & { readonly disks: readonly string[] }> {
   const [mountinfo, fstab] = await Promise.all([
     readFile('/proc/self/mountinfo', 'utf8'),
     readFile('/etc/fstab', 'utf8').catch(() => ''),
   ]);
-  return { mounted: parseMountinfo(mountinfo), listed: parseFstab(fstab) };
+  return {
+    mounted: parseMountinfo(mountinfo),
+    listed: parseFstab(fstab),
+    disks: parseDisks(mountinfo),
+  };
 }
 
 /** The mount points of `/proc/self/mountinfo`. */
@@ -20,6 +25,26 @@ export function parseMountinfo(mountinfo: string): readonly string[] {
   return fieldsOf(mountinfo).flatMap((fields) =>
     fields[4] === undefined ? [] : [decodeMountPoint(fields[4])],
   );
+}
+
+/**
+ * Like `parseMountinfo`, but without directories that are mounted onto themselves. systemd does that
+ * for a service's writable paths. Such a mount is no disk, and no other process sees it.
+ */
+export function parseDisks(mountinfo: string): readonly string[] {
+  const mounts = fieldsOf(mountinfo).flatMap(([id, parentId, device, root, point]) =>
+    root === undefined || point === undefined
+      ? []
+      : [{ id, parentId, device, root: decodeMountPoint(root), point: decodeMountPoint(point) }],
+  );
+  const byId = new Map(mounts.map((mount) => [mount.id, mount]));
+  return mounts
+    .filter(({ id, parentId, device, root, point }) => {
+      const parent = parentId === id ? undefined : byId.get(parentId);
+      if (parent === undefined || parent.device !== device) return true;
+      return root !== join(parent.root, relative(parent.point, point));
+    })
+    .map(({ point }) => point);
 }
 
 /** Returns the mount points that an fstab mounts at boot. */

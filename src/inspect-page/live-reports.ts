@@ -81,7 +81,14 @@ function errorEventOf(problem: unknown): LiveErrorEvent {
   return { kind: 'trouble', message: textOf(problem), remedy };
 }
 
-const timeFields = new Set(['atMs', 'askedAt', 'sinceMs', 'leftMs', 'membersAgeMs']);
+const timeFields = new Set([
+  'atMs',
+  'askedAt',
+  'sinceMs',
+  'leftMs',
+  'membersAgeMs',
+  'checkedAgoMs',
+]);
 
 /** Removes the fields that change only with time, because the page updates those itself. */
 function withoutAges(value: unknown): unknown {

@@ -19,8 +19,9 @@ import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts
 import { pathExists } from '../files/is-file.ts';
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
-import { clearLastExit, writeLastExit } from './last-exit.ts';
+import { clearLastExit, type LastExitRecord, readLastEnd, writeLastExit } from './last-exit.ts';
 import { openWithRetry } from './open-with-retry.ts';
+import type { PreviousFailure } from './reports/unknown-waits.ts';
 
 /** A node's admin methods, which always include `status`. */
 type NodeMethods = ControlMethods & { readonly status: () => StatusReport };
@@ -56,6 +57,7 @@ export class NodeControl {
   #http: Server | null = null;
   #remote: Server | null = null;
   #lastStepAtMs = 0;
+  #previousExit: LastExitRecord | null = null;
 
   constructor(log: Log) {
     this.#log = log;
@@ -94,7 +96,15 @@ export class NodeControl {
     await this.#lock?.release();
     this.#lock = null;
     this.#lock = await acquireStateLock(stateDir);
+    this.#previousExit = (await readLastEnd(stateDir)) ?? this.#previousExit;
     await clearLastExit(stateDir);
+  }
+
+  /** Returns the error that the previous e2d of this state dir exited with, or null. */
+  previousFailure(): PreviousFailure | null {
+    if (!this.#previousExit?.problem) return null;
+    const { at, problem } = this.#previousExit;
+    return { ...problem, ageMs: Math.max(0, systemClock.wallTime().getTime() - at.getTime()) };
   }
 
   /** Records in the state dir why the node exits. `thrown` is null for a requested stop. */

@@ -191,7 +191,7 @@ async function runChart(
     watchDatabaseUsage(resources.own, { clock: systemClock, log, driver }),
     stopWatch,
   );
-  const sources = { node, host, reach, journal, inspection, metrics, quotaUsage: usage };
+  const sources = { node, host, reach, journal, inspection, metrics, control, quotaUsage: usage };
   const status = () => statusOf(config, sources, [gossipKeys, machine]);
   const methods = {
     status,
@@ -222,6 +222,7 @@ interface StatusSources {
   readonly journal: ReturnType<typeof openEventLog>;
   readonly inspection: Inspection;
   readonly metrics: MetricsWatch;
+  readonly control: NodeControl;
   readonly quotaUsage: DatabaseUsageWatch;
 }
 
@@ -229,7 +230,7 @@ type WarningSource = { warnings(): readonly string[] } | null;
 
 function statusOf(
   config: NodeConfig,
-  { node, host, reach, journal, inspection, metrics, quotaUsage }: StatusSources,
+  { node, host, reach, journal, inspection, metrics, control, quotaUsage }: StatusSources,
   others: readonly WarningSource[],
 ) {
   const { driver, resources } = node;
@@ -249,6 +250,8 @@ function statusOf(
     ...inspection.since.ages(),
     warnings: [...sources.flatMap(warningsOf), ...eventLogWarnings(journal), ...config.warnings],
     certificates: watch?.report() ?? [],
+    certificateProblem: watch?.problem() ?? null,
+    previousFailure: control.previousFailure(),
     distrusted: distrust?.peers() ?? [],
     installing: host.installing(),
     ...host.snapshots?.statusInputs(driver.snapshot.context),

@@ -1,11 +1,21 @@
 import { changeLogIsEnabled } from '../../../machines/backup/change-log.ts';
 import type { NodeContext } from '../../../machines/context.ts';
-import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
+import { ownStatus, peersReportingQuorum, quorumIsHeld } from '../../../machines/member/status.ts';
+import { quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { BackupHealthReport } from '../../../machines/status-report.ts';
+import {
+  type FailedCheck,
+  maxCheckAgeMs,
+  noRecentCheck,
+  type Unknown,
+  unknown,
+} from '../../../machines/verdict.ts';
 import type { Clock } from '../../clock/clock.ts';
+import { whyNoStatus } from '../../etcd/probes/failed-check.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
 import type { RestorePoint, StoreWatch } from '../snapshots/store-watch.ts';
+import { notComparedYet } from './backup-verdict.ts';
 import { backupLagWarning, snapshotState } from './snapshot-status.ts';
 
 /** A revision, and the monotonic time at which this node first saw it. */
@@ -19,6 +29,10 @@ type UploadedPoint = ObservedRevision & Pick<RestorePoint, 'snapshotId'>;
 
 type Point = Omit<RestorePoint, 'coveredMs'> & Partial<RestorePoint>;
 
+type StoreReads = Pick<StoreWatch, 'restorePoints' | 'readOften' | 'failure'>;
+
+/** One slow probe does not make the backup's state unknown. It only makes the verdict older. */
+const missedProbeMs = 5_000;
 const maxObservations = 4_096;
 /** After a takeover, a node needs a moment to learn what its predecessor has stored. */
 const takeoverMs = 5_000;
@@ -31,19 +45,22 @@ const usualUploadMs = 10_000;
  */
 export class BackupHealth {
   readonly #clock: Pick<Clock, 'nowMs' | 'wallTime'>;
-  readonly #store: Pick<StoreWatch, 'restorePoints' | 'readOften'>;
+  readonly #store: StoreReads;
   #lineage: string | null = null;
   #observations: ObservedRevision[] = [];
   #followed: UploadedPoint | null = null;
   #writerSinceMs: number | null = null;
   #isLagLogged = false;
+  #lastProbe: NodeContext['probe'] = null;
+  /** When this node last saw the cluster's current revision. */
+  #revisionSeenAtMs: number | null = null;
+  /** When this node last had the evidence for a verdict, or else when it began to look for it. */
+  #knownAtMs: number;
 
-  constructor(
-    clock: Pick<Clock, 'nowMs' | 'wallTime'>,
-    store: Pick<StoreWatch, 'restorePoints' | 'readOften'>,
-  ) {
+  constructor(clock: Pick<Clock, 'nowMs' | 'wallTime'>, store: StoreReads) {
     this.#clock = clock;
     this.#store = store;
+    this.#knownAtMs = clock.nowMs();
   }
 
   /** Called on each step of the chart. Returns a log event when the lag crosses its limit. */
@@ -51,7 +68,7 @@ export class BackupHealth {
     const { context } = snapshot;
     const nowMs = this.#clock.nowMs();
     if (context.identity.lineage !== this.#lineage)
-      [this.#observations, this.#followed] = [[], null];
+      [this.#observations, this.#followed, this.#knownAtMs] = [[], null, nowMs];
     this.#lineage = context.identity.lineage;
     const isBackupWriter = snapshotState(snapshot) !== 'idle';
     this.#writerSinceMs = isBackupWriter ? (this.#writerSinceMs ?? nowMs) : null;
@@ -64,17 +81,81 @@ export class BackupHealth {
       };
     }
     this.#recordRevision(context);
+    this.#recordCheck(context);
     const health = this.report(context);
+    if (health.unknown === undefined) this.#knownAtMs = nowMs;
     const warning = backupLagWarning(health);
     this.#store.readOften(warning !== null || this.#mayBeLagging(context, health));
-    if (health.behindMs === null || (warning !== null) === this.#isLagLogged) return [];
+    const isUndecided = warning === null && health.unknown !== undefined;
+    if (isUndecided || (warning !== null) === this.#isLagLogged) return [];
     this.#isLagLogged = warning !== null;
     return warning === null
       ? [{ level: 'warn', news: 'backup.caughtUp', sentence: 'the backup has caught up' }]
       : [{ level: 'warn', news: 'backup.behind', rule: 'S19', sentence: warning }];
   }
 
+  /** S24: reports the lag only while this node sees both etcd's revision and the backup store. */
   report(context: NodeContext): BackupHealthReport {
+    const lag = this.#lag(context);
+    const { behindMs, limitMs } = lag;
+    const nowMs = this.#clock.nowMs();
+    const isOverLimit = behindMs !== null && behindMs > limitMs;
+    // The node that writes the backup knows which writes it has not stored.
+    const isOwnBacklog = this.#writerSinceMs !== null && behindMs !== null && behindMs > 0;
+    const missing =
+      (isOverLimit ? null : this.#unseenRevision(context)) ??
+      (isOwnBacklog ? null : this.#unreadStore(context)) ??
+      (behindMs === null ? unknown(notComparedYet, 0) : null);
+    if (missing === null) {
+      const unseenMs = seesOwnRevision(context) ? 0 : nowMs - (this.#revisionSeenAtMs ?? nowMs);
+      return isOverLimit ? lag : { ...lag, checkedAgoMs: Math.max(lag.checkedAgoMs, unseenMs) };
+    }
+    const sinceMs = Math.max(missing.sinceMs, nowMs - this.#knownAtMs);
+    // A standby or a member that is down cannot know. The nodes that have quorum report instead.
+    const isExpected = this.#lineage !== null && peersReportingQuorum(context).length === 0;
+    return {
+      ...lag,
+      behindMs: isOverLimit ? behindMs : null,
+      unknown: unknown(missing, sinceMs),
+      ...(isExpected && sinceMs > limitMs && { isUnknownTooLong: true }),
+    };
+  }
+
+  /** Returns why the cluster may have writes that this node has not seen, or null. */
+  #unseenRevision(context: NodeContext): Unknown | null {
+    const ageMs = this.#clock.nowMs() - (this.#revisionSeenAtMs ?? Number.NEGATIVE_INFINITY);
+    const isSeeing = seesOwnRevision(context);
+    if (ageMs <= (isSeeing ? maxCheckAgeMs : missedProbeMs)) return null;
+    const failed = isSeeing ? noRecentCheck : (whyNoStatus(context) ?? cutOff);
+    return unknown(failed, this.#revisionSeenAtMs === null ? 0 : ageMs);
+  }
+
+  /** Returns why this node cannot tell what the backup store holds, or null. */
+  #unreadStore(context: NodeContext): Unknown | null {
+    const nowMs = this.#clock.nowMs();
+    const read = this.#lastRead();
+    const overdue = read?.isOverdue ? { atMs: read.atMs, message: 'it does not answer' } : null;
+    const failure = this.#store.failure() ?? overdue;
+    if (failure === null) return null;
+    const uploadedAtMs = context.changes?.stored?.atMs ?? Number.NEGATIVE_INFINITY;
+    if (uploadedAtMs > Math.max(failure.atMs, nowMs - lagLimitMs(context))) return null;
+    const error = `this node cannot read the backup store: ${failure.message.replace(/\.$/, '')}`;
+    return unknown({ cause: 'store', error }, nowMs - Math.max(failure.atMs, uploadedAtMs));
+  }
+
+  #recordCheck(context: NodeContext): void {
+    const isNewProbe = context.probe !== this.#lastProbe;
+    this.#lastProbe = context.probe;
+    const times = [
+      this.#revisionSeenAtMs,
+      isNewProbe && seesOwnRevision(context) ? this.#clock.nowMs() : null,
+      membersShowRevision(context) ? context.observedAtMs : null,
+    ].filter((atMs) => atMs !== null);
+    this.#revisionSeenAtMs = times.length === 0 ? null : Math.max(...times);
+  }
+
+  /** Compares the revisions that this node has seen with those that it knows to be stored. */
+  #lag(context: NodeContext): BackupHealthReport {
     const nowMs = this.#clock.nowMs();
     const limitMs = lagLimitMs(context);
     const read = this.#lastRead();
@@ -153,6 +234,23 @@ export class BackupHealth {
     if ((this.#observations[1]?.revision ?? 0) <= restorable) this.#observations.shift();
     else this.#observations.splice(-2, 2, { revision, atMs: last.atMs });
   }
+}
+
+const cutOff: FailedCheck = {
+  cause: 'connection',
+  error: 'etcd on this node has no quorum, so other members may have newer writes',
+};
+
+function seesOwnRevision(context: NodeContext): boolean {
+  return ownStatus(context) !== null && quorumIsHeld(context);
+}
+
+/** Every acknowledged write is on at least one member of any majority. */
+function membersShowRevision({ observation }: NodeContext): boolean {
+  if (observation === null) return false;
+  const voters = votersOf(observation.members);
+  const answers = voters.flatMap(({ id }) => observation.statuses[id] ?? []);
+  return answers.length >= quorumOf(voters.length);
 }
 
 /** The configured delay or interval, plus time for uploads and a takeover. */

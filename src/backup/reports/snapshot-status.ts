@@ -14,6 +14,7 @@ import type {
   RestoreTestReport,
   SnapshotReport,
 } from '../../../machines/status-report.ts';
+import { describeUnknown } from '../../../machines/verdict.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
@@ -99,7 +100,7 @@ function changesReport(
   return {
     changes: {
       ...storing,
-      behindMs: backupHealth?.behindMs ?? 0,
+      behindMs: backupHealth?.behindMs ?? backupHealth?.unknown?.sinceMs ?? 0,
       revision: changes?.stored?.revision ?? null,
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
@@ -179,8 +180,12 @@ function changesWarnings({ changes }: SnapshotReport): readonly string[] {
 
 /** Returns null while the backup is within its limit. */
 export function backupLagWarning(health: BackupHealthReport): string | null {
-  const { behindMs, limitMs, restorableRevision } = health;
-  if (behindMs === null || behindMs <= limitMs) return null;
+  const { behindMs, limitMs, restorableRevision, unknown, isUnknownTooLong } = health;
+  const isOverLimit = behindMs !== null && behindMs > limitMs;
+  if (unknown !== undefined && (isUnknownTooLong || isOverLimit)) {
+    return `the state of the backup has been ${describeUnknown(unknown, formatWholeSeconds)}, so recent writes may not be restorable`;
+  }
+  if (!isOverLimit) return null;
   const lost =
     restorableRevision === null
       ? 'nothing is known to be restorable'

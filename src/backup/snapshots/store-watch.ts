@@ -15,7 +15,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { pause } from '../../clock/pause.ts';
 import { pollUntilAborted } from '../../clock/polling.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { ChangeLogTracker, type ChangesEnd } from './change-log-tracker.ts';
 import type { StoreView } from './open-snapshots.ts';
@@ -54,6 +54,14 @@ export interface RestorePoints {
   readonly points: readonly RestorePoint[];
   /** The last usable revision of each snapshot that is known to be damaged; 0 for none. */
   readonly damaged: ReadonlyMap<string, number>;
+}
+
+/** Reads of the backup store that fail. */
+export interface StoreFailure {
+  /** When the first of them failed, on the monotonic clock. */
+  readonly atMs: number;
+  /** The error of the latest one. */
+  readonly message: string;
 }
 
 /** What a node knows about the cluster that is being backed up. */
@@ -117,6 +125,7 @@ export class StoreWatch {
   /** Null until the store was read for the first time. */
   #lastRead: LastStoreRead | null = null;
   #points: Omit<RestorePoints, 'isOverdue'> | null = null;
+  #failure: StoreFailure | null = null;
   #isFastPolling = false;
   #isListingStale = false;
 
@@ -163,6 +172,11 @@ export class StoreWatch {
     return { ...this.#points, isOverdue: ageMs > this.#maxIntervalMs + 2 * retryIntervalMs };
   }
 
+  /** Returns null unless the latest read failed. */
+  failure(): StoreFailure | null {
+    return this.#failure;
+  }
+
   /** Call this before recording a newer snapshot, so that a read in progress does not undo it. */
   markListingStale(): void {
     this.#isListingStale = true;
@@ -184,10 +198,16 @@ export class StoreWatch {
     await pollUntilAborted(
       async () => {
         if (this.#isFastPolling || clock.nowMs() >= dueMs) {
+          const points = this.#points;
           const failure = await this.#check(signal).then(
             () => null,
             (problem: unknown) => ({ problem }),
           );
+          // A check can also fail after it has read the backup store.
+          this.#failure =
+            failure === null || this.#points !== points
+              ? null
+              : { atMs: this.#failure?.atMs ?? clock.nowMs(), message: textOf(failure.problem) };
           const warning = wrongStoreWarning(failure?.problem);
           if (warning !== null && warning !== this.#wrongStoreWarning) onProblem(warning);
           this.#wrongStoreWarning = warning;

@@ -85,7 +85,11 @@ async function throughQuorum(
     // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
     const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
     const quorumErrors = lacksCa ? [] : errors.filter((failure) => !isAccessError(failure));
-    throw quorumErrors.length === 0 ? noAccessError(errors[0]) : noQuorumError(quorumErrors[0]);
+    if (quorumErrors.length === 0) throw noAccessError(errors[0]);
+    // S24: a timeout shows only that the check was slow, unless the node has seen the loss itself.
+    const slow = quorumErrors.find((failure) => toEtcdError(failure).code === 'deadline');
+    const isLost = slow === undefined || (await askAgain())?.verdicts?.quorum.state === 'lost';
+    throw isLost ? noQuorumError(quorumErrors[0]) : slowCheckError(slow);
   });
 }
 
@@ -130,6 +134,19 @@ function noAccessError(cause: unknown): E2dError {
       'and --client-key. Otherwise run "e2d status" to see whether etcd is running.',
     cause,
   });
+}
+
+function slowCheckError(cause: unknown): E2dError {
+  return new E2dError(
+    `Cannot tell whether the cluster has quorum, because etcd did not answer in time: ${textOf(cause)}.`,
+    {
+      code: 'E2D_ETCD_FAILED',
+      remedy:
+        'Nothing was changed. This machine or etcd may be overloaded. Run "e2d status", and try ' +
+        'again.',
+      cause,
+    },
+  );
 }
 
 function noQuorumError(cause: unknown): E2dError {

@@ -10,7 +10,7 @@ const retryTimeoutMs = 10_000;
 /**
  * Returns the first member that has quorum. A timeout does not show that quorum is lost (S1), so
  * if there is none, the members that timed out get a second, longer attempt.
- * @throws AggregateError with each member's first error.
+ * @throws AggregateError with each member's latest error.
  */
 export async function findQuorum(
   clusterId: ClusterId | null,
@@ -27,8 +27,21 @@ export async function findQuorum(
       errors.push(error);
     }
   }
-  const slow = members.filter((_, index) => toEtcdError(errors[index]).code === 'deadline');
-  return Promise.any(slow.map((member) => check(member, retryTimeoutMs))).catch(() => {
-    throw new AggregateError(errors, 'No member has quorum.');
-  });
+  const timedOut = (index: number) => toEtcdError(errors[index]).code === 'deadline';
+  const retry = (timeoutMs: number) =>
+    Promise.any(
+      members.map(async (member, index) => {
+        if (!timedOut(index)) throw errors[index];
+        return check(member, timeoutMs).catch((error: unknown) => {
+          errors[index] = error;
+          throw error;
+        });
+      }),
+    );
+  // A read that began before the leader was lost times out. Only a new one reports the loss.
+  return retry(retryTimeoutMs)
+    .catch(() => retry(firstTimeoutMs))
+    .catch(() => {
+      throw new AggregateError(errors, 'No member has confirmed quorum.');
+    });
 }

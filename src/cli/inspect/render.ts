@@ -1,4 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { isUnknown } from '../../../machines/verdict.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import type { Subject } from '../../visualize/views.ts';
@@ -37,7 +38,7 @@ function headerLines(report: InspectReport, screen: Screen): readonly string[] {
   const { node, leader, etcd } = report;
   const path = pathText({ ...node, path: report.path });
   const etcdFacts = [
-    `etcd${etcd.version === null ? '' : ` ${etcd.version}`} ${etcd.state}`,
+    `etcd${etcd.version === null ? '' : ` ${etcd.version}`} ${isUnknown(report.verdicts?.etcd) ? 'state unknown' : etcd.state}`,
     ...(etcd.pid === null ? [] : [`pid ${etcd.pid}`]),
     ...(etcd.memberId === null ? [] : [`member ${etcd.memberId}`]),
   ];

@@ -3,6 +3,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
 import { publicNameOf, retiredNames, statesImpliedBy } from '../../../machines/state-names.ts';
 import type { CertificateReport } from '../../../machines/status-report.ts';
+import { backupVerdict } from '../../backup/reports/backup-verdict.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { FetchReport } from '../../inspect-page/live-reports.ts';
 import { type PageFile, readPageFiles } from '../../inspect-page/page-files.ts';
@@ -93,11 +94,11 @@ function backupSummary(report: InspectReport, cache: RangeCache | null): BackupS
 }
 
 function backupLevel({ snapshots }: InspectReport): BackupSummary['level'] {
-  if (!snapshots?.health || snapshots.health.behindMs === null) return 'wait';
-  const { behindMs, limitMs, restorableRevision } = snapshots.health;
-  if (behindMs > limitMs) return 'bad';
+  if (!snapshots?.health) return 'wait';
+  const { state } = backupVerdict(snapshots.health);
+  if (state === 'unhealthy' || snapshots.health.isUnknownTooLong) return 'bad';
   const isFailing = snapshots.failures > 0 || snapshots.proof?.outcome === 'failed';
-  return isFailing || restorableRevision === null ? 'wait' : 'good';
+  return isFailing || state === 'empty' || state === 'unknown' ? 'wait' : 'good';
 }
 
 /** Returns the description of the charts, and their pictures. */

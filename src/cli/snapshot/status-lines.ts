@@ -7,6 +7,8 @@ import type {
   SnapshotReport,
   StatusReport,
 } from '../../../machines/status-report.ts';
+import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
+import { backupVerdict } from '../../backup/reports/backup-verdict.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 type BackupStatus = Pick<StatusReport, 'quorum' | 'snapshots'>;
@@ -38,12 +40,12 @@ export function describeBackup({ snapshots }: Pick<BackupStatus, 'snapshots'>): 
 
 function describeHealth(health: BackupHealthReport): string {
   const { behindMs, limitMs, restorableRevision: revision, checkedAgoMs } = health;
-  if (behindMs === null) return 'not known yet';
+  const verdict = backupVerdict(health);
+  if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const ago = checkedAgoMs < 1_000 ? null : `${formatAge(checkedAgoMs)} ago`;
-  const isUnhealthy = behindMs > limitMs;
-  if (revision === null && !isUnhealthy) return 'waiting for the first snapshot';
-  if (behindMs === 0 || (ago !== null && behindMs < 1_000)) {
-    // S24: the verdict is as old as this node's last read of the backup store.
+  if (verdict.state === 'empty') return 'waiting for the first snapshot';
+  if (verdict.state === 'up-to-date') {
+    // S24: the verdict is as old as this node's last check.
     return ago === null
       ? `up to date (revision ${revision})`
       : `was up to date ${ago}, when this node last checked (revision ${revision})`;
@@ -51,9 +53,9 @@ function describeHealth(health: BackupHealthReport): string {
   const checked = ago === null ? '' : `, checked ${ago}`;
   const reach =
     revision === null ? 'nothing is restorable' : `restorable up to revision ${revision}`;
-  const verdict = isUnhealthy ? 'UNHEALTHY, ' : '';
+  const prefix = verdict.state === 'unhealthy' ? 'UNHEALTHY, ' : '';
   const limit = `allowed lag ${formatAge(limitMs)}`;
-  return `${verdict}${formatAge(behindMs)} behind (${reach}, ${limit}${checked})`;
+  return `${prefix}${formatAge(behindMs ?? 0)} behind (${reach}, ${limit}${checked})`;
 }
 
 /**

@@ -5,12 +5,13 @@ import {
 } from '../../../machines/membership/refuse-paused.ts';
 import { isSameAddress, runsWithQuorum } from '../../../machines/quorum.ts';
 import type { MemberReport, PeerReport, StatusReport } from '../../../machines/status-report.ts';
+import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
 import { type HealthInputs, healthOf } from '../../node/reports/health.ts';
 import { countOf, formatAge } from '../output/amounts.ts';
 
 type ClusterView = Pick<
   StatusReport,
-  'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum'
+  'cluster' | 'etcd' | 'members' | 'pause' | 'peers' | 'quorum' | 'verdicts'
 >;
 
 /**
@@ -97,6 +98,10 @@ function clusterHealth(report: ClusterView & HealthInputs): ClusterHealth {
   if (etcd.accessDenied && etcd.state !== 'healthy') {
     return { verdict: 'health unknown', count: 'e2d lacks credentials for etcd' };
   }
+  const local = report.verdicts?.etcd;
+  if (lost !== null && isUnknown(local) && local.cause === 'tls') {
+    return { verdict: 'health unknown', count: 'the TLS handshake with etcd fails' };
+  }
   if (voters.length === 0) {
     return { verdict: lost ?? 'has quorum', count: 'member list unavailable' };
   }
@@ -126,7 +131,10 @@ function quorumStatus({ state, witnesses }: ClusterView['quorum']): string | nul
 }
 
 /** Returns `held for 5m`, or the peers that report quorum if the local etcd cannot tell. */
-export function describeQuorum({ quorum: { state, sinceMs, witnesses } }: ClusterView): string {
+export function describeQuorum({ quorum, verdicts }: ClusterView): string {
+  const { state, sinceMs, witnesses } = quorum;
+  const verdict = verdicts?.quorum;
+  if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   if (witnesses.length > 0) return `held, according to ${joinWithAnd(witnesses)}`;
   return sinceMs === null ? state : `${state} for ${formatAge(sinceMs)}`;
 }

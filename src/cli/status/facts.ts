@@ -7,6 +7,7 @@ import type {
   SnapshotReport,
   StatusReport,
 } from '../../../machines/status-report.ts';
+import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
 import { pathText } from '../../node/reports/path-text.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { describeBackup, describeEarliestPoint, snapshotLines } from '../snapshot/status-lines.ts';
@@ -67,7 +68,8 @@ function labelled(facts: readonly Fact[]): string[] {
 }
 
 function quorumWithLeader(report: StatusReport): string {
-  const { leader, quorum } = report;
+  const { leader, quorum, verdicts } = report;
+  if (isUnknown(verdicts?.quorum)) return describeQuorum(report);
   if (leader !== null) return `${describeQuorum(report)} (leader: ${leader})`;
   return `${describeQuorum(report)}${quorum.witnesses.length > 0 ? '' : ' (no known leader)'}`;
 }
@@ -112,7 +114,9 @@ function describeRestoreTime({ restoreTime }: SnapshotReport): string | null {
   return notes.length === 0 ? estimate : `${estimate} (${notes.join(', ')})`;
 }
 
-function describeCertificates({ certificates, etcd }: StatusReport): string {
+function describeCertificates({ certificates, etcd, verdicts }: StatusReport): string {
+  const verdict = verdicts?.certificates;
+  if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
   const [first] = certificates.toSorted((a, b) => a.leftMs - b.leftMs);
   if (first !== undefined) return `${describeExpiry(first)} (${first.role}, the first to expire)`;
   // In observe mode, a node that uses TLS reports no certificates.
@@ -136,11 +140,13 @@ function describeSafeToStop({ safeToStopOne: { safe, reason } }: StatusReport): 
 }
 
 /** The state `healthy` only means that etcd answers, which it also does without a leader. */
-function etcdCondition({ etcd, members, quorum }: StatusReport): string {
+function etcdCondition({ etcd, members, quorum, verdicts }: StatusReport): string {
   if (etcd.accessDenied) return 'running, but denies e2d access';
   if (etcd.state === 'backingOff') return 'down, waiting to restart';
   if (etcd.state === 'obstructed') return 'down, needs an operator';
-  if (etcd.state !== 'healthy') return etcd.state;
+  const verdict = verdicts?.etcd;
+  if (isUnknown(verdict)) return describeUnknown(verdict, formatAge);
+  if (etcd.state !== 'healthy') return verdict?.state === 'healthy' ? 'running' : etcd.state;
   if (quorum.state === 'lost') return 'running without quorum';
   const local = members.find(({ id }) => id === etcd.memberId);
   return local === undefined || local.health === 'healthy' ? 'healthy' : 'running';

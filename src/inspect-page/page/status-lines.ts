@@ -1,5 +1,6 @@
 // The verdict and the labelled lines, in the order of `e2d status`.
 
+import { describeUnknown, isUnknown, type Unknown } from '../../../machines/verdict.ts';
 import { backupVerdict } from './backups.ts';
 import { type Content, element, pair } from './elements.ts';
 import { capitalized, duration, timeOfDay, utcTime } from './format-text.ts';
@@ -19,7 +20,12 @@ export function verdictLines({ glance }: View): Content {
 export function labelledLines({ glance, leader, next, waiting }: View): Content {
   const nextLine = next && !waiting ? pair('Next', next) : null;
   if (!glance) return [leader === null ? null : pair('Leader', leader), nextLine];
-  const { mayStop } = glance;
+  const { mayStop, reportedAt } = glance;
+  if (reportedAt !== undefined) {
+    const text = `Unknown since ${timeOfDay(reportedAt)}, because this node is unreachable.`;
+    const labels = ['Quorum', 'Backup', 'Certificates', 'Safe to stop a member'];
+    return labels.map((label) => pair(label, text));
+  }
   return [
     pair('Quorum', quorumText(glance, leader)),
     pair('Backup', backupVerdict(glance.backup)),
@@ -29,7 +35,13 @@ export function labelledLines({ glance, leader, next, waiting }: View): Content 
   ];
 }
 
-function quorumText({ quorum: { state, witnesses } }: GlanceView, leader: string | null): Content {
+function unknownText(verdict: Unknown): Content {
+  return element('strong.is-wait', capitalized(describeUnknown(verdict, duration)));
+}
+
+function quorumText({ quorum, verdicts }: GlanceView, leader: string | null): Content {
+  const { state, witnesses } = quorum;
+  if (isUnknown(verdicts?.quorum)) return unknownText(verdicts.quorum);
   if (witnesses.length > 0) return `Held, according to ${witnesses.join(', ')}.`;
   const level = { held: 'good', lost: 'bad', unknown: 'wait' }[state];
   return [
@@ -38,7 +50,8 @@ function quorumText({ quorum: { state, witnesses } }: GlanceView, leader: string
   ];
 }
 
-function certificatesText({ certificates }: GlanceView): Content {
+function certificatesText({ certificates, verdicts }: GlanceView): Content {
+  if (isUnknown(verdicts?.certificates)) return unknownText(verdicts.certificates);
   if (certificates === null) return 'Unknown.';
   const [first] = certificates.toSorted((a, b) => a.leftMs - b.leftMs);
   if (first === undefined) return 'None. TLS is not configured.';

@@ -50,6 +50,7 @@ export interface GlanceView
   extends Omit<PageReport['glance'], 'health'>,
     Pick<PageReport, 'quorum'> {
   readonly health: PageReport['glance']['health'] | 'unknown';
+  readonly verdicts: PageReport['verdicts'];
   /** Whether it is safe to stop one member. */
   readonly mayStop: PageReport['safeToStopOne'];
   /** The time of the last report. Present only while the node is unreachable. */
@@ -96,6 +97,7 @@ export function viewOfReport(
       ...report.glance,
       mayStop: report.safeToStopOne,
       quorum: report.quorum,
+      verdicts: report.verdicts,
     },
     warnings: report.warnings,
     errors: errorsIn(report),
@@ -128,7 +130,10 @@ function errorsIn(report: PageReport | undefined): View['errors'] {
 export function viewOfUnreachable(report: PageReport): View {
   const view = viewOfReport(report, 0);
   const reportedAt = Date.parse(report.askedAt);
-  return { ...view, glance: { ...view.glance, health: 'unknown', reportedAt }, asOf: reportedAt };
+  const verdict = 'unknown, because this node is unreachable';
+  const backup = { ...view.glance.backup, verdict, level: 'wait' } as const;
+  const glance = { ...view.glance, health: 'unknown', backup, reportedAt } as const;
+  return { ...view, glance, asOf: reportedAt };
 }
 
 /** The view of a node after one of its steps. It contains only what was known at that time. */

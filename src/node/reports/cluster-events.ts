@@ -38,6 +38,7 @@ import { pauseEvents } from './pause.ts';
 import { recoveryEvents } from './recovery-events.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { unremovedMemberWarning } from './unremoved-member-warning.ts';
+import { quorumFinding } from './verdicts.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'event' | 'snapshot' | 'effects'>;
@@ -97,7 +98,7 @@ function quorumEvents(): (step: Step) => readonly LogEvent[] {
       if (peersWithQuorum.length === 0) {
         reported = 'quorum.lost';
         return [
-          { level: 'error', news: reported, rule: 'S10', sentence: quorumLossMessage(context) },
+          { level: 'error', news: reported, rule: 'S10', sentence: quorumLossMessage(snapshot) },
         ];
       }
       if (reported !== null) return [];
@@ -140,7 +141,12 @@ function unresponsiveEtcdMessage(context: NodeContext, peersWithQuorum: readonly
   );
 }
 
-function quorumLossMessage(context: NodeContext): string {
+function quorumLossMessage(snapshot: Step['snapshot']): string {
+  const { context } = snapshot;
+  const finding = quorumFinding(snapshot);
+  if (typeof finding !== 'string' && (finding.cause === 'tls' || ownStatus(context) !== null)) {
+    return `${context.identity.name} cannot tell whether the cluster has quorum, because ${finding.error}`;
+  }
   const { identity, observation, hasServed, lastExit } = context;
   if (ownStatus(context) === null) {
     if (!hasServed && lastExit !== null) {

@@ -92,6 +92,7 @@ export class Inspection {
       })),
       actors: this.#runningActors(snapshot, nowMs),
       recent: this.#steps.after(since),
+      ...(status.verdicts && { verdicts: status.verdicts }),
       etcd: status.etcd,
       quorum: status.quorum,
       cluster: status.cluster,

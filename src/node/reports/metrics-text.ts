@@ -6,6 +6,7 @@ import type {
   SnapshotReport,
   StatusReport,
 } from '../../../machines/status-report.ts';
+import { isUnknown } from '../../../machines/verdict.ts';
 
 interface Sample {
   readonly labels?: Readonly<Record<string, string>>;
@@ -34,7 +35,12 @@ export function metricsText(report: StatusReport | null): string {
   const gauges =
     report === null
       ? []
-      : [...nodeGauges(report), certificateGauge(report), ...snapshotGauges(report)];
+      : [
+          ...nodeGauges(report),
+          unknownGauge(report),
+          certificateGauge(report),
+          ...snapshotGauges(report),
+        ];
   return [up, ...gauges.map((one) => withClusterLabel(one, report?.cluster.id ?? null))]
     .filter(({ samples }) => samples.length > 0)
     .map(textOf)
@@ -235,6 +241,19 @@ function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge
   ];
 }
 
+function unknownGauge({ verdicts }: StatusReport): Gauge {
+  const subjects = ['etcd', 'quorum', 'backup', 'certificates'] as const;
+  return {
+    name: 'e2d_unknown_seconds',
+    help: 'Time for which this node has not known the state of a subject. Absent while it knows.',
+    samples: subjects.flatMap((subject) => {
+      const verdict = verdicts?.[subject];
+      if (!isUnknown(verdict)) return [];
+      return { labels: { subject, cause: verdict.cause }, value: verdict.sinceMs / 1000 };
+    }),
+  };
+}
+
 function certificateGauge({ certificates }: StatusReport): Gauge {
   return {
     name: 'e2d_certificate_left_seconds',
@@ -281,11 +300,13 @@ function snapshotGauges({ snapshots, members, etcd }: StatusReport): readonly Ga
 function healthGauges({ health, changes }: SnapshotReport): readonly Gauge[] {
   // The report may come from an earlier version of e2d, which has no `health`.
   const { behindMs } = health ?? changes ?? {};
+  // Any write in that time may be missing, so the alert on this metric must fire.
+  const unknownMs = health?.isUnknownTooLong ? health.unknown?.sinceMs : undefined;
   return [
     gauge(
       'e2d_changes_behind_seconds',
-      'Age of the oldest acknowledged write that cannot be restored from the backup store.',
-      seconds(behindMs ?? undefined),
+      'Age of the oldest acknowledged write that cannot be restored from the backup store. If that is unknown for longer than the limit, the time for which it has been unknown.',
+      seconds(behindMs ?? unknownMs),
     ),
     gauge(
       'e2d_changes_behind_limit_seconds',

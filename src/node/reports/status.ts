@@ -1,11 +1,11 @@
 import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
-import type { Peer, PeerLog } from '../../../machines/facts.ts';
+import type { PeerLog } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { describeOlderCopy } from '../../../machines/lifecycle/older-copy.ts';
 import { logFor } from '../../../machines/member/local-raft-log.ts';
-import { ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
+import { etcdIsNotRunning, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import { membersWithoutE2d } from '../../../machines/membership/members-without-e2d.ts';
 import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
@@ -24,7 +24,6 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { replaceCertificates } from '../../../machines/schemes.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type {
-  CertificateReport,
   LogReport,
   MemberMetricsReport,
   MemberReport,
@@ -33,6 +32,7 @@ import type {
   StatusReport,
   StoreAges,
 } from '../../../machines/status-report.ts';
+import { isUnknown, type Verdicts } from '../../../machines/verdict.ts';
 import {
   type BackupInputs,
   formatWholeSeconds,
@@ -67,20 +67,18 @@ import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
+import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
+import { ownQuorumVerdict, type VerdictInputs, verdictsOf } from './verdicts.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
-export interface StatusInputs extends BackupInputs {
+export interface StatusInputs extends BackupInputs, VerdictInputs {
   readonly processId: number;
-  /** The time since the chart entered its state. The next field is the same for quorum. */
+  /** The time since the chart entered its state. */
   readonly stateSinceMs: number;
-  readonly quorumSinceMs: number;
   /** The time since the last failure that the chart remembers. */
   readonly lastErrorAgeMs: number;
   readonly warnings: readonly string[];
-  readonly certificates: readonly CertificateReport[];
-  /** The peers with quorum whose TLS handshake with this node fails. */
-  readonly distrusted?: readonly Peer[];
   /** The state of gossip's search for peers. Null if the node has no gossip. */
   readonly search: GossipSearch | null;
   /** The database's size and quota. Null while etcd does not report them. */
@@ -88,6 +86,8 @@ export interface StatusInputs extends BackupInputs {
   readonly diskFreeBytes?: number | null;
   /** The latest step of an etcd installation in progress. */
   readonly installing?: string | null;
+  /** The error that the previous e2d process of this node exited with. */
+  readonly previousFailure?: PreviousFailure | null;
   readonly loopDelayMs?: number;
   readonly memberMetrics?: readonly MemberMetricsReport[];
   readonly storeAges?: StoreAges;
@@ -117,15 +117,16 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const backup = snapshotReport(snapshot, inputs.clock, inputs);
   const snapshots = backup && { ...backup, ...inputs.storeAges };
   const peers = peerReports(snapshot);
+  const verdicts = verdictsOf(snapshot, inputs);
   const etcd = etcdReport(snapshot, inputs);
-  const quorum = quorumState(snapshot);
+  const quorum = ownQuorumVerdict(snapshot, inputs).state;
   const planned = identityOfPlan(context);
   const reports = memberReports(context, inputs.clock.nowMs());
-  const members = isStatusDenied(context)
+  const members = cannotCheckMembers(context, verdicts)
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
     : withOwnHealth(reports, { ...etcd, quorum });
   const withoutE2d = membersWithoutE2d({ members, peers, etcd });
-  const waiting = waitReport(snapshot, inputs);
+  const waiting = waitReport(snapshot, inputs, verdicts);
   const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d });
   const report = {
     node: {
@@ -140,6 +141,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
       version: context.settings.e2dVersion,
       loopDelayMs: inputs.loopDelayMs ?? 0,
     },
+    verdicts,
     decision: decision && { rule: decision.rule, reason: decision.reason },
     waitingFor: waiting,
     needsOperator: needsOperator(snapshot) || (waiting?.command ?? null) !== null,
@@ -166,7 +168,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
     peers,
     snapshots,
     certificates: inputs.certificates,
-    safeToStopOne: safeToStopOne(snapshot),
+    safeToStopOne: safeToStopOne(snapshot, verdicts),
     warnings,
   };
   const { installing = null, timers = [] } = inputs;
@@ -205,6 +207,12 @@ function allWarnings(
   return [...new Set(all)];
 }
 
+/** e2d uses the same credentials for every member, so their silence would show nothing. */
+function cannotCheckMembers(context: NodeContext, { etcd, quorum }: Verdicts): boolean {
+  const isRejected = isUnknown(etcd) && etcd.cause === 'tls' && quorum.state !== 'held';
+  return isRejected || isStatusDenied(context);
+}
+
 /**
  * The local etcd is probed continuously, but the member list only occasionally. If that list
  * predates a local loss of quorum, the local member must not be shown as healthy.
@@ -222,7 +230,8 @@ function withOwnHealth(
   return members.map((member) => {
     if (member.id !== memberId || member.health === 'unhealthy') return member;
     if (state === 'unhealthy') return { ...member, health: 'unhealthy' };
-    return quorum === 'lost' ? { ...member, health: 'leaderless' } : member;
+    if (quorum === 'held' || member.health === 'leaderless') return member;
+    return { ...member, health: quorum === 'lost' ? 'leaderless' : 'unknown' };
   });
 }
 
@@ -289,9 +298,15 @@ function certificateWarnings({ context }: NodeSnapshot): readonly string[] {
 }
 
 /** S28: a member with a retired CA never catches up, so its wait needs a remedy. */
-function waitReport(snapshot: NodeSnapshot, inputs: StatusInputs): StatusReport['waitingFor'] {
+function waitReport(
+  snapshot: NodeSnapshot,
+  inputs: StatusInputs,
+  verdicts: Verdicts,
+): StatusReport['waitingFor'] {
   const { memberMetrics = [], distrusted = [] } = inputs;
-  const wait = waitWithCause(snapshot, memberMetrics);
+  const wait =
+    failedStartWait(snapshot, inputs) ??
+    waitWithoutEvidence(waitWithCause(snapshot, memberMetrics), snapshot, verdicts);
   if (wait === null || wait.remedies !== undefined || distrusted.length === 0) return wait;
   return { ...wait, remedies: [replaceCertificates(snapshot.context.identity.name, distrusted)] };
 }
@@ -338,14 +353,9 @@ function etcdState(snapshot: NodeSnapshot): string {
   for (const state of ['starting', 'healthy', 'unhealthy'] as const) {
     if (snapshot.matches({ active: { running: { etcd: { up: state } } } })) return state;
   }
-  return 'stopped';
-}
-
-function quorumState(snapshot: NodeSnapshot): 'held' | 'lost' | 'unknown' {
-  for (const state of ['held', 'lost'] as const) {
-    if (snapshot.matches({ active: { running: { quorum: state } } })) return state;
-  }
-  return 'unknown';
+  // etcd keeps running in other states too, such as while a rollback is prepared.
+  if (etcdIsNotRunning(snapshot.context)) return 'stopped';
+  return snapshot.context.hasServed ? 'unhealthy' : 'starting';
 }
 
 function ageOf(atMs: number | null, clock: Pick<Clock, 'nowMs'>): number | null {
@@ -389,16 +399,21 @@ function logReport({ log }: { readonly log?: PeerLog | undefined }): LogReport |
   return { term, index, revision, isOlder };
 }
 
-function safeToStopOne({ context }: NodeSnapshot): StatusReport['safeToStopOne'] {
+function safeToStopOne(
+  { context }: NodeSnapshot,
+  { quorum }: Verdicts,
+): StatusReport['safeToStopOne'] {
   const { observation } = context;
   if (isStatusDenied(context)) {
     return { safe: false, reason: 'e2d cannot check the members without credentials' };
   }
-  if (observation === null || !quorumIsHeld(context)) {
+  if (observation === null || !quorumIsHeld(context) || isUnknown(quorum)) {
     const peerWithQuorum = plausiblePeersWithQuorum(context)[0];
     const reason =
       peerWithQuorum === undefined
-        ? 'quorum is lost or unknown'
+        ? quorum.state === 'held'
+          ? 'the members have not been checked yet'
+          : `quorum is ${quorum.state}`
         : `etcd on this node is not serving, so check on ${peerWithQuorum.name}`;
     return { safe: false, reason };
   }

@@ -12,6 +12,7 @@ import {
 import {
   missingMount,
   mountPointOf,
+  parseDisks,
   parseFstab,
   parseMountinfo,
 } from '../../../src/disk/mounts.ts';
@@ -173,6 +174,17 @@ describe('mounts', () => {
   test('are parsed from mountinfo and fstab', () => {
     expect(parseMountinfo(mountinfo)).toEqual(['/', '/mnt/a disk']);
     expect(parseFstab(fstab)).toEqual(['/', '/srv/etcd']);
+  });
+
+  test('S24: a directory that systemd mounts onto itself is not a disk', () => {
+    const inService = [
+      '20 1 8:1 / / ro - ext4 /dev/sda1 rw',
+      '21 20 8:1 /var/lib/e2d /var/lib/e2d rw - ext4 /dev/sda1 rw',
+      '22 20 8:2 / /data ro - ext4 /dev/sda2 rw',
+      '23 22 8:2 /etcd /data/etcd rw - ext4 /dev/sda2 rw',
+      '24 20 8:1 /srv/etcd /var/lib/etcd rw - ext4 /dev/sda1 rw',
+    ].join('\n');
+    expect(parseDisks(inService)).toEqual(['/', '/data', '/var/lib/etcd']);
   });
 
   test('a path belongs to the nearest mount point at or above it', () => {

@@ -1,9 +1,13 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
-import { findMissingDisk, recordDisk } from '../../../src/disk/missing-disk.ts';
+import {
+  findMissingDisk,
+  findMissingStateDisk,
+  recordDisk,
+} from '../../../src/disk/missing-disk.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 
 async function directoryIn(parent: string): Promise<string> {
@@ -31,4 +35,15 @@ test('S1: a container detects the empty mount point of a disk that is mounted la
   await writeMachineMarker(bare, { peerUrl: `http://${host}:2380` });
   const moved = { ...bare, peerUrl: `http://${host}:2390` };
   expect(await findMissingDisk(bare.dataDir, moved)).toMatchObject(missing);
+});
+
+test('S24: a stopped node has no missing disk because its marker names a private mount', async () => {
+  const env = { STATE_DIRECTORY: await directoryIn(tmpdir()) };
+  const dataDir = await directoryIn(tmpdir());
+  const stateDir = join(dataDir, 'e2d');
+  await writeMachineMarker({ dataDir, env }, { mountPoint: dataDir });
+  expect(await findMissingStateDisk(stateDir, env)).not.toBeNull();
+  await mkdir(stateDir);
+  await writeFile(join(stateDir, 'last-end.json'), '{}');
+  expect(await findMissingStateDisk(stateDir, env)).toBeNull();
 });

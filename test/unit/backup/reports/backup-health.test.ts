@@ -6,7 +6,7 @@ import {
   snapshotReport,
   snapshotWarnings,
 } from '../../../../src/backup/reports/snapshot-status.ts';
-import type { RestorePoints } from '../../../../src/backup/snapshots/store-watch.ts';
+import type { RestorePoints, StoreFailure } from '../../../../src/backup/snapshots/store-watch.ts';
 import { describeBackup } from '../../../../src/cli/snapshot/status-lines.ts';
 import { settings, status } from '../../../support/builders.ts';
 import { probed, settledVoter } from '../../../support/chart-run.ts';
@@ -18,9 +18,14 @@ const continuous = { ...snapshotsOnly, backupDelayMs: 5_000, fullIntervalMs: 86_
 function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = {}) {
   let nowMs = 0;
   let read: RestorePoints | null = null;
+  let failure: StoreFailure | null = null;
   const clock = { nowMs: () => nowMs, wallTime: () => new Date(nowMs) };
   const readOften = vi.fn();
-  const health = new BackupHealth(clock, { restorePoints: () => read, readOften });
+  const health = new BackupHealth(clock, {
+    restorePoints: () => read,
+    readOften,
+    failure: () => failure,
+  });
   const run = settledVoter(settings('a', { snapshots }));
   const log: string[] = [];
   const report = () => health.report(run.snapshot.context);
@@ -47,6 +52,13 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
     report,
     shown,
     readOften,
+    waits: (seconds: number) => {
+      nowMs = seconds * 1_000;
+      step();
+    },
+    failsToRead: (message: string) => {
+      failure = { atMs: nowMs, message };
+    },
     follows: (overrides: object) => {
       const changes = { snapshotId: 's1', revision: 900, waits: false, ...overrides };
       run.send({ type: 'changes.followed', atMs: nowMs, changes });
@@ -183,6 +195,30 @@ test('an outage of many hours keeps the time of its first write', () => {
   const { at } = node();
   for (let seconds = 1; seconds < 4_200; seconds += 1) at(seconds, 900 + seconds);
   expect(at(5_001, 9_000)).toBe(5_000);
+});
+
+test('S24: the backup is not up to date while e2d does not check a running etcd', () => {
+  const { run, at, follows, waits, report, shown, log } = node();
+  follows({});
+  expect(at(10, 900)).toBe(0);
+  run.send({ type: 'operator.stop.requested' });
+  waits(20);
+  expect(report()).toMatchObject({ behindMs: null, unknown: { sinceMs: 10_000 } });
+  expect(describeBackup({ snapshots: shown() })).toMatch(/^unknown for 10s \(e2d is not checking/);
+  expect([report().isUnknownTooLong, log]).toEqual([undefined, []]);
+  waits(51);
+  expect([report().isUnknownTooLong, log]).toEqual([true, ['backup.behind']]);
+});
+
+test('S24: an idle cluster is not up to date while its backup store cannot be read', () => {
+  const { at, reads, failsToRead, shown } = node({ leaderId: 'mb' });
+  reads(900);
+  expect(at(10, 900)).toBe(0);
+  failsToRead('Access denied.');
+  expect(at(25, 900)).toBeNull();
+  expect(describeBackup({ snapshots: shown() })).toBe(
+    'unknown for 15s (this node cannot read the backup store: Access denied)',
+  );
 });
 
 test('a cluster without a backup store says so', () => {

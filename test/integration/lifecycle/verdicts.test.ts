@@ -1,0 +1,101 @@
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { metricsText } from '../../../src/node/reports/metrics-text.ts';
+import { CertificateAuthority } from '../../support/certificates.ts';
+import { TestCluster } from '../../support/cluster.ts';
+import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import type { TestNode } from '../../support/test-node.ts';
+import { waitUntil } from '../../support/wait-until.ts';
+
+const lifetime = { to: new Date(Date.now() + 90 * 86_400_000) };
+/** The test's client trusts this CA, and e2d does not. */
+const otherCa = new CertificateAuthority('other-ca', lifetime);
+let cluster: TestCluster;
+let node: TestNode;
+let writer: ContinuousWriter;
+let store: string;
+
+function waitForReport(what: string, isExpected: (report: StatusReport) => boolean) {
+  const probe = async () => {
+    const report = await node.report();
+    return isExpected(report) && report;
+  };
+  const explain = async () => JSON.stringify(await node.report());
+  return waitUntil(probe, { what, withinMs: 90_000, everyMs: 500, explain });
+}
+
+function allIsKnown() {
+  return waitForReport('everything is known', ({ verdicts, snapshots }) => {
+    const { etcd, quorum, certificates, backup } = verdicts ?? {};
+    const states = [etcd?.state, quorum?.state, certificates?.state].join();
+    const isBackedUp = backup?.state === 'behind' || backup?.state === 'up-to-date';
+    return states === 'healthy,held,valid' && isBackedUp && !!snapshots?.changes?.revision;
+  });
+}
+
+beforeAll(async () => {
+  cluster = new TestCluster({
+    size: 1,
+    defaultTimeouts: true,
+    tls: { ownFiles: true, alsoTrusted: otherCa.certificate },
+  });
+  node = cluster.node(0);
+  store = join(cluster.directory, 'store');
+  node.start('--snapshot-backup-url', `file://${store}/`, '--backup-delay', '1s');
+  await cluster.isHealthy();
+  writer = cluster.writer(cluster.nodes, 250);
+  await allIsKnown();
+});
+
+afterAll(() => cluster.destroy());
+
+test('S24: a slow etcd is reported as slow, by status and by a command', async () => {
+  const pid = node.etcdPid;
+  process.kill(pid, 'SIGSTOP');
+  const flags = cluster.tls?.flagsFor(node.host) ?? [];
+  const refused = node.run('cluster', 'resume', '--host', node.host, ...flags);
+  const report = await waitForReport(
+    'no verdict is left',
+    ({ verdicts }) => verdicts?.backup?.state === 'unknown',
+  );
+  const { stderr } = await refused;
+  // e2d restarts a suspended etcd after a while.
+  if (node.etcdPids.includes(pid)) process.kill(pid, 'SIGCONT');
+  const unknown = { state: 'unknown', cause: 'slow' };
+  expect(report.verdicts).toMatchObject({ etcd: unknown, quorum: unknown, backup: unknown });
+  expect(stderr).toContain('Cannot tell whether the cluster has quorum');
+  await allIsKnown();
+});
+
+test('S24: a broken backup store changes only the verdict on the backup', async () => {
+  renameSync(store, `${store}.away`);
+  writeFileSync(store, '');
+  await writer.hasWritten(5);
+  const { verdicts } = await waitForReport(
+    'uploads fail',
+    ({ snapshots, quorum }) => (snapshots?.changes?.failures ?? 0) > 0 && quorum.state === 'held',
+  );
+  expect(['behind', 'unhealthy', 'unknown']).toContain(verdicts?.backup?.state);
+  rmSync(store);
+  renameSync(`${store}.away`, store);
+  await allIsKnown();
+});
+
+test('S24: a failed TLS handshake gives no verdict, and fires the backup alert', async () => {
+  const pair = otherCa.issue('etcd server', [node.host, '127.0.0.1'], lifetime);
+  cluster.tls?.pairFiles(`${node.host}-server`, pair);
+  const report = await waitForReport('the backup alert fires', (seen) => {
+    const metrics = metricsText(seen);
+    const value = (name: string) =>
+      Number(new RegExp(`^${name}\\{.* (.*)$`, 'm').exec(metrics)?.[1]);
+    return value('e2d_changes_behind_seconds') > value('e2d_changes_behind_limit_seconds');
+  });
+  await writer.hasWritten(3);
+  const unknown = { state: 'unknown', cause: 'tls' };
+  expect(report.verdicts).toMatchObject({ etcd: unknown, quorum: unknown, certificates: unknown });
+  const { stdout } = await node.run('status');
+  expect(stdout).toMatch(/^Quorum: unknown for \S+ \(the TLS handshake with etcd fails: /m);
+  expect(stdout).not.toMatch(/quorum (is )?lost|loading its data|Certificates: valid|up to date/i);
+});

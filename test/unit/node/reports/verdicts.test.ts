@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { renderStatus } from '../../../../src/cli/status/render.ts';
+import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
+import { type StatusInputs, statusReport } from '../../../../src/node/reports/status.ts';
+import { status } from '../../../support/builders.ts';
+import { ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
+
+function reportOf({ snapshot }: ChartRun, more: Partial<StatusInputs> = {}) {
+  return statusReport(snapshot, {
+    processId: 1,
+    stateSinceMs: 0,
+    quorumSinceMs: 12_000,
+    etcdSinceMs: 12_000,
+    lastErrorAgeMs: 0,
+    warnings: [],
+    certificates: [{ role: 'ca', path: 'ca.crt', subject: 'ca', notAfter: '', leftMs: 9e9 }],
+    search: null,
+    room: null,
+    clock: { nowMs: () => 60_000, wallTime: () => new Date(0) },
+    ...more,
+  });
+}
+
+test.each([
+  ['connection', 'unavailable', 'no connection (connect ECONNREFUSED)', 'valid'],
+  ['tls', 'unavailable', 'no connection (unable to get issuer certificate)', 'unknown'],
+  ['slow', 'deadline', 'Deadline exceeded after 1s', 'valid'],
+])('S24: a failed check (%s) gives no verdict', (cause, code, message, certificates) => {
+  const error = { code, message };
+  const probe = probed({ status: error, linearizable: error, serializable: error });
+  const report = reportOf(settledVoter().send(probe));
+  const unknown = { state: 'unknown', cause, sinceMs: 12_000 };
+  expect(report).toMatchObject({
+    quorum: { state: 'unknown' },
+    verdicts: { etcd: unknown, quorum: unknown, certificates: { state: certificates } },
+  });
+  const text = renderStatus(report, { colour: false });
+  expect(text).toMatch(/^Quorum: unknown for 12s \(/m);
+  expect(text).toContain(message);
+  expect(text).not.toMatch(/quorum (is )?lost|loading its data|stopped/i);
+  expect(metricsText(report)).toContain(`e2d_unknown_seconds{subject="quorum",cause="${cause}"`);
+});
+
+test('a denied read has passed through the quorum, and shows nothing else', () => {
+  const error = { code: 'permission', message: 'permission denied' };
+  const probe = probed({ status: error, serializable: error, pauseIsHidden: true });
+  expect(reportOf(settledVoter().send(probe)).verdicts).toMatchObject({
+    etcd: { state: 'unknown', cause: 'permission' },
+    quorum: { state: 'held' },
+  });
+});
+
+test.each([
+  ['lost', null],
+  ['unknown', 'mb'],
+])('quorum is %s after a slow read if the leader is %s', (state, leaderId) => {
+  const linearizable = { code: 'deadline', message: 'no answer' };
+  const run = settledVoter().send(probed({ linearizable, status: status('a', { leaderId }) }));
+  expect(reportOf(run).quorum.state).toBe(state);
+});
+
+test('S24: an old check gives no verdict', () => {
+  const unknown = { state: 'unknown', sinceMs: 45_000 };
+  const { verdicts } = reportOf(settledVoter(), { probeAgeMs: 45_000 });
+  expect(verdicts).toMatchObject({ etcd: unknown, quorum: unknown });
+});
+
+test('S24: an etcd that runs outside the running state is not reported as stopped', () => {
+  const report = reportOf(settledVoter().send({ type: 'operator.stop.requested' }));
+  expect([report.etcd.state, report.verdicts?.etcd.state]).not.toContain('stopped');
+});
+
+test('a restart after a failed installation shows that failure', () => {
+  const previousFailure = { ageMs: 3_000, sentence: 'Cannot download etcd.', remedy: 'Use apt.' };
+  const report = reportOf(new ChartRun(), { previousFailure, installing: 'Downloading' });
+  const text = renderStatus(report, { colour: false });
+  expect(text).toContain('exited with an error 3s ago: Cannot download etcd.');
+  expect(text).toContain('What to do: Use apt.');
+  expect(text).not.toContain('Next: install etcd');
+});
