@@ -202,12 +202,13 @@ describe('the runbooks', () => {
   const n3 = { ...n2, name: 'n3', leader: false, health: 'unhealthy', silentMs: 240_000 } as const;
   const lost = { quorum: { state: 'lost', sinceMs: 300_000, witnesses: [] } } as const;
   const { etcd, snapshots } = degraded;
+  const slow = { state: 'unknown', sinceMs: 9_000, cause: 'slow', error: 'no answer' };
   const failed = { ...snapshots?.proof, outcome: 'failed' };
   const behind = { behindMs: 90_000, limitMs: 40_000, restorableRevision: 4700, checkedAgoMs: 0 };
 
   test.each<readonly [string, object]>([
     ['A node is down', { members: [n1, n2, n3] }],
-    ['etcd hangs', { etcd: { ...etcd, version: '3.6.14', state: 'unhealthy' } }],
+    ['etcd hangs', { etcd: { ...etcd, state: 'unhealthy' }, verdicts: { etcd: slow } }],
     ['Quorum is lost', lost],
     ['Quorum is lost permanently', lost],
     ['The database is full', { etcd: { ...etcd, alarms: ['nospace'] } }],
