@@ -67,6 +67,14 @@ export function recoverableLineage(report: StatusReport): string {
     );
   }
   if (quorum.witnesses.length > 0) throw localEtcdOnlyError(report, 'No recovery is needed.');
+  const verdict = report.verdicts?.quorum;
+  // S24: an etcd that takes part in a handshake may well be serving.
+  if (verdict?.state === 'unknown' && verdict.cause === 'tls') {
+    throw refused(
+      `Cannot tell whether the cluster needs recovery, because ${verdict.error}.`,
+      'Fix the certificates first. "e2d status" then shows whether the cluster has quorum.',
+    );
+  }
   if (cluster.lineage !== null) return cluster.lineage;
   if (node.name === '') {
     throw refused(

@@ -42,6 +42,19 @@ export const gateGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S24-timeout-is-no-loss',
+    rule: 'S24',
+    guard: 'a failed check is reported as unknown',
+    prevents: 'Status reports lost quorum about a cluster that serves.',
+    file: 'src/node/reports/verdicts.ts',
+    find: "awaitsAbsentMajority(context) ? 'lost' : failed;",
+    without: "awaitsAbsentMajority(context) ? 'lost' : 'lost';",
+    caughtBy: {
+      file: 'test/unit/node/reports/verdicts.test.ts',
+      test: 'S24: a cluster is not recovered because the TLS handshake with it fails',
+    },
+  },
+  {
     id: 'S24-out-of-sight',
     rule: 'S24',
     guard: 'observations of the cluster are cleared when monitoring stops',

@@ -3,9 +3,10 @@ import { metricsText } from '../../src/node/reports/metrics-text.ts';
 import { degraded } from '../unit/cli/status-example.ts';
 import { block, code, page, prose, table } from './markdown.ts';
 
+const unknown = { state: 'unknown', sinceMs: 1, cause: 'slow' };
 const sync = { count: 1, slow: 0, meanMs: 1 };
 
-/** A report in which every value is known, so that every metric has a sample. */
+/** A report for which every metric has a sample. */
 const complete = {
   ...degraded,
   node: { ...degraded.node, loopDelayMs: 0 },
@@ -23,6 +24,7 @@ const complete = {
     },
   ],
   diskSpace: { freeBytes: 1, neededBytes: 1 },
+  verdicts: { etcd: unknown, quorum: null, backup: null, certificates: null },
   pause: null,
   needsOperator: false,
   certificates: ['ca', 'server', 'peer', 'client'].map((role) => ({ role, leftMs: 1 })),

@@ -139,7 +139,7 @@ test('a rebuild from a stored snapshot works, but is refused while other nodes h
   const [first, survivor, third] = cluster.nodes as [TestNode, TestNode, TestNode];
   const rebuild = { kind: 'rebuild', snapshotId: past.snapshot.id, lineage: past.lineage } as const;
   signal(survivor.etcdPid, 'SIGSTOP');
-  await waitUntil(async () => (await survivor.report()).quorum.state === 'lost', {
+  await waitUntil(async () => (await survivor.report()).quorum.state === 'unknown', {
     what: 'the frozen etcd does not answer',
     withinMs: 30_000,
   });

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
 import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
 import { type StatusInputs, statusReport } from '../../../../src/node/reports/status.ts';
+import { recoverableLineage } from '../../../../src/recovery/refusals.ts';
 import { status } from '../../../support/builders.ts';
 import { ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -39,6 +40,13 @@ test.each([
   expect(text).toContain(message);
   expect(text).not.toMatch(/quorum (is )?lost|loading its data|stopped/i);
   expect(metricsText(report)).toContain(`e2d_unknown_seconds{subject="quorum",cause="${cause}"`);
+});
+
+test('S24: a cluster is not recovered because the TLS handshake with it fails', () => {
+  const error = { code: 'unavailable', message: 'certificate has expired' };
+  const probe = probed({ status: error, linearizable: error, serializable: error });
+  const report = reportOf(settledVoter().send(probe));
+  expect(() => recoverableLineage(report)).toThrow(/^Cannot tell whether .* has expired/);
 });
 
 test('a denied read has passed through the quorum, and shows nothing else', () => {
