@@ -35,6 +35,15 @@ export function etcdFailedError(error: EtcdError): E2dError {
     );
   }
   const why = error.message.replace(/\.$/, '');
+  if (error.code === 'wrong-member') {
+    return new E2dError(`${why}.`, {
+      code: 'E2D_ETCD_FAILED',
+      remedy:
+        'The request was not sent. Check that --data-dir, --host and --client-addr name the ' +
+        'same node, and that its etcd is running.',
+      cause: error,
+    });
+  }
   if (error.code === 'not-found') {
     return new E2dError(`${why}.`, {
       code: 'E2D_ETCD_FAILED',

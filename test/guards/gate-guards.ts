@@ -16,6 +16,19 @@ export const gateGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S22-command-cluster',
+    rule: 'S22',
+    guard: 'a command checks the cluster ID before it sends a request to etcd',
+    prevents: 'A command writes to another cluster that answers at the node’s address.',
+    file: 'src/etcd/client/connection.ts',
+    find: 'if (found !== expected) throw',
+    without: 'if (found === undefined) throw',
+    caughtBy: {
+      file: 'test/integration/lifecycle/foreign-etcd.test.ts',
+      test: 'S22: no client sends a write to another cluster',
+    },
+  },
+  {
     id: 'S22-proven-users',
     rule: 'S22',
     guard: 'a claim to be a member’s e2d must be signed with that member’s server key',

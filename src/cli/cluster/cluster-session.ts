@@ -68,10 +68,8 @@ async function throughQuorum(
   const bounds = { signal: session.signal, timeoutMs: 5_000 };
   return withOwnCluster(invocation, session, async ({ own, endpoints }, node) => {
     const askAgain = async () => (await node()).report;
-    const { report, address, clusterId: storedClusterId } = await node();
-    const { clientUrls, ...reported } = clusterEndpointsOf(report);
-    // S22: a different etcd may answer at this node's address.
-    const clusterId = reported.clusterId ?? storedClusterId;
+    const { report, address, clusterId } = await node();
+    const clientUrls = clientUrlsOf(clusterId, report);
     const everywhere = [...new Set([own.url, ...clientUrls])].map((url) => endpoints.at(url));
     const findMember = () => findQuorum(clusterId, everywhere, bounds.signal);
     const found = await findMember().catch((error: AggregateError) => error);
@@ -81,6 +79,7 @@ async function throughQuorum(
       return work({ etcd: withFailover(found, findMember), bounds, known, invocation, session });
     }
     const errors: readonly unknown[] = found.errors;
+    if (errors.every((error) => toEtcdError(error).code === 'wrong-member')) throw errors[0];
     if (report === null && clusterId === null) throw noLocalNodeError(own.url);
     // Without the CA no handshake can succeed, so even a timeout says nothing about quorum.
     const lacksCa = isSecure(own.url) && session.values['ca-cert'] === undefined;
@@ -93,23 +92,11 @@ async function throughQuorum(
   });
 }
 
-interface ClusterEndpoints {
-  /** Null if unknown. */
-  readonly clusterId: ClusterId | null;
-  readonly clientUrls: readonly string[];
-}
-
-/** Returns the other client URLs of a node's cluster. A new node uses the cluster that it sees. */
-function clusterEndpointsOf(report: StatusReport | null): ClusterEndpoints {
-  if (report === null) return { clusterId: null, clientUrls: [] };
-  const running = report.peers.filter(runsWithQuorum);
-  const seen = report.cluster.id === null ? running.map((peer) => peer.clusterId) : [];
-  const [clusterId = null, ...others] = new Set([report.cluster.id, ...seen].filter(Boolean));
-  // S22: if several clusters are visible, the intended one cannot be determined.
-  if (clusterId === null || others.length > 0) return { clusterId: null, clientUrls: [] };
-  const peers = running.filter((peer) => peer.clusterId === clusterId);
-  const clientUrls = [...report.members, ...peers].flatMap(({ clientUrl }) => clientUrl ?? []);
-  return { clusterId, clientUrls };
+/** Returns the client URLs that a node knows for a cluster. */
+function clientUrlsOf(clusterId: ClusterId | null, report: StatusReport | null): readonly string[] {
+  if (report === null || clusterId === null) return [];
+  const peers = report.peers.filter((peer) => runsWithQuorum(peer) && peer.clusterId === clusterId);
+  return [...report.members, ...peers].flatMap(({ clientUrl }) => clientUrl ?? []);
 }
 
 /** With neither a running e2d nor a stored identity, the data directory is probably wrong. */

@@ -4,6 +4,9 @@ import { above, and, atLeast, atMost, below } from '../../e2db/filter.ts';
 import { type InspectedTable, Inspector } from '../../e2db/inspect.ts';
 import type { Query } from '../../e2db/query.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
+import type { ConnectionOptions } from '../../etcd/client/connection.ts';
+import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
+import { toEtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Invocation } from '../command.ts';
 import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
 import { commandFlag } from '../own-flags.ts';
@@ -15,7 +18,8 @@ export async function withInspector(
   work: (inspector: Inspector) => Promise<void>,
 ): Promise<number> {
   return inSession(invocation, async (session) => {
-    const { url, tls } = await resolveEtcdAccess(invocation, session);
+    const { url, tls, options } = await resolveEtcdAccess(invocation, session, 'read');
+    await refuseOtherCluster(url, options, session.signal);
     // If given credentials, etcd3 would use TLS even on a plain HTTP port.
     const tlsOptions = url.startsWith('https:') &&
       tls && {
@@ -38,6 +42,19 @@ export async function withInspector(
       close();
     }
   });
+}
+
+/** S22: e2db has its own client, which does not check the cluster ID. It reports other errors. */
+async function refuseOtherCluster(url: string, options: ConnectionOptions, signal: AbortSignal) {
+  if (!options.clusterId) return;
+  const etcd = createEtcdEndpoint(url, options);
+  try {
+    await etcd.memberList({ signal });
+  } catch (problem) {
+    if (toEtcdError(problem).code === 'wrong-member') throw problem;
+  } finally {
+    etcd.close();
+  }
 }
 
 function toE2dError(cause: E2dbError): E2dError {

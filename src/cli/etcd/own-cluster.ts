@@ -1,4 +1,5 @@
 import type { ClusterId } from '../../../machines/facts.ts';
+import { runsWithQuorum } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkClientTls } from '../../certificates/check-tls.ts';
 import { endpointTls } from '../../certificates/tls.ts';
@@ -7,12 +8,13 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { snapshotOptionNames } from '../../config/snapshot-options.ts';
 import type { TlsUse } from '../../config/tls-files.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { EndpointTls } from '../../etcd/client/connection.ts';
+import type { ConnectionOptions, EndpointTls } from '../../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { createReadOnlyPool } from '../../etcd/client/read-only-endpoint.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import type { EtcdCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { readPidFile } from '../../etcd/process/pid-file.ts';
 import { askLocalStatus, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
@@ -23,22 +25,29 @@ import type { Session } from '../session.ts';
 /**
  * Loads the local node's configuration for a command that does not gossip, so seeds are not
  * required. Snapshot options are ignored if no backup store is given, because they may be meant for
- * a different store. If e2d is running, its etcd address is used. Throws `E2D_ONLY_OBSERVES` if the
- * node is in observe mode.
+ * a different store. If the node's etcd is running, its address is used. Throws
+ * `E2D_ONLY_OBSERVES` if the node is in observe mode.
  */
 export async function nodeConfigOf(
   invocation: Pick<Invocation, 'flags'>,
   session: Session,
 ): Promise<NodeConfig> {
   if (session.values.observe) throw observeModeError();
-  return loadLocalNodeConfig(invocation, session);
+  return (await findLocalNode(invocation, session)).config;
 }
 
-async function loadLocalNodeConfig(
+interface LocalNode {
+  /** The configuration, with the address at which the node's etcd really runs. */
+  readonly config: NodeConfig;
+  /** The status of its e2d. Null if that does not answer. */
+  readonly report: StatusReport | null;
+}
+
+async function findLocalNode(
   { flags }: Pick<Invocation, 'flags'>,
   { values, environment }: Session,
   tlsUse: TlsUse = {},
-): Promise<NodeConfig> {
+): Promise<LocalNode> {
   const needsSeeds = values['required-cluster-size'] > 1 && values['bootstrap-addrs'] === undefined;
   const hasStore = values['snapshot-backup-url'] !== undefined;
   const seeds = { option: 'bootstrap-addrs', origin: '--bootstrap-addrs', text: '127.0.0.1' };
@@ -50,12 +59,24 @@ async function loadLocalNodeConfig(
     environment,
     tlsUse,
   );
-  const hasExplicitAddress = flags.given.some(({ option }) =>
-    ['host', 'client-addr'].includes(option),
-  );
-  const running = hasExplicitAddress ? null : await askLocalStatus(config.stateDir);
-  if (running === null) return config;
-  return { ...config, urls: { ...config.urls, clientAdvertise: running.etcd.clientUrl } };
+  const { stateDir } = config;
+  if (hasFlag(flags, 'host', 'client-addr')) {
+    return { config, report: await askLocalStatus(stateDir).catch(() => null) };
+  }
+  const report = await askLocalStatus(stateDir);
+  // etcd outlives e2d (S16), and then only the pid file knows its address.
+  const clientUrl = report?.etcd.clientUrl ?? (await runningEtcdUrl(stateDir));
+  const clientAdvertise = clientUrl ?? config.urls.clientAdvertise;
+  return { config: { ...config, urls: { ...config.urls, clientAdvertise } }, report };
+}
+
+function hasFlag({ given }: Invocation['flags'], ...names: readonly string[]): boolean {
+  return given.some(({ option }) => names.includes(option));
+}
+
+async function runningEtcdUrl(stateDir: string): Promise<string | null> {
+  const record = await readPidFile(stateDir).catch(() => null);
+  return record === null || record === 'damaged' ? null : record.clientUrl;
 }
 
 /**
@@ -67,13 +88,18 @@ export function refuseChangeInObserveMode(invocation: Invocation, { values }: Se
   if (values.observe && isChange && !isOn('dry-run', invocation)) throw observeModeError();
 }
 
+/** What a command does with etcd. One that only reads may be pointed at any cluster. */
+type EtcdUse = 'read' | 'write';
+
 /** Runs `work` with a connection to this node's own etcd. */
 export async function withOwnEtcd<T>(
   invocation: Invocation,
   session: Session,
   work: (etcd: EtcdEndpoint) => Promise<T>,
+  use: EtcdUse = 'write',
 ): Promise<T> {
-  return withOwnCluster(invocation, session, ({ own }) => work(own));
+  const access = await resolveEtcdAccess(invocation, session, use);
+  return withEndpoints(access, session, ({ own }) => work(own));
 }
 
 /** What a command knows about the node through which it reaches the cluster. */
@@ -82,7 +108,7 @@ export interface ReachedNode {
   readonly report: StatusReport | null;
   /** The address of its e2d. */
   readonly address: NodeAddress;
-  /** The cluster id in the node's stored identity. */
+  /** The only cluster that the connections accept (S22). Null if unknown. */
   readonly clusterId: ClusterId | null;
 }
 
@@ -100,8 +126,15 @@ export async function withOwnCluster<T>(
   session: Session,
   work: (cluster: EtcdCluster, node: () => Promise<ReachedNode>) => Promise<T>,
 ): Promise<T> {
-  const { url, tls, node } = await resolveEtcdAccess(invocation, session);
-  const options = { timeoutMs: callTimeoutMs, ...(tls && { tls }) };
+  const access = await resolveEtcdAccess(invocation, session);
+  return withEndpoints(access, session, (cluster) => work(cluster, access.node));
+}
+
+async function withEndpoints<T>(
+  { url, options }: EtcdAccess,
+  session: Session,
+  work: (cluster: EtcdCluster) => Promise<T>,
+): Promise<T> {
   let isRefused = false;
   const onRefused = () => {
     isRefused = true;
@@ -110,7 +143,7 @@ export async function withOwnCluster<T>(
     ? createReadOnlyPool(options, onRefused)
     : createEndpointPool(options);
   try {
-    return await work({ own: endpoints.at(url), endpoints }, node);
+    return await work({ own: endpoints.at(url), endpoints });
   } catch (problem) {
     throw isRefused ? observeModeError() : problem;
   } finally {
@@ -118,56 +151,127 @@ export async function withOwnCluster<T>(
   }
 }
 
+/**
+ * How a command reaches a node's etcd. Every client that a command opens takes its `options` from
+ * here, so that all of them have the same credentials and check the cluster ID (S22).
+ */
+export interface EtcdAccess {
+  readonly url: string;
+  readonly tls: EndpointTls | undefined;
+  readonly options: ConnectionOptions;
+  readonly node: () => Promise<ReachedNode>;
+}
+
 /** Finds a node's etcd as `withOwnCluster` does, for callers that open their own connection. */
 export async function resolveEtcdAccess(
   invocation: Invocation,
   session: Session,
+  use: EtcdUse = 'write',
 ): Promise<EtcdAccess> {
   const isRemote = commandFlag('endpoint', invocation) !== undefined;
-  return (isRemote ? remoteEtcdAccess : localEtcdAccess)(invocation, session);
+  if (isRemote) return remoteEtcdAccess(invocation, session, use);
+  const node = await findLocalNode(invocation, session, { isClientOnly: true });
+  return localEtcdAccess(node, invocation, { ...session, use });
+}
+
+/** Like `resolveEtcdAccess`, for a command that also needs the local node's whole configuration. */
+export async function resolveNodeAccess(
+  invocation: Invocation,
+  session: Session,
+): Promise<EtcdAccess & { readonly config: NodeConfig }> {
+  if (session.values.observe) throw observeModeError();
+  const node = await findLocalNode(invocation, session);
+  const access = await localEtcdAccess(node, invocation, { ...session, use: 'write' });
+  return { ...access, config: node.config };
+}
+
+async function localEtcdAccess(
+  { config: { stateDir, urls, ...config }, report }: LocalNode,
+  { command, flags }: Invocation,
+  { values, use }: Session & { readonly use: EtcdUse },
+): Promise<EtcdAccess> {
+  await checkClientTls(config.tls, systemClock.wallTime());
+  const { tls } = await endpointTls(config.tls);
+  const url = urls.clientAdvertise;
+  const identity = await readIdentity(stateDir).catch(() => null);
+  const known = clusterIdOf(report) ?? identity?.clusterId ?? null;
+  if (known === null && mayWrite(command, values, use)) {
+    refuseWithoutEtcd(report);
+    const { host, port } = values['client-addr'];
+    const isDefaultAddress = (values.host ?? host) === null && (port ?? 2379) === 2379;
+    const isGuess = isDefaultAddress && (await runningEtcdUrl(stateDir)) === null;
+    if (report === null && isGuess && hasFlag(flags, 'data-dir', 'state-dir')) {
+      throw noNodeError(stateDir, url);
+    }
+  }
+  const clusterId = use === 'read' && hasFlag(flags, 'host', 'client-addr') ? null : known;
+  const node = async () => {
+    const current = await askLocalStatus(stateDir).catch(() => null);
+    return { report: current, address: stateDir, clusterId };
+  };
+  return { url, tls, options: optionsOf(tls, clusterId), node };
+}
+
+async function remoteEtcdAccess(
+  invocation: Invocation,
+  { values, environment, signal }: Session,
+  use: EtcdUse,
+): Promise<EtcdAccess> {
+  const remote = await nodeAddressOf(invocation, values, environment);
+  const report = await askStatus(remote, { timeoutMs: 5_000, signal });
+  const clusterId = clusterIdOf(report);
+  if (clusterId === null && mayWrite(invocation.command, values, use)) refuseWithoutEtcd(report);
+  const tls = typeof remote === 'string' ? undefined : remote;
+  const node = async () => ({
+    report: await askStatus(remote, { timeoutMs: 5_000, signal }).catch(() => null),
+    address: remote,
+    clusterId,
+  });
+  return { url: report.etcd.clientUrl, tls, options: optionsOf(tls, clusterId), node };
+}
+
+/** These commands share their connection code with those that change the cluster. */
+const inspectingCommands = ['cluster show', 'cluster history', 'etcd check'];
+
+function mayWrite({ words }: Invocation['command'], values: Session['values'], use: EtcdUse) {
+  return use === 'write' && !values.observe && !inspectingCommands.includes(words.join(' '));
+}
+
+function optionsOf(tls: EndpointTls | undefined, clusterId: ClusterId | null): ConnectionOptions {
+  return { timeoutMs: callTimeoutMs, clusterId, ...(tls && { tls }) };
+}
+
+/** Returns a node's cluster. A new node uses the one that it sees, unless it sees several (S22). */
+function clusterIdOf(report: StatusReport | null): ClusterId | null {
+  if (report === null || report.cluster.id !== null) return report?.cluster.id ?? null;
+  const running = report.peers.filter(runsWithQuorum);
+  const [seen = null, ...others] = new Set(running.flatMap((peer) => peer.clusterId ?? []));
+  return others.length === 0 ? seen : null;
+}
+
+/** S22: if a node has no cluster and runs no etcd, any etcd at its address is another cluster's. */
+function refuseWithoutEtcd(report: StatusReport | null): void {
+  if (report === null || report.etcd.pid !== null) return;
+  throw new E2dError(`${report.node.name} does not belong to a cluster yet, and runs no etcd.`, {
+    code: 'E2D_ETCD_FAILED',
+    remedy: 'Nothing was changed. Run "e2d status" to see what the node is waiting for.',
+  });
+}
+
+function noNodeError(stateDir: string, url: string): E2dError {
+  return new E2dError(
+    `No e2d node uses ${stateDir}, so an etcd at ${url} may belong to another cluster (S22).`,
+    {
+      code: 'E2D_ETCD_FAILED',
+      remedy:
+        "Nothing was changed. Pass the node's data directory with --data-dir, or the address " +
+        'of the intended etcd with --client-addr.',
+    },
+  );
 }
 
 function observeModeError(): E2dError {
   return new E2dError('e2d is in observe mode. Nothing was changed.', {
     code: 'E2D_ONLY_OBSERVES',
   });
-}
-
-interface EtcdAccess {
-  readonly url: string;
-  readonly tls: EndpointTls | undefined;
-  readonly node: () => Promise<ReachedNode>;
-}
-
-async function localEtcdAccess(invocation: Invocation, session: Session): Promise<EtcdAccess> {
-  const { stateDir, tls, urls } = await loadLocalNodeConfig(invocation, session, {
-    isClientOnly: true,
-  });
-  await checkClientTls(tls, systemClock.wallTime());
-  return {
-    url: urls.clientAdvertise,
-    tls: (await endpointTls(tls)).tls,
-    async node() {
-      const report = await askLocalStatus(stateDir).catch(() => null);
-      const identity = await readIdentity(stateDir).catch(() => null);
-      return { report, address: stateDir, clusterId: identity?.clusterId ?? null };
-    },
-  };
-}
-
-async function remoteEtcdAccess(
-  invocation: Invocation,
-  { values, environment, signal }: Session,
-): Promise<EtcdAccess> {
-  const remote = await nodeAddressOf(invocation, values, environment);
-  const report = await askStatus(remote, { timeoutMs: 5_000, signal });
-  return {
-    url: report.etcd.clientUrl,
-    tls: typeof remote === 'string' ? undefined : remote,
-    node: async () => ({
-      report: await askStatus(remote, { timeoutMs: 5_000, signal }).catch(() => null),
-      address: remote,
-      clusterId: report.cluster.id,
-    }),
-  };
 }

@@ -1,4 +1,3 @@
-import { endpointTls } from '../../certificates/tls.ts';
 import { userOf } from '../../certificates/user-registration.ts';
 import { deadline, hasExpired } from '../../clock/deadline.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -12,7 +11,7 @@ import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { Session } from '../session.ts';
 import { issueFor } from './issue-user.ts';
-import { nodeConfigOf } from './own-cluster.ts';
+import { resolveNodeAccess } from './own-cluster.ts';
 
 /** A connection to this node's etcd with one client certificate. */
 export interface EtcdAsUser {
@@ -40,17 +39,15 @@ export async function withUsersOf<T>(
   session: Session,
   work: (etcd: EtcdAsUser) => Promise<T>,
 ): Promise<T> {
-  const config = await nodeConfigOf(invocation, session);
+  const { config, url, tls, options } = await resolveNodeAccess(invocation, session);
   const limit = deadline(totalMs, session.signal);
   const bounds = { signal: limit, timeoutMs: 5_000 };
-  const { tls } = await endpointTls(config.tls);
   if (tls === undefined) throw noCertificatesError(invocation.command);
   if (config.tls?.clientCertAuth !== true) throw noClientAuthError();
-  const url = config.urls.clientAdvertise;
   const ownUser = userOf(tls.certificate);
   const runAs = async (clientTls: EndpointTls) => {
-    const endpoint = createEtcdEndpoint(url, { tls: clientTls });
-    const admin = openUserAdmin(url, { tls: clientTls });
+    const endpoint = createEtcdEndpoint(url, { ...options, tls: clientTls });
+    const admin = openUserAdmin(url, { ...options, tls: clientTls });
     try {
       return await work({ tls: clientTls, endpoint, admin, ownUser, bounds });
     } finally {

@@ -19,7 +19,7 @@ import type { Rotation } from '../../etcd/pki/rotation.ts';
 import { type Authority, type KeyPair, openCa } from '../../pki/authority.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
 import type { Invocation } from '../command.ts';
-import { nodeConfigOf } from '../etcd/own-cluster.ts';
+import { resolveNodeAccess } from '../etcd/own-cluster.ts';
 import { helpOf, isOn, refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { rotationJson, rotationLines } from './render-rotation.ts';
@@ -33,11 +33,14 @@ export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
   refuseConflictingFlags(invocation);
   return inSession(invocation, async (session) => {
-    const config = await nodeConfigOf(invocation, session);
+    const { config, url, options } = await resolveNodeAccess(invocation, session);
     const ca = await loadNewCa(invocation, session);
     const progress = new RotationProgress(invocation.terminal);
-    const etcd = await RotationEtcd.open(config, {
-      ca: ca,
+    const etcd = new RotationEtcd({
+      url,
+      options,
+      tls: config.tls,
+      ca,
       signal: session.signal,
       onProblem: (message) => progress.warn(message),
     });

@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { checkClientTls } from '../../certificates/check-tls.ts';
 import { issuerOf } from '../../certificates/rotation/read-progress.ts';
 import {
   type RotationState,
@@ -7,9 +6,9 @@ import {
 } from '../../certificates/rotation/rotation-operations.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
-import type { NodeConfig, TlsFiles } from '../../config/node-config.ts';
+import type { TlsFiles } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { EndpointTls } from '../../etcd/client/connection.ts';
+import type { ConnectionOptions, EndpointTls } from '../../etcd/client/connection.ts';
 import type { CallOptions, EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { EtcdError } from '../../etcd/client/etcd-error.ts';
@@ -25,6 +24,10 @@ export interface RotationRead {
 }
 
 interface RotationEtcdOptions {
+  readonly url: string;
+  /** The options of every connection, except for the certificates, which are read from `tls`. */
+  readonly options: ConnectionOptions;
+  readonly tls: TlsFiles | null;
   readonly ca: Authority | null;
   readonly signal: AbortSignal;
   readonly onProblem: (message: string) => void;
@@ -44,22 +47,14 @@ export class RotationEtcd {
   #rotation: Rotation | null = null;
   #reissued: { readonly before: string; readonly certificate: Buffer } | null = null;
 
-  private constructor(tls: TlsFiles, url: string, options: RotationEtcdOptions) {
-    this.#tls = tls;
+  /** Throws `E2D_ROTATION_REFUSED` if the node has no TLS. */
+  constructor(options: RotationEtcdOptions) {
+    if (options.tls === null) throw noTlsError();
+    this.#tls = options.tls;
     this.#options = options;
-    this.#localUrl = url;
-    this.#urls = [url];
-    this.#pool = createEndpointPool({ tls: () => this.#clientTls });
-  }
-
-  /** Rejects with `E2D_ROTATION_REFUSED` if the node has no TLS, or as `checkClientTls` does. */
-  static async open(
-    { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
-    options: RotationEtcdOptions,
-  ): Promise<RotationEtcd> {
-    if (tls === null) throw noTlsError();
-    await checkClientTls(tls, systemClock.wallTime());
-    return new RotationEtcd(tls, urls.clientAdvertise, options);
+    this.#localUrl = options.url;
+    this.#urls = [options.url];
+    this.#pool = createEndpointPool({ ...options.options, tls: () => this.#clientTls });
   }
 
   /** Tries each member in turn, this node's first, until one answers or the signal aborts. */

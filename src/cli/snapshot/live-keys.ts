@@ -12,12 +12,8 @@ export async function withRawKeys<T>(
   session: Session,
   work: (cluster: RawKeys) => Promise<T>,
 ): Promise<T> {
-  const { url, tls } = await resolveEtcdAccess(invocation, session);
-  const cluster = new RawKeys(
-    url,
-    { timeoutMs: callTimeoutMs, ...(tls && { tls }) },
-    session.signal,
-  );
+  const { url, options } = await resolveEtcdAccess(invocation, session);
+  const cluster = new RawKeys(url, { ...options, timeoutMs: callTimeoutMs }, session.signal);
   try {
     return await work(cluster);
   } finally {

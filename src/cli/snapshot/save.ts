@@ -27,10 +27,16 @@ import { withStore } from './session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const wanted = saveOptionsOf(invocation);
   return inSession(invocation, (session) =>
-    withOwnEtcd(invocation, session, async (etcd) => {
-      if (wanted.output === undefined) return saveIntoStore(etcd, { invocation, session, wanted });
-      return saveIntoFile(etcd, wanted.output, { invocation, session, wanted });
-    }),
+    withOwnEtcd(
+      invocation,
+      session,
+      async (etcd) => {
+        if (wanted.output === undefined)
+          return saveIntoStore(etcd, { invocation, session, wanted });
+        return saveIntoFile(etcd, wanted.output, { invocation, session, wanted });
+      },
+      'read',
+    ),
   );
 }
 

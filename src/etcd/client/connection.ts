@@ -2,9 +2,10 @@ import { rootCertificates } from 'node:tls';
 import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
 import type { Etcd3, IResponseHeader } from 'etcd3';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
+import type { ClusterId } from '../../../machines/facts.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdError, errorAtEndpoint, toEtcdError } from './etcd-error.ts';
+import { EtcdError, errorAtEndpoint, isEtcdAuthError, toEtcdError } from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */
@@ -39,6 +40,11 @@ export interface ConnectionOptions {
   readonly onError?: (error: EtcdError) => void;
   /** The default timeout of a call. */
   readonly timeoutMs?: number;
+  /**
+   * The cluster that must answer (S22). If another one does, a call fails with `wrong-member` and
+   * is never sent. Null accepts any cluster.
+   */
+  readonly clusterId?: ClusterId | null;
 }
 
 const defaultTimeoutMs = 2_000;
@@ -82,6 +88,12 @@ const channelOptions = {
  */
 const redialAfterMs = 4_000;
 
+/**
+ * gRPC reconnects silently, so another etcd may have taken over the address while a command waited
+ * for confirmation. A response identifies the cluster only for this long.
+ */
+const identifiesForMs = 500;
+
 /** An RPC, given etcd3's client and the call options to pass on. */
 export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
 
@@ -107,7 +119,7 @@ export class Connection {
 
   /** Makes a call that a member answers from its own state. */
   local<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
-    return this.#call(rpc, options, false);
+    return this.#checkedCall(rpc, options, false);
   }
 
   /**
@@ -115,7 +127,7 @@ export class Connection {
    * leader.
    */
   quorum<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
-    return this.#call(rpc, options, true);
+    return this.#checkedCall(rpc, options, true);
   }
 
   /** Returns the IDs in the header of the last response. Null if that call failed or had none. */
@@ -126,6 +138,28 @@ export class Connection {
   close(): void {
     this.#closing.abort();
     this.#client?.close();
+  }
+
+  #checkedCall<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
+    const { clusterId = null } = this.#options;
+    const send = () => this.#call(rpc, options, requiresLeader);
+    return clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
+  }
+
+  async #requireCluster(expected: ClusterId, options: CallOptions): Promise<void> {
+    const isRecent = performance.now() - this.#lastResponseAtMs < identifiesForMs;
+    if (isRecent && this.#lastResponder?.clusterId === expected) return;
+    // Neither call needs quorum. A learner answers only the second one.
+    const response = await this.#call(
+      ({ cluster }, call) => cluster.memberList({}, call),
+      options,
+      false,
+    ).catch((error: EtcdError) => {
+      if (error.code !== 'learner-refuses' && !isEtcdAuthError(error)) throw error;
+      return this.#call(({ maintenance }, call) => maintenance.status(call), options, false);
+    });
+    const found = responderOf(response)?.clusterId;
+    if (found !== expected) throw wrongClusterError(this.#url, found ?? 'unknown', expected);
   }
 
   async #call<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
@@ -202,6 +236,12 @@ export class Connection {
   #abortedError(): EtcdError {
     return new EtcdError('aborted', `The request to ${this.#url} was cancelled.`);
   }
+}
+
+/** Returns the error for an address at which another cluster's etcd answers. */
+export function wrongClusterError(url: string, found: string, expected: ClusterId): EtcdError {
+  const message = `${url} is served by cluster ${found}, not ${expected} (S22).`;
+  return new EtcdError('wrong-member', message);
 }
 
 function responderOf(response: unknown): DataOwner | null {

@@ -1,4 +1,5 @@
 import type { ClusterId } from '../../../machines/facts.ts';
+import { wrongClusterError } from './connection.ts';
 import type { CallOptions, EtcdEndpoint } from './endpoint.ts';
 import { EtcdError, plainErrorOf } from './etcd-error.ts';
 
@@ -18,10 +19,7 @@ export async function requireQuorumOf(
     endpoint.linearizableRead(callOptions),
   ]);
   if (clusterId === null || status.clusterId === clusterId) return;
-  throw new EtcdError(
-    'wrong-member',
-    `${endpoint.url} is served by cluster ${status.clusterId}, not ${clusterId} (S22).`,
-  );
+  throw wrongClusterError(endpoint.url, status.clusterId, clusterId);
 }
 
 /**
