@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { decodeCbor } from './cbor.ts';
 
 const objectSchema = z.looseObject({
   apiVersion: z.string(),
@@ -16,24 +17,49 @@ export type KubernetesValue =
       /** Set if the value has fields that e2d has no schema for. They are left out. */
       readonly incomplete?: true;
     }
-  | { readonly kind: 'encrypted'; readonly provider: string; readonly keyName: string }
+  | {
+      readonly kind: 'encrypted';
+      readonly provider: string;
+      /** For the provider `kms`, this names the plugin, and stays the same when its key rotates. */
+      readonly keyName: string;
+      /** The plugin's key. Only KMS v2 records it. */
+      readonly kmsKeyId?: string;
+    }
   | { readonly kind: 'other' };
 
 const PROTOBUF_PREFIX = 'k8s\0';
-const ENCRYPTED_PREFIX = /^k8s:enc:([a-z0-9]+):v\d+:([^:]+):/;
+const CBOR_PREFIX = '\xd9\xd9\xf7';
+const ENCRYPTED_PREFIX = /^k8s:enc:([a-z0-9]+):(v\d+):([^:]+):/;
 const MAX_PREFIX_BYTES = 512;
+
+function startOf(value: Uint8Array): string {
+  return Buffer.from(value.subarray(0, MAX_PREFIX_BYTES)).toString('latin1');
+}
+
+/** Tells whether a value starts like one of the API server's binary formats. */
+export function hasKubernetesPrefix(value: Uint8Array): boolean {
+  const start = startOf(value);
+  return [PROTOBUF_PREFIX, CBOR_PREFIX, 'k8s:enc:'].some((prefix) => start.startsWith(prefix));
+}
 
 /** Decodes a value that kube-apiserver stored. Any other value, or a damaged one, is `other`. */
 export async function decodeKubernetesValue(value: Uint8Array): Promise<KubernetesValue> {
   const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
-  const start = bytes.toString('utf8', 0, MAX_PREFIX_BYTES);
-  const [, provider, keyName] = ENCRYPTED_PREFIX.exec(start) ?? [];
-  if (provider !== undefined && keyName !== undefined) {
-    return { kind: 'encrypted', provider, keyName };
+  const start = startOf(bytes);
+  const [prefix, provider = '', version, name = ''] = ENCRYPTED_PREFIX.exec(start) ?? [];
+  if (prefix !== undefined) {
+    const keyName = Buffer.from(name, 'latin1').toString();
+    if (provider !== 'kms' || version !== 'v2') return { kind: 'encrypted', provider, keyName };
+    const { kmsKeyIdOf } = await import('./protobuf.ts');
+    const kmsKeyId = kmsKeyIdOf(bytes.subarray(prefix.length));
+    return { kind: 'encrypted', provider, keyName, ...(kmsKeyId && { kmsKeyId }) };
   }
   if (start.startsWith(PROTOBUF_PREFIX)) {
     const { decodeEnvelope } = await import('./protobuf.ts');
     return objectFrom(() => decodeEnvelope(bytes.subarray(PROTOBUF_PREFIX.length)));
+  }
+  if (start.startsWith(CBOR_PREFIX)) {
+    return objectFrom(() => ({ object: decodeCbor(bytes), incomplete: false }));
   }
   if (!start.startsWith('{')) return { kind: 'other' };
   return objectFrom(() => ({ object: JSON.parse(bytes.toString()), incomplete: false }));

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { decodeKubernetesValue } from './decode.ts';
+import { decodeKubernetesValue, hasKubernetesPrefix } from './decode.ts';
 
 /** Custom resources reuse these field names with other types, which must not fail the parse. */
 function lenient<T extends z.ZodType>(schema: T) {
@@ -17,6 +17,7 @@ const ownerSchema = z.object({
 
 const summarySchema = z.object({
   metadata: z.object({
+    namespace: text,
     uid: text,
     deletionTimestamp: text,
     labels: lenient(z.record(z.string(), z.string())),
@@ -31,6 +32,8 @@ const summarySchema = z.object({
       ports: lenient(z.array(z.object({ nodePort: lenient(z.number()) }))),
       healthCheckNodePort: lenient(z.number()),
       type: text,
+      // Job
+      ttlSecondsAfterFinished: lenient(z.number()),
       // PersistentVolumeClaim
       volumeName: text,
       // PersistentVolume
@@ -49,13 +52,27 @@ export interface InspectedValue {
   readonly object?: ObjectSummary;
   /** Set if the API server encrypted the value: its provider and key, such as `aescbc:key1`. */
   readonly encryptionKey?: string;
+  /** Set if the value is in a format of the API server, but hides what the checks need. */
+  readonly hides?: 'kms-key' | 'everything';
 }
 
 export async function inspectValue(value: Uint8Array): Promise<InspectedValue> {
   const decoded = await decodeKubernetesValue(value);
-  if (decoded.kind === 'other') return {};
+  if (decoded.kind === 'other') return hasKubernetesPrefix(value) ? { hides: 'everything' } : {};
   if (decoded.kind === 'object') return { object: summarySchema.parse(decoded.object) };
-  return { encryptionKey: `${decoded.provider}:${decoded.keyName}` };
+  const { provider, keyName, kmsKeyId } = decoded;
+  const encryptionKey = `${provider}:${keyName}`;
+  if (kmsKeyId !== undefined) return { encryptionKey: `${encryptionKey} (key ID ${kmsKeyId})` };
+  return provider === 'kms' ? { encryptionKey, hides: 'kms-key' } : { encryptionKey };
+}
+
+/** Tells whether the API server wrote a value, even if e2d cannot read it. */
+export function isKubernetesValue({ object, encryptionKey, hides }: InspectedValue): boolean {
+  return (object ?? encryptionKey ?? hides) !== undefined;
+}
+
+export function ownersOf({ object }: InspectedValue) {
+  return object?.metadata.ownerReferences ?? [];
 }
 
 /** Kubernetes deletes an object with a `deletionTimestamp` as soon as its finalizers allow. */

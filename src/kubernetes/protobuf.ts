@@ -29,6 +29,15 @@ export function decodeEnvelope(bytes: Buffer): { object: unknown; incomplete: bo
   return { object: { apiVersion, kind, ...fields }, incomplete: findings.incomplete };
 }
 
+/** Returns the key ID in an `EncryptedObject` message of KMS v2. Empty if it is damaged. */
+export function kmsKeyIdOf(bytes: Buffer): string {
+  try {
+    return bytesAt(readFields(bytes), 2).toString();
+  } catch {
+    return '';
+  }
+}
+
 function decodeMessage(bytes: Buffer, schema: readonly FieldSchema[], findings: Findings): Entry[] {
   const fields = readFields(bytes);
   const known = schema.filter(({ number }) => fields.has(number));

@@ -32,6 +32,11 @@ const restoreOrder: readonly string[] = [
   ...['replicasets', 'controllerrevisions', 'jobs', 'pods'],
 ];
 
+/** Tells whether other objects need this resource before they can exist. */
+export function isPrerequisite(resource: string): boolean {
+  return resource === resources.definitions || resource === 'namespaces';
+}
+
 export function restoreRank(resource: string): number {
   return restoreOrder.indexOf(restoreOrder.includes(resource) ? resource : '*');
 }

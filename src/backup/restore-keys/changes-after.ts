@@ -2,7 +2,8 @@ import type { StoredEvent, StoredRevision } from '../../../machines/backup/chang
 import type { History } from '../../../machines/backup/histories.ts';
 import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { inspectValue, isMarkedForDeletion } from '../../kubernetes/object-summary.ts';
+import { type InspectedValue, inspectValue, isMarkedForDeletion, ownersOf } from '../../kubernetes/object-summary.ts';
+import type { KeyVersion } from '../../etcd/data-dir/database-keys.ts';
 import { isShortLived } from '../../kubernetes/resources.ts';
 import { parseObjectKey } from '../../kubernetes/storage-key.ts';
 import type { RestoreRequester } from '../snapshots/backup-reader.ts';
@@ -32,19 +33,18 @@ export interface Span {
   readonly history: History;
   readonly snapshot: E2dEntry;
   readonly until: number | undefined;
-  /** Tells whether a key has a lease in the snapshot. The change log does not record that. */
-  readonly hadLease: (key: string) => Promise<boolean>;
+  /** Tells whether a key is transient in the snapshot. The change log does not record that. */
+  readonly wasTransient: (key: string) => Promise<boolean>;
 }
 
 const maxKeptBytes = 128 * 1024 * 1024;
 
 /**
  * Reads the changes of the selected keys in a span. Routine changes are left out unless
- * `countsRoutine` is set. They are those of keys with a lease, and of objects that controllers
- * manage.
+ * `countsRoutine` is set. They are those of transient keys, and of objects that controllers manage.
  */
 export async function readChangesAfter(
-  { history, snapshot, until, hadLease }: Span,
+  { history, snapshot, until, wasTransient }: Span,
   selector: Selector,
   context: SearchContext,
   countsRoutine: boolean,
@@ -54,7 +54,7 @@ export async function readChangesAfter(
   let revisions: StoredRevision[] | undefined = [];
   let gap: Gap | undefined;
   let keptBytes = 0;
-  const hasLease = new Map<string, boolean>();
+  const transient = new Map<string, boolean>();
   const since = { kind: 'revision', revision: snapshot.record.revision } as const;
   const filter = { selection: selector.selection, until };
   for await (const step of changesSince(since, history, context, filter)) {
@@ -68,8 +68,8 @@ export async function readChangesAfter(
       const key = latin1Of(event.key);
       keptBytes += key.length + (event.kind === 'put' ? event.value.length : 0);
       if (!selector.matches(key) || isReserved(key)) continue;
-      if (event.kind === 'put') hasLease.set(key, event.leaseId !== undefined);
-      const isRoutine = isManaged(key, selector) || (hasLease.get(key) ?? (await hadLease(key)));
+      if (event.kind === 'put') transient.set(key, await putsTransient(key, event, selector));
+      const isRoutine = isManaged(key, selector) || (transient.get(key) ?? (await wasTransient(key)));
       const change = { key, revision, seenMs: seen.toMs };
       if (!isRoutine || countsRoutine) changes.push({ ...change, kind: await kindOf(event) });
       else if (event.kind === 'delete') ignored = { ...change, kind: 'delete' };
@@ -83,6 +83,23 @@ export async function readChangesAfter(
 /** Tells whether controllers delete this key during normal operation. */
 export function isManaged(key: string, { isExplicit, root }: Selector): boolean {
   return !isExplicit(key) && isShortLived(parseObjectKey(key, root)?.resource ?? '');
+}
+
+/** Tells whether a key lives only as long as its lease, or as the pod that owns it. */
+export function isTransient(
+  key: string,
+  value: (InspectedValue & Pick<KeyVersion, 'leaseId'>) | undefined,
+  { isExplicit }: Selector,
+): boolean {
+  if (value === undefined) return false;
+  if (value.leaseId !== undefined) return true;
+  return !isExplicit(key) && ownersOf(value).some(({ kind }) => kind === 'Pod');
+}
+
+/** Skips the decoding if it cannot matter, because pods and leases change all the time. */
+async function putsTransient(key: string, put: Omit<KeyVersion, 'modRevision'>, selector: Selector) {
+  const isDecided = selector.isExplicit(key) || isManaged(key, selector);
+  return isTransient(key, isDecided ? put : { ...put, ...(await inspectValue(put.value)) }, selector);
 }
 
 export async function kindOf(event: StoredEvent): Promise<KeyChange['kind']> {

@@ -2,6 +2,7 @@ import type { RawKeys } from '../../etcd/client/raw-keys.ts';
 import {
   type InspectedValue,
   inspectValue,
+  isKubernetesValue,
   isMarkedForDeletion,
   type ObjectSummary,
 } from '../../kubernetes/object-summary.ts';
@@ -46,10 +47,13 @@ export async function checkConflicts(
   const objects = () =>
     [...planned.values()].filter(isWritten).flatMap((one) => {
       const parsed = parseObjectKey(one.key, root);
-      const isObject = one.stored.object !== undefined || one.stored.encryptionKey !== undefined;
-      return parsed !== null && isObject ? [{ ...parsed, planned: one }] : [];
+      return parsed !== null && isKubernetesValue(one.stored) ? [{ ...parsed, planned: one }] : [];
     });
-  await checkEncryptionKeys([...planned.values()].filter(isWritten), check);
+  const written = [...planned.values()].filter(isWritten);
+  for (const { stored, warnings } of written) {
+    if (stored.hides !== undefined) warnings.push(uncheckedWarnings[stored.hides]);
+  }
+  await checkEncryptionKeys(written, check);
   for (const object of objects()) await checkNamespace(object, check);
   await checkServices(
     objects().filter(({ resource }) => resource === resources.services),
@@ -62,6 +66,15 @@ export async function checkConflicts(
   }
 }
 
+const uncheckedWarnings = {
+  'kms-key':
+    'It does not record which KMS key encrypted it, so e2d cannot check that key. If the KMS ' +
+    'plugin no longer has it, listing this resource fails in all namespaces.',
+  everything:
+    'e2d cannot decode it, so it cannot check its owners, its conflicts, or whether it is marked ' +
+    'for deletion.',
+};
+
 function valueAfterRestore(key: string, { planned, liveValue }: Check) {
   const plannedKey = planned.get(key);
   return plannedKey === undefined ? liveValue(key) : valueAfter(plannedKey);
@@ -73,12 +86,15 @@ async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): P
   const unseen = new Set(encrypted.map(({ stored }) => stored.encryptionKey));
   // Values of the same resource are most likely to use the key, and far fewer than all values.
   const prefixes = encrypted.map(({ key }) => {
-    const resource = parseObjectKey(key, check.root)?.resource;
-    return resource === undefined
-      ? key.slice(0, key.indexOf('/', 1) + 1)
-      : `${check.root}/${resource}/`;
+    const parsed = parseObjectKey(key, check.root);
+    return parsed === null ? null : `${parsed.root}/${parsed.resource}/`;
   });
-  for (const prefix of new Set([...prefixes, `${check.root}/`])) {
+  const roots = encrypted.map(({ key }) => {
+    const root = parseObjectKey(key, check.root)?.root;
+    return root === undefined ? key.slice(0, key.indexOf('/', 1) + 1) : `${root}/`;
+  });
+  for (const prefix of new Set([...prefixes, ...roots, `${check.root}/`])) {
+    if (prefix === null) continue;
     if (unseen.size === 0) return;
     for await (const [, { value }] of check.cluster.scan(prefix)) {
       if (value.toString('latin1', 0, 8) !== 'k8s:enc:') continue;
@@ -89,7 +105,7 @@ async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): P
   for (const planned of encrypted.filter(({ stored }) => unseen.has(stored.encryptionKey))) {
     const message =
       `It is encrypted with the key ${planned.stored.encryptionKey}, which no live value uses. ` +
-      'If the API server lacks that key, listing this resource fails in all namespaces.';
+      'If the API server cannot decrypt it, listing this resource fails in all namespaces.';
     refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
   }
 }
@@ -134,7 +150,7 @@ async function checkServices(services: readonly PlannedObject[], check: Check): 
       const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
       refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
     } else if (object === undefined) {
-      planned.warnings.push('It is encrypted, so its cluster IP and node ports were not checked.');
+      planned.warnings.push('e2d cannot read it, so its cluster IP and node ports were not checked.');
     } else if (nodePortsOf(object).length > 0) {
       planned.warnings.push(
         'The API server reserves its node ports again within 3 minutes. Until then, a new ' +
@@ -166,7 +182,7 @@ async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
   const { object } = planned.stored;
   const name = object?.spec?.volumeName;
   if (object === undefined) {
-    planned.warnings.push(`It is encrypted, so its volume was not checked. ${volumeWarning}`);
+    planned.warnings.push(`e2d cannot read it, so its volume was not checked. ${volumeWarning}`);
   }
   if (!name) return;
   const volume = await valueAfterRestore(`${check.root}/${resources.volumes}/${name}`, check);

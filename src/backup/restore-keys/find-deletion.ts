@@ -9,6 +9,7 @@ import { namespaceKey, parseObjectKey } from '../../kubernetes/storage-key.ts';
 import { type Query, runWithPlan } from '../snapshots/follow-plan.ts';
 import {
   type ChangesAfter,
+  isTransient,
   readChangesAfter,
   type SearchContext,
   type Span,
@@ -47,8 +48,8 @@ export async function readBeforeDeletion(
 
 interface SearchMode {
   readonly countsRoutine: boolean;
-  /** Reads leases from snapshots. That costs downloads, so it is off until a lease matters. */
-  readonly readsLeases?: boolean;
+  /** Finds transient keys in snapshots. That costs downloads, so it is off until one matters. */
+  readonly readsSnapshots?: boolean;
 }
 
 /**
@@ -59,7 +60,7 @@ async function searchHistory(
   history: History,
   selector: Selector,
   context: SearchContext,
-  { countsRoutine, readsLeases }: SearchMode,
+  { countsRoutine, readsSnapshots }: SearchMode,
 ): Promise<BeforeDeletion | boolean> {
   const { namespace, root } = selector;
   const selectedNamespaceKey = namespace === null ? null : namespaceKey(namespace, root);
@@ -68,8 +69,8 @@ async function searchHistory(
   let markedRevision = Infinity;
   for (const [index, snapshot] of history.snapshots.entries()) {
     const until = history.snapshots[index - 1]?.record.revision;
-    const hadLease = readsLeases ? leasesIn(snapshot, selector, context) : async () => false;
-    const span = { snapshot, until, history, hadLease };
+    const wasTransient = readsSnapshots ? transientIn(snapshot, selector, context) : async () => false;
+    const span = { snapshot, until, history, wasTransient };
     const after = await readChangesAfter(span, selector, context, countsRoutine);
     ignored ??= after.ignored;
     for (const change of after.changes.toReversed()) {
@@ -87,9 +88,11 @@ async function searchHistory(
     const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
     if (deletion === undefined || (needsOlder && !isLast)) continue;
     const found = await readBefore(deletion, { ...span, after }, selector, context);
-    const isLeased = found.values.get(deletion.start.key)?.leaseId !== undefined;
-    if (isLeased && !countsRoutine && !readsLeases) {
-      return searchHistory(history, selector, context, { countsRoutine, readsLeases: true });
+    const hasTransient = deletion
+      .decidingKeys()
+      .some((key) => isTransient(key, found.values.get(key), selector));
+    if (hasTransient && !countsRoutine && !readsSnapshots) {
+      return searchHistory(history, selector, context, { countsRoutine, readsSnapshots: true });
     }
     const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
     if (marked === undefined) return { ...requireReadable(found, root), ignored };
@@ -104,15 +107,15 @@ async function searchHistory(
   return ignored !== undefined;
 }
 
-/** Returns a function that tells whether a key has a lease. It reads the snapshot only once. */
-function leasesIn(snapshot: E2dEntry, selector: Selector, context: SearchContext) {
+/** Returns a function that tells whether a key is transient. It reads the snapshot only once. */
+function transientIn(snapshot: E2dEntry, selector: Selector, context: SearchContext) {
   let stored: StoredValues | undefined;
   return async (key: string) => {
     const query = queryAt(snapshot.record.revision, snapshot, context);
     stored ??= await runWithPlan(context.backup, query, (plan) =>
       readStoredValues(plan, selector, context),
     );
-    return stored.values.get(key)?.leaseId !== undefined;
+    return isTransient(key, stored.values.get(key), selector);
   };
 }
 

@@ -1,3 +1,4 @@
+import type { Revision } from '../../etcd/client/endpoint.ts';
 import type { LiveValue } from '../../etcd/client/raw-keys.ts';
 import type { InspectedValue } from '../../kubernetes/object-summary.ts';
 import type { Selector } from './selector.ts';
@@ -24,7 +25,8 @@ export type RefusalReason =
   | 'encryption-key-unknown'
   | 'changed'
   | 'lease-expired'
-  | 'rejected';
+  | 'rejected'
+  | 'deleted-again';
 
 export type Verdict =
   | { readonly action: 'create' | 'overwrite' }
@@ -40,6 +42,8 @@ export interface PlannedKey {
   readonly leaseId?: string;
   /** Later checks and the write can change it. */
   verdict: Verdict;
+  /** The revision at which the restore wrote it. */
+  writtenAt?: Revision;
   readonly warnings: string[];
 }
 
@@ -47,7 +51,10 @@ export interface RestoreOptions {
   readonly selector: Selector;
   readonly overwrite: boolean;
   readonly includeExpired: boolean;
+  /** Turns conflicts into warnings, except those in `neverForced`. */
   readonly force: boolean;
+  readonly neverForced?: readonly RefusalReason[];
+  readonly includeReserved?: boolean;
 }
 
 /** Tells whether the restore will write this key. */
@@ -64,8 +71,8 @@ export function valueAfter(planned: PlannedKey): InspectedValue | undefined {
 export function refuseUnlessForced(
   planned: PlannedKey,
   { reason, message }: { readonly reason: RefusalReason; readonly message: string },
-  { force }: Pick<RestoreOptions, 'force'>,
+  { force, neverForced = [] }: RestoreOptions,
 ): void {
-  if (force) planned.warnings.push(message);
+  if (force && !neverForced.includes(reason)) planned.warnings.push(message);
   else if (isWritten(planned)) planned.verdict = { action: 'refuse', reason, message };
 }

@@ -1,4 +1,5 @@
-import { restoreRank } from '../../kubernetes/resources.ts';
+import { ownersOf } from '../../kubernetes/object-summary.ts';
+import { isPrerequisite, restoreRank } from '../../kubernetes/resources.ts';
 import { parseObjectKey } from '../../kubernetes/storage-key.ts';
 import {
   isWritten,
@@ -19,25 +20,26 @@ export function groupByOwner(
   keys: readonly PlannedKey[],
   options: RestoreOptions,
 ): readonly (readonly PlannedKey[])[] {
-  const ranked = keys.map((planned) => {
-    const resource = parseObjectKey(planned.key, options.selector.root)?.resource ?? '';
-    return { planned, rank: restoreRank(resource) };
-  });
-  ranked.sort((a, b) => a.rank - b.rank || (a.planned.key < b.planned.key ? -1 : 1));
+  const { root } = options.selector;
   const byUid: ByUid = new Map(keys.map((one) => [one.stored.object?.metadata.uid, one]));
+  const encrypted = encryptedByName(keys, root);
   const dependents = new Map<PlannedKey, PlannedKey[]>();
   const waitingFor = new Map<PlannedKey, number>();
-  for (const { planned } of ranked) {
-    const owners = ownersOf(planned).flatMap(({ uid }) => byUid.get(uid) ?? []);
+  for (const planned of inRestoreOrder(keys, root)) {
+    const namespace = parseObjectKey(planned.key, root)?.namespace;
+    const owners = ownersOf(planned.stored).flatMap(
+      ({ uid, name }) =>
+        byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
+    );
     waitingFor.set(planned, owners.length);
     for (const owner of owners) {
       if (!dependents.has(owner)) dependents.set(owner, []);
       dependents.get(owner)?.push(planned);
     }
   }
-  const groupOf = (root: PlannedKey) => {
-    const group = [root];
-    waitingFor.delete(root);
+  const groupOf = (first: PlannedKey) => {
+    const group = [first];
+    waitingFor.delete(first);
     for (const member of group) {
       if (isWritten(member)) checkOwners(member, byUid, options);
       for (const dependent of dependents.get(member) ?? []) {
@@ -50,18 +52,60 @@ export function groupByOwner(
     }
     return group;
   };
-  const groups = [...waitingFor].filter(([, count]) => count === 0).map(([root]) => groupOf(root));
+  const groups = [...waitingFor].filter(([, count]) => count === 0).map(([one]) => groupOf(one));
   // What remains are objects that own each other.
   for (const planned of waitingFor.keys()) groups.push(groupOf(planned));
+  for (const [owner, owned] of dependents) {
+    const hasOwner = ownersOf(owner.stored).some(({ uid }) => byUid.get(uid)?.verdict.action === 'create');
+    if (hasOwner && isWritten(owner) && owned.some(isWritten)) owner.warnings.push(chainWarning);
+  }
   return groups;
 }
 
-function ownersOf({ stored }: PlannedKey) {
-  return stored.object?.metadata.ownerReferences ?? [];
+/**
+ * If the garbage collector sees a dependent before its owner, it checks that owner's own owners,
+ * against a cache of deleted objects. No order of writes prevents that.
+ */
+const chainWarning =
+  'It has both an owner and dependents, so the garbage collector may delete it again. To ' +
+  'prevent that, restart kube-controller-manager before the restore.';
+
+/**
+ * The owners of an encrypted object are unknown, so it follows every object that could be one.
+ * Owners are usually older than their dependents, but operators often adopt existing Secrets.
+ */
+function inRestoreOrder(keys: readonly PlannedKey[], root: string): readonly PlannedKey[] {
+  const ranked = keys.map((planned) => {
+    const { stored, key } = planned;
+    const resource = parseObjectKey(key, root)?.resource ?? '';
+    const isLate = stored.encryptionKey !== undefined && !isPrerequisite(resource);
+    const stage = !isLate ? 0 : resource === 'secrets' ? 2 : 1;
+    return { planned, stage, age: isLate ? stored.createRevision : 0, rank: restoreRank(resource) };
+  });
+  ranked.sort(
+    (a, b) =>
+      a.stage - b.stage ||
+      a.age - b.age ||
+      a.rank - b.rank ||
+      (a.planned.key < b.planned.key ? -1 : 1),
+  );
+  return ranked.map(({ planned }) => planned);
+}
+
+/** An encrypted owner has no visible UID, so a dependent waits for all objects with its name. */
+function encryptedByName(keys: readonly PlannedKey[], root: string) {
+  const byName = new Map<string, PlannedKey[]>();
+  for (const planned of keys) {
+    const parsed = parseObjectKey(planned.key, root);
+    if (parsed === null || planned.stored.encryptionKey === undefined) continue;
+    const name = parsed.namespace === null ? parsed.name : `${parsed.namespace}/${parsed.name}`;
+    byName.set(name, [...(byName.get(name) ?? []), planned]);
+  }
+  return byName;
 }
 
 function checkOwners(planned: PlannedKey, byUid: ByUid, options: RestoreOptions): void {
-  const references = ownersOf(planned);
+  const references = ownersOf(planned.stored);
   const owners = references.flatMap(({ uid }) => byUid.get(uid) ?? []);
   const willExist = (owner: PlannedKey) =>
     valueAfter(owner)?.object?.metadata.uid === owner.stored.object?.metadata.uid;

@@ -21,7 +21,8 @@ export async function planKeys(
   options: RestoreOptions,
   signal: AbortSignal,
 ): Promise<readonly (readonly PlannedKey[])[]> {
-  const liveValues = await cluster.read([...values.keys()].filter((key) => !isReserved(key)));
+  const isOffLimits = (key: string) => isReserved(key) && !options.includeReserved;
+  const liveValues = await cluster.read([...values.keys()].filter((key) => !isOffLimits(key)));
   const recreated = new Set([...values.keys()].filter((key) => isRecreated(key, values, options)));
   const leaseIds = [...values].flatMap(([key, { leaseId }]) =>
     leaseId === undefined || recreated.has(key) ? [] : [leaseId],
@@ -34,7 +35,7 @@ export async function planKeys(
     const { leaseId } = stored;
     const lease = leaseId !== undefined && liveLeases.has(leaseId) ? { leaseId } : {};
     const facts = { key, stored, live, ...lease };
-    const reason = isReserved(key) ? 'reserved' : recreated.has(key) ? 'recreated' : null;
+    const reason = isOffLimits(key) ? 'reserved' : recreated.has(key) ? 'recreated' : null;
     const verdict: Verdict =
       reason === null ? verdictOf(facts, options) : { action: 'skip', reason };
     planned.set(key, { ...facts, verdict, warnings: [] });

@@ -53,7 +53,11 @@ async function tryWrite(batch: readonly PlannedKey[], cluster: Cluster): Promise
     return { key, value, modRevision: live?.modRevision ?? '0', ...(leaseId && { leaseId }) };
   });
   try {
-    if (await cluster.putAll(puts)) return null;
+    const revision = await cluster.putAll(puts);
+    if (revision !== null) {
+      for (const planned of batch) planned.writtenAt = revision;
+      return null;
+    }
     const message = 'Another client changed it during the restore. Its change was kept.';
     return { action: 'refuse', reason: 'changed', message };
   } catch (error) {

@@ -64,6 +64,6 @@ function linesOf(
 }
 
 function whyUnreadable(value: Exclude<KubernetesValue, { kind: 'object' }>): string {
-  if (value.kind === 'other') return 'the value is not a Kubernetes object in protobuf or JSON';
+  if (value.kind === 'other') return 'the value is not a Kubernetes object in protobuf, JSON or CBOR';
   return `the API server encrypted the value (${value.provider}, key ${sanitize(value.keyName)})`;
 }

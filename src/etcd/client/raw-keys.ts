@@ -7,6 +7,7 @@ import { keyPages } from './key-pages.ts';
 
 export interface LiveValue {
   readonly value: Buffer;
+  readonly createRevision: Revision;
   readonly modRevision: Revision;
 }
 
@@ -74,19 +75,19 @@ export class RawKeys {
     }
   }
 
-  /** Writes all keys in one transaction. Returns false, and writes none, if one has changed. */
-  async putAll(puts: readonly ConditionalPut[]): Promise<boolean> {
+  /** Writes all keys in one transaction, and returns its revision. Null if one has changed. */
+  async putAll(puts: readonly ConditionalPut[]): Promise<Revision | null> {
     const compare = puts.map(({ key, modRevision: mod_revision }) => {
       return { key: bytesOf(key), target: 'Mod', result: 'Equal', mod_revision } as const;
     });
     const success = puts.map(({ key, value, leaseId: lease = '0' }) => {
       return { request_put: { key: bytesOf(key), value: Buffer.from(value), lease } };
     });
-    const { succeeded } = await this.#connection.quorum(
+    const { succeeded, header } = await this.#connection.quorum(
       ({ kv }, call) => kv.txn({ compare, success, failure: [] }, call),
       this.#callOptions,
     );
-    return succeeded;
+    return succeeded ? header.revision : null;
   }
 
   async hasLease(ID: LeaseId): Promise<boolean> {
@@ -112,6 +113,6 @@ function bytesOf(key: string): Buffer {
   return Buffer.from(key, 'latin1');
 }
 
-function liveValueOf({ value, mod_revision: modRevision }: IKeyValue): LiveValue {
-  return { value, modRevision };
+function liveValueOf(pair: IKeyValue): LiveValue {
+  return { value: pair.value, createRevision: pair.create_revision, modRevision: pair.mod_revision };
 }

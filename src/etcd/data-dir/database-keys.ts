@@ -48,6 +48,7 @@ export function readKeysAt(
 
 export interface KeyVersion {
   readonly value: Uint8Array;
+  readonly createRevision: number;
   readonly modRevision: number;
   /** The number of writes since the key was created. */
   readonly version: number;
@@ -75,6 +76,7 @@ export function readVersionsAt(
       const lease = fields.get(leaseField);
       versions.set(name, {
         value: Buffer.from(value),
+        createRevision: Number(fields.get(createField)),
         modRevision: Number(fields.get(modField)),
         version: Number(fields.get(versionField)),
         leaseId: typeof lease === 'bigint' ? String(BigInt.asIntN(64, lease)) : undefined,
