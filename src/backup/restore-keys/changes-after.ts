@@ -2,8 +2,13 @@ import type { StoredEvent, StoredRevision } from '../../../machines/backup/chang
 import type { History } from '../../../machines/backup/histories.ts';
 import type { Gap } from '../../../machines/backup/planner/changes.ts';
 import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
-import { type InspectedValue, inspectValue, isMarkedForDeletion, ownersOf } from '../../kubernetes/object-summary.ts';
 import type { KeyVersion } from '../../etcd/data-dir/database-keys.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  isMarkedForDeletion,
+  ownersOf,
+} from '../../kubernetes/object-summary.ts';
 import { isShortLived } from '../../kubernetes/resources.ts';
 import { parseObjectKey } from '../../kubernetes/storage-key.ts';
 import type { RestoreRequester } from '../snapshots/backup-reader.ts';
@@ -69,7 +74,8 @@ export async function readChangesAfter(
       keptBytes += key.length + (event.kind === 'put' ? event.value.length : 0);
       if (!selector.matches(key) || isReserved(key)) continue;
       if (event.kind === 'put') transient.set(key, await putsTransient(key, event, selector));
-      const isRoutine = isManaged(key, selector) || (transient.get(key) ?? (await wasTransient(key)));
+      const isRoutine =
+        isManaged(key, selector) || (transient.get(key) ?? (await wasTransient(key)));
       const change = { key, revision, seenMs: seen.toMs };
       if (!isRoutine || countsRoutine) changes.push({ ...change, kind: await kindOf(event) });
       else if (event.kind === 'delete') ignored = { ...change, kind: 'delete' };
@@ -97,9 +103,17 @@ export function isTransient(
 }
 
 /** Skips the decoding if it cannot matter, because pods and leases change all the time. */
-async function putsTransient(key: string, put: Omit<KeyVersion, 'modRevision'>, selector: Selector) {
+async function putsTransient(
+  key: string,
+  put: Omit<KeyVersion, 'modRevision'>,
+  selector: Selector,
+) {
   const isDecided = selector.isExplicit(key) || isManaged(key, selector);
-  return isTransient(key, isDecided ? put : { ...put, ...(await inspectValue(put.value)) }, selector);
+  return isTransient(
+    key,
+    isDecided ? put : { ...put, ...(await inspectValue(put.value)) },
+    selector,
+  );
 }
 
 export async function kindOf(event: StoredEvent): Promise<KeyChange['kind']> {

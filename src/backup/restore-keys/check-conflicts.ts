@@ -150,7 +150,9 @@ async function checkServices(services: readonly PlannedObject[], check: Check): 
       const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
       refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
     } else if (object === undefined) {
-      planned.warnings.push('e2d cannot read it, so its cluster IP and node ports were not checked.');
+      planned.warnings.push(
+        'e2d cannot read it, so its cluster IP and node ports were not checked.',
+      );
     } else if (nodePortsOf(object).length > 0) {
       planned.warnings.push(
         'The API server reserves its node ports again within 3 minutes. Until then, a new ' +

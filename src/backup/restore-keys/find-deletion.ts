@@ -15,6 +15,7 @@ import {
   type Span,
 } from './changes-after.ts';
 import { Deletion, isDeleting, type KeyChange } from './deletion.ts';
+import { readOnlyQuery } from './request.ts';
 import { printableKey, type Selector } from './selector.ts';
 import { readStoredValues, type StoredValues } from './stored-values.ts';
 
@@ -69,7 +70,9 @@ async function searchHistory(
   let markedRevision = Infinity;
   for (const [index, snapshot] of history.snapshots.entries()) {
     const until = history.snapshots[index - 1]?.record.revision;
-    const wasTransient = readsSnapshots ? transientIn(snapshot, selector, context) : async () => false;
+    const wasTransient = readsSnapshots
+      ? transientIn(snapshot, selector, context)
+      : async () => false;
     const span = { snapshot, until, history, wasTransient };
     const after = await readChangesAfter(span, selector, context, countsRoutine);
     ignored ??= after.ignored;
@@ -119,14 +122,8 @@ function transientIn(snapshot: E2dEntry, selector: Selector, context: SearchCont
   };
 }
 
-/** S26: the restore planner decides whether the revision can be read. */
-function queryAt(revision: number, { id }: E2dEntry, { seeker }: SearchContext): Query {
-  return {
-    request: { kind: 'revision', revision, from: id },
-    seeker,
-    isReadOnly: true,
-    optionFor: (point) => `--at ${point.revision}`,
-  };
+function queryAt(revision: number, { id }: E2dEntry, context: SearchContext): Query {
+  return readOnlyQuery({ kind: 'revision', revision, from: id }, context);
 }
 
 function readBefore(

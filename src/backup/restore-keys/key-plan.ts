@@ -47,6 +47,9 @@ export interface PlannedKey {
   readonly warnings: string[];
 }
 
+/** What a command shows about a key. */
+export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings'>;
+
 export interface RestoreOptions {
   readonly selector: Selector;
   readonly overwrite: boolean;

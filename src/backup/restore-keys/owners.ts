@@ -56,7 +56,9 @@ export function groupByOwner(
   // What remains are objects that own each other.
   for (const planned of waitingFor.keys()) groups.push(groupOf(planned));
   for (const [owner, owned] of dependents) {
-    const hasOwner = ownersOf(owner.stored).some(({ uid }) => byUid.get(uid)?.verdict.action === 'create');
+    const hasOwner = ownersOf(owner.stored).some(
+      ({ uid }) => byUid.get(uid)?.verdict.action === 'create',
+    );
     if (hasOwner && isWritten(owner) && owned.some(isWritten)) owner.warnings.push(chainWarning);
   }
   return groups;

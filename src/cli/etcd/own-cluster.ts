@@ -84,7 +84,7 @@ async function runningEtcdUrl(stateDir: string): Promise<string | null> {
  * showing a plan or asking for confirmation.
  */
 export function refuseChangeInObserveMode(invocation: Invocation, { values }: Session): void {
-  const isChange = ['yes', 'dry-run'].some((flag) => flag in invocation.command.flags);
+  const isChange = ['yes', 'dry-run', 'put'].some((flag) => flag in invocation.command.flags);
   if (values.observe && isChange && !isOn('dry-run', invocation)) throw observeModeError();
 }
 

@@ -208,6 +208,10 @@ export const snapshotCommands: readonly Command[] = [
       }),
       output: option(file, { help: 'write the value to this new file' }),
       put: option(toggle, { help: 'write the key to the running cluster, unless it exists there' }),
+      wait: option(duration(1), {
+        help: "with --put: time to wait for the key's last write to reach the backup store",
+        default: '30s',
+      }),
       yaml: option(toggle, { help: 'show a Kubernetes object as YAML' }),
       ...showSecrets,
       ...kubernetesPrefixFlag,

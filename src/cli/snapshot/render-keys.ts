@@ -1,11 +1,9 @@
 import { type KeyChange, maxPauseMs } from '../../backup/restore-keys/deletion.ts';
-import type { PlannedKey, SkipReason, Verdict } from '../../backup/restore-keys/key-plan.ts';
+import type { KeyRow, SkipReason, Verdict } from '../../backup/restore-keys/key-plan.ts';
+import type { KeySource } from '../../backup/restore-keys/key-source.ts';
 import { printableKey } from '../../backup/restore-keys/selector.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { countOf } from '../output/amounts.ts';
-import type { KeySource } from './key-source.ts';
-
-export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings'>;
 
 const maxListedKeys = 20;
 

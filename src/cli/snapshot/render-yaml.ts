@@ -64,6 +64,7 @@ function linesOf(
 }
 
 function whyUnreadable(value: Exclude<KubernetesValue, { kind: 'object' }>): string {
-  if (value.kind === 'other') return 'the value is not a Kubernetes object in protobuf, JSON or CBOR';
+  if (value.kind === 'other')
+    return 'the value is not a Kubernetes object in protobuf, JSON or CBOR';
   return `the API server encrypted the value (${value.provider}, key ${sanitize(value.keyName)})`;
 }

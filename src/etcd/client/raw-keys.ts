@@ -114,5 +114,9 @@ function bytesOf(key: string): Buffer {
 }
 
 function liveValueOf(pair: IKeyValue): LiveValue {
-  return { value: pair.value, createRevision: pair.create_revision, modRevision: pair.mod_revision };
+  return {
+    value: pair.value,
+    createRevision: pair.create_revision,
+    modRevision: pair.mod_revision,
+  };
 }

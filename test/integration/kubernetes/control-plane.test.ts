@@ -16,6 +16,7 @@ import { identityOf, waitForNewLineage } from '../../support/recovery.ts';
 import { TestNode } from '../../support/test-node.ts';
 import { longTimeoutFlags } from '../../support/total-loss.ts';
 import { recoverNamespace } from './namespace-recovery.ts';
+import { recoverOwnerChains, storageFlags } from './owner-chains.ts';
 import { shippedManifests } from './shipped-manifests.ts';
 
 /** The tests share one control plane. Each uses its own names, and leaves etcd healthy. */
@@ -23,7 +24,7 @@ let plane: ControlPlane;
 
 beforeAll(async () => {
   if (!hasKubernetes) return;
-  plane = new ControlPlane();
+  plane = new ControlPlane({ apiServerFlags: storageFlags });
   await plane.start();
 }, 600_000);
 
@@ -105,6 +106,12 @@ describe.skipIf(!hasKubernetes)('a running control plane', () => {
   test(
     'K1, K2: gets a deleted namespace back with one command, and keeps it',
     () => recoverNamespace(plane),
+    400_000,
+  );
+
+  test(
+    'gets owner chains with encrypted Secrets back, or reports what the garbage collector removed',
+    () => recoverOwnerChains(plane),
     400_000,
   );
 

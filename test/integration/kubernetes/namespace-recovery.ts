@@ -70,6 +70,8 @@ export async function recoverNamespace(plane: ControlPlane): Promise<void> {
   const uid = (await api.get(widget))?.metadata.uid;
   const ownerReferences = [{ apiVersion: widget.apiVersion, kind: 'Widget', name: 'web', uid }];
   await api.apply({ ...secret, metadata: { ...secret.metadata, ownerReferences } });
+  // e2d restores an encrypted Secret only if a live one has the same key.
+  await api.apply({ ...secret, metadata: { name: 'same-key' } });
   await isRunning(plane);
   const before = await stateOf(plane);
 

@@ -31,6 +31,8 @@ const nodeFlags = () => [...shelf.access, '--host', cluster.node(0).host];
 const snapshot = (...args: readonly string[]) => callE2d('snapshot', ...args, ...nodeFlags());
 const restoreKeys = (...args: readonly string[]) =>
   snapshot('restore-keys', ...args, '--wait', '2m');
+const putKey = (...args: readonly string[]) =>
+  snapshot('get-key', ...args, '--put', '--wait', '2m');
 const put = async (key: string | Buffer, value: string | Buffer) =>
   Number((await etcd.put(key).value(value).exec()).header.revision);
 const del = async (key: string) => Number((await etcd.delete().key(key).exec()).header.revision);
@@ -85,6 +87,20 @@ test('S26: restores the most recent deletion, even before it is backed up, and o
   expect(await etcd.get('/app/b')).toBe('stored');
 });
 
+test('S26: get-key --put writes the last value, even before it is backed up', async () => {
+  await put('/late', 'old');
+  await isBackedUp();
+  await put('/late', 'new');
+  const deletedAt = await del('/late');
+  const { exit, err } = await putKey('/late');
+  expect({ exit, value: await etcd.get('/late') }).toEqual({ exit: 0, value: 'new' });
+  expect(Number(/new revision is (\d+)/.exec(err)?.[1])).toBeGreaterThan(deletedAt);
+  expect(await putKey('/late')).toMatchObject({
+    exit: 1,
+    err: expect.stringContaining('already exists'),
+  });
+});
+
 test('keeps live leases, and reports expired ones, unknown names and its own keys', async () => {
   const grant = async () => (await etcd.leaseClient.leaseGrant({ TTL: 3_600 })).ID;
   const [alive, expired] = [await grant(), await grant()];
@@ -125,16 +141,16 @@ test('K1: finds the start of a deletion that began several snapshots ago', async
   await del(claim);
   const stuck = await restoreKeys('--namespace', 'shop', '--yes');
   expect(stuck).toMatchObject({ exit: 1, err: expect.stringContaining('is still deleting') });
-  expect((await snapshot('get-key', claim, '--put')).err).toContain('still deleting the namespace');
+  expect((await putKey(claim)).err).toContain('still deleting the namespace');
   await del(namespace);
   await isBackedUp();
 
   const tooLate = ['--at', String(markedAt)];
   expect((await restoreKeys('--namespace', 'shop', ...tooLate)).err).toContain('being deleted at');
-  const refused = await snapshot('get-key', namespace, '--put', ...tooLate);
+  const refused = await putKey(namespace, ...tooLate);
   expect(refused).toMatchObject({ exit: 1, err: expect.stringContaining('marked for deletion') });
   expect(await valuesOf('/registry/')).toEqual({});
-  const { exit, err } = await snapshot('get-key', namespace, '--put');
+  const { exit, err } = await putKey(namespace);
   expect({ exit, err }).toEqual({
     exit: 0,
     err: expect.stringContaining(`revision ${markedAt - 1},`),
@@ -165,6 +181,39 @@ test('a routine deletion decides the restore point only if there is no other', a
   expect(await restorePoint()).toBe(deletedAt - 1);
 });
 
+test('deleting what a pod owns is routine, whether the snapshot or the change log has it', async () => {
+  const ownedByPod = object('a', { ownerReferences: [{ kind: 'Pod', name: 'a', uid: 'a' }] });
+  const [config, owned] = ['/registry/configmaps/net/a', '/registry/cilium.io/ciliumendpoints/net'];
+  const restorePoint = async () =>
+    JSON.parse((await restoreKeys('--namespace', 'net', '--dry-run', '--json')).out).revision;
+  await put(config, object('a'));
+  const deletedAt = await del(config);
+  // Each write separates the next deletion from the earlier ones, as a long pause would.
+  await put(`${owned}/a`, ownedByPod);
+  await del(`${owned}/a`);
+  expect(await restorePoint()).toBe(deletedAt - 1);
+
+  await put(`${owned}/a`, ownedByPod);
+  await takeSnapshot();
+  await del(`${owned}/a`);
+  expect(await restorePoint()).toBe(deletedAt - 1);
+});
+
+test("a namespace includes OpenShift's objects, and others are named in a warning", async () => {
+  const selected = ['/kubernetes.io/namespaces/clients', '/openshift.io/routes/clients/web'];
+  const others = ['/openshift.io/oauth/clients/console', '/aggregated/things/clients/a'];
+  await put('/app/clients/a', 'not an object');
+  for (const key of [...selected, ...others]) {
+    await put(key, object('a', /routes|things/.test(key) ? { namespace: 'clients' } : {}));
+  }
+  await takeSnapshot();
+  for (const key of selected) await del(key);
+  const flags = ['--namespace', 'clients', '--kubernetes-prefix', '/kubernetes.io'];
+  const { out, err } = await restoreKeys(...flags, '--dry-run', '--json');
+  expect(JSON.parse(out).keys).toMatchObject(selected.map((name) => ({ name, action: 'create' })));
+  expect(err).toMatch(/unless you add: --prefix \/aggregated\/things\/clients\/$/m);
+});
+
 test('an encrypted value needs --at if it may be marked, and a key that is still in use', async () => {
   const key = '/registry/namespaces/secret';
   const revision = await put(key, 'k8s:enc:aescbc:v1:old:created');
@@ -173,7 +222,7 @@ test('an encrypted value needs --at if it may be marked, and a key that is still
   await put('/registry/secrets/other/one', 'k8s:enc:aescbc:v1:new:live');
   const restore = (...flags: string[]) => restoreKeys('--namespace', 'secret', '--yes', ...flags);
   expect((await restore()).err).toContain('Cannot determine when the most recent deletion began');
-  expect((await snapshot('get-key', key, '--put')).err).toContain('Cannot determine when');
+  expect((await putKey(key)).err).toContain('Cannot determine when');
   expect((await restore('--at', `${revision}`)).err).toContain('aescbc:old, which no live value');
   expect(await etcd.get(key)).toBeNull();
   await put('/registry/secrets/other/two', 'k8s:enc:aescbc:v1:old:live');

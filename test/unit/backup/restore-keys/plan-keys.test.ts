@@ -1,12 +1,16 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { RestoreOptions } from '../../../../src/backup/restore-keys/key-plan.ts';
 import { planKeys, refuseNewConflicts } from '../../../../src/backup/restore-keys/plan-keys.ts';
+import { putBack } from '../../../../src/backup/restore-keys/put-back.ts';
 import { selectorOf } from '../../../../src/backup/restore-keys/selector.ts';
 import type { StoredValue } from '../../../../src/backup/restore-keys/stored-values.ts';
 import { writeKeys } from '../../../../src/backup/restore-keys/write-keys.ts';
+import { pause } from '../../../../src/clock/pause.ts';
 import { EtcdError } from '../../../../src/etcd/client/etcd-error.ts';
 import type { ConditionalPut, LiveValue } from '../../../../src/etcd/client/raw-keys.ts';
 import { inspectValue } from '../../../../src/kubernetes/object-summary.ts';
+
+vi.mock('../../../../src/clock/pause.ts');
 
 /** Objects or raw values, by their key after `/registry/`. The default UID is the key. */
 type Objects = Readonly<
@@ -15,7 +19,7 @@ type Objects = Readonly<
 
 function encode(objects: Objects): (readonly [string, Buffer])[] {
   return Object.entries(objects).map(([key, given]) => {
-    if (typeof given === 'string') return [`/registry/${key}`, Buffer.from(given)];
+    if (typeof given === 'string') return [`/registry/${key}`, Buffer.from(given, 'latin1')];
     const object = {
       apiVersion: 'v1',
       kind: 'Any',
@@ -33,6 +37,7 @@ class MemoryKeys {
   #revision = 1;
 
   set(objects: Objects): void {
+    this.#revision++;
     for (const [key, value] of encode(objects)) this.#put(key, value);
   }
   read = async (keys: readonly string[]) =>
@@ -41,17 +46,20 @@ class MemoryKeys {
   async *scan(prefix: string) {
     yield* [...this.values].filter(([key]) => key.startsWith(prefix));
   }
-  async putAll(puts: readonly ConditionalPut[]): Promise<boolean> {
+  async putAll(puts: readonly ConditionalPut[]): Promise<string | null> {
     if (puts.length > this.maxOperations)
       throw new EtcdError('unknown', 'etcdserver: too many operations in txn request');
     if (puts.some((put) => put.modRevision !== (this.values.get(put.key)?.modRevision ?? '0')))
-      return false;
+      return null;
+    this.#revision++;
     for (const { key, value } of puts) this.#put(key, Buffer.from(value));
     this.transactions.push(puts.map(({ key }) => key.slice('/registry/'.length)));
-    return true;
+    return String(this.#revision);
   }
   #put(key: string, value: Buffer): void {
-    this.values.set(key, { value, modRevision: String(this.#revision++) });
+    const modRevision = String(this.#revision);
+    const { createRevision = modRevision } = this.values.get(key) ?? {};
+    this.values.set(key, { value, createRevision, modRevision });
   }
 }
 
@@ -60,7 +68,14 @@ async function plan(stored: Objects, live: Objects = {}, overrides: Partial<Rest
   cluster.set(live);
   const values = new Map<string, StoredValue>();
   for (const [key, value] of encode({ ...stored, 'namespaces/shop': {} })) {
-    values.set(key, { value, modRevision: 1, version: 2, ...(await inspectValue(value)) });
+    const createRevision = values.size + 1;
+    values.set(key, {
+      value,
+      createRevision,
+      modRevision: 1,
+      version: 2,
+      ...(await inspectValue(value)),
+    });
   }
   const selector = selectorOf({ namespace: 'shop' });
   const options = { selector, overwrite: false, includeExpired: false, force: false, ...overrides };
@@ -72,12 +87,15 @@ async function plan(stored: Objects, live: Objects = {}, overrides: Partial<Rest
     return verdict && 'reason' in verdict ? verdict.reason : verdict?.action;
   };
   const recheck = () => refuseNewConflicts(groups.flat(), cluster, options, signal);
-  return { cluster, find, outcome, recheck, write: () => writeKeys(groups, cluster) };
+  return { cluster, groups, find, outcome, recheck, write: () => writeKeys(groups, cluster) };
 }
 
-const ownedBy = (uid: string) => ({
-  metadata: { ownerReferences: [{ kind: 'Owner', name: 'one', uid, controller: true }] },
+const ownedBy = (uid: string, name = 'one') => ({
+  metadata: { ownerReferences: [{ kind: 'Owner', name, uid, controller: true }] },
 });
+const encrypted = 'k8s:enc:aescbc:v1:key:data';
+/** Field 1 is the ciphertext, and field 2 the key ID. */
+const kmsV2 = (keyId: string) => `k8s:enc:kms:v2:vault:\x0a\x01\xff\x12\x02${keyId}`;
 const configMaps = (count: number): Objects =>
   Object.fromEntries(Array.from({ length: count }, (_, at) => [`configmaps/shop/${at}`, {}]));
 
@@ -96,6 +114,26 @@ describe('a namespace', () => {
     expect(first.slice(0, 2)).toEqual(['namespaces/shop', 'serviceaccounts/shop/default']);
     expect(first.slice(-2)).toEqual(['example.com/databases/shop/db', 'secrets/shop/password']);
     expect(second).toEqual(['deployments/shop/web', 'replicasets/shop/web']);
+  });
+
+  test('is written with encrypted objects after all possible owners, and before their dependents', async () => {
+    const stored = {
+      'configmaps/shop/of-secret': ownedBy('hidden', 'password'),
+      'secrets/shop/password': encrypted,
+      'example.com/replicas/shop/older': encrypted,
+      'example.com/backups/shop/younger': encrypted,
+      'example.com/databases/shop/db': {},
+      'deployments/shop/web': {},
+      ...configMaps(128),
+    };
+    const { cluster, write } = await plan(stored, { 'secrets/other/a': encrypted });
+    await write();
+    expect(cluster.transactions).toHaveLength(2);
+    expect(cluster.transactions.flat().slice(-6)).toEqual([
+      ...['example.com/databases/shop/db', 'deployments/shop/web'],
+      ...['example.com/replicas/shop/older', 'example.com/backups/shop/younger'],
+      ...['secrets/shop/password', 'configmaps/shop/of-secret'],
+    ]);
   });
 
   test('comes back without what Kubernetes recreates, expires or was deleting', async () => {
@@ -163,9 +201,15 @@ describe('a conflict is refused unless forced', () => {
     ],
     [
       'encryption-key-unknown',
-      'kms:old',
-      { 'secrets/shop/a': 'k8s:enc:kms:v2:old:data' },
+      'aesgcm:old',
+      { 'secrets/shop/a': 'k8s:enc:aesgcm:v1:old:data' },
       { 'secrets/other/b': 'k8s:enc:aescbc:v1:old:data' },
+    ],
+    [
+      'encryption-key-unknown',
+      'kms:vault (key ID k1)',
+      { 'secrets/shop/a': kmsV2('k1') },
+      { 'secrets/other/b': kmsV2('k2') },
     ],
     ['namespace-missing', 'gone does not exist', { 'secrets/gone/a': {} }, {}],
   ])('%s: %s', async (reason, text, stored, live) => {
@@ -256,4 +300,63 @@ test('--overwrite is not suggested for a namespace that is being deleted', async
   const { find } = await plan({}, live);
   const message = expect.stringMatching(/Wait until it is gone\.$/);
   expect(find('namespaces/shop')?.verdict).toMatchObject({ action: 'refuse', message });
+});
+
+test.each([
+  ['a KMS v2 key that is in use', kmsV2('k1'), []],
+  ['a KMS v1 key', 'k8s:enc:kms:v1:vault:data', [expect.stringContaining('cannot check that key')]],
+  ['damaged CBOR', '\xd9\xd9\xf7\xa1', [expect.stringContaining('cannot decode it')]],
+])('says whether it could check %s', async (_, value, warnings) => {
+  const { find } = await plan({ 'secrets/shop/a': value }, { 'secrets/other/b': value });
+  expect(find('secrets/shop/a')).toMatchObject({ verdict: { action: 'create' }, warnings });
+});
+
+describe('the check after the write', () => {
+  const [top, middle, leaf] = ['deployments/shop/a', 'replicasets/shop/b', 'secrets/shop/c'];
+  const [finalized, job] = ['configmaps/shop/d', 'jobs/shop/e'];
+  const chain = { [top]: {}, [middle]: ownedBy(top), [leaf]: ownedBy(middle) };
+
+  /** Each step happens during one pause between the checks. */
+  async function restore(stored: Objects, ...steps: readonly ((keys: MemoryKeys) => unknown)[]) {
+    const planned = await plan(stored);
+    const remaining = [...steps];
+    vi.mocked(pause).mockImplementation(async () => void remaining.shift()?.(planned.cluster));
+    const [warn, { signal }] = [vi.fn(), new AbortController()];
+    await putBack(planned.groups, { keys: planned.cluster, signal, warn, inform: vi.fn() });
+    return { ...planned, warn };
+  }
+  const remove = (key: string) => (keys: MemoryKeys) => keys.values.delete(`/registry/${key}`);
+
+  test('follows a deletion to the dependents, and names the remedy', async () => {
+    const { outcome, find } = await restore(
+      { ...chain, [finalized]: ownedBy(middle) },
+      remove(middle),
+      (keys) => {
+        remove(leaf)(keys);
+        const marked = { metadata: { deletionTimestamp: 'then' } };
+        keys.set({ [top]: { status: {} }, [leaf]: {}, [finalized]: marked });
+      },
+    );
+    expect([top, middle, leaf, finalized].map(outcome)).toEqual([
+      'create',
+      ...Array(3).fill('deleted-again'),
+    ]);
+    expect(find(middle)?.warnings).toEqual([expect.stringContaining('before the restore')]);
+    expect(JSON.stringify(find(middle)?.verdict)).toContain('restart the active kube-controller');
+    expect(JSON.stringify(find(leaf)?.verdict)).toContain('A new object now has its name');
+  });
+
+  test('does not fail for a Job whose TTL has expired', async () => {
+    const stored = { [job]: { spec: { ttlSecondsAfterFinished: 0 } } };
+    const { outcome, warn } = await restore(stored, remove(job));
+    expect(outcome(job)).toBe('create');
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('TTL expired')]]);
+  });
+
+  test('says so if it cannot read the objects', async () => {
+    const { warn } = await restore(chain, (keys) => {
+      keys.read = () => Promise.reject(new EtcdError('unavailable', 'connection refused'));
+    });
+    expect(warn.mock.calls).toEqual([[expect.stringMatching(/could not check.*refused/)]]);
+  });
 });

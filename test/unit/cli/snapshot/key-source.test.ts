@@ -18,16 +18,18 @@ vi.mock('../../../../src/cli/snapshot/live-keys.ts', { spy: true });
 
 const first = taken(0, 'oak', 10);
 
-/** The cluster has no keys, not even its record. The backup lacks its deletion of `deleted`. */
-function useEmptyCluster(revision = 0, deleted = ''): void {
+/** The cluster has no keys, not even its record. The backup lacks its last event. */
+function useEmptyCluster(revision = 0, event = del('')) {
   const etcd = {
     get: async () => null,
     transact: async () => ({ revision: String(revision) }),
-    watch: async () => [{ events: [{ revision, event: del(deleted) }] }],
+    watch: async () => [{ events: [{ revision, event }] }],
   };
-  const keys = { read: async () => new Map(), hasLease: async () => false, scan: () => [] };
+  const putAll = vi.fn(async (_: object) => '12');
+  const keys = { read: async () => new Map(), hasLease: async () => false, scan: () => [], putAll };
   vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work(etcd as unknown as EtcdEndpoint));
   vi.mocked(withRawKeys).mockImplementation((_, __, work) => work(keys as unknown as RawKeys));
+  return putAll;
 }
 
 beforeEach(() => {
@@ -147,7 +149,7 @@ test('the remedies for an encrypted namespace do not restore it empty or fail ag
 
 test('S26: waits for the latest deletion even if it included the cluster record', async () => {
   const { preview } = await commandsFor([first, { 1: del('/app/a') }]);
-  useEmptyCluster(12, '/app/b');
+  useEmptyCluster(12, del('/app/b'));
   const { exit, err } = await preview('--wait', '1ms');
   expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('ends at revision 11') });
 });
@@ -170,16 +172,30 @@ test('warns if the deletion is from before a rollback', async () => {
 
 test('get-key --put writes a key of e2d with a warning', async () => {
   const key = '/_e2d/snapshot';
-  const transact = vi.fn(async (_: object) => ({ succeeded: true, revision: '12' }));
-  const etcd = { transact } as unknown as EtcdEndpoint;
-  vi.mocked(withOwnEtcd).mockImplementation((_, __, work) => work(etcd));
+  const putAll = useEmptyCluster();
   const { call } = await commandsFor([first, { 1: putOf(key, 'marker') }]);
   const { exit, err } = await call('get-key', key, '--put');
   expect({ exit, err }).toEqual({ exit: 0, err: expect.stringMatching(/Warning: .* own keys/) });
-  expect(transact.mock.lastCall?.[0]).toEqual({
-    conditions: [{ key, createRevision: '0' }],
-    success: [{ kind: 'put', key, value: Buffer.from('marker') }],
-  });
+  expect(putAll.mock.calls).toEqual([[[{ key, value: Buffer.from('marker'), modRevision: '0' }]]]);
+});
+
+test('S26: get-key --put never writes a value that the cluster has since replaced', async () => {
+  const { call } = await commandsFor([first, { 1: putOf('/c', 'old') }]);
+  const putAll = useEmptyCluster(12, putOf('/c', 'new'));
+  const { exit, err } = await call('get-key', '/c', '--put', '--wait', '1ms');
+  expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('ends at revision 11') });
+  expect(putAll).not.toHaveBeenCalled();
+  useEmptyCluster(12, del('/c'));
+  expect(await call('get-key', '/c', '--put', '--wait', '1ms')).toMatchObject({ exit: 0 });
+});
+
+test('get-key --put writes nothing in observe mode', async () => {
+  const { call } = await commandsFor([first, { 1: putOf('/c', 'old') }]);
+  const putAll = useEmptyCluster();
+  vi.stubEnv('E2D_OBSERVE', 'true');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect((await call('get-key', '/c', '--put')).err).toContain('observe mode');
+  expect(putAll).not.toHaveBeenCalled();
 });
 
 test('get-key --put suggests a command that writes the same version', async () => {

@@ -1,0 +1,50 @@
+import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import type {
+  KeyContext,
+  RestoreContext,
+  RestoreRequest,
+} from '../../backup/restore-keys/request.ts';
+import type { Selector } from '../../backup/restore-keys/selector.ts';
+import { sanitize } from '../../errors/sanitize.ts';
+import type { Invocation } from '../command.ts';
+import { withOwnEtcd } from '../etcd/own-cluster.ts';
+import { commandFlag } from '../own-flags.ts';
+import type { BackupHistory } from './backup-history.ts';
+import { withRawKeys } from './live-keys.ts';
+import { toPointInTime } from './point-in-time.ts';
+import type { GivenTime } from './point-in-time-flags.ts';
+import { printWarnings } from './session.ts';
+
+export function readAt(invocation: Invocation): PointInTime | null {
+  const at = commandFlag('at', invocation) as GivenTime | { readonly revision: number } | undefined;
+  return at === undefined ? null : toPointInTime(at);
+}
+
+export function readRequest(selector: Selector, invocation: Invocation): RestoreRequest {
+  return { selector, at: readAt(invocation), waitMs: commandFlag('wait', invocation) as number };
+}
+
+export function keyContextOf(history: BackupHistory, invocation: Invocation): KeyContext {
+  const warned = new Set<string>();
+  return {
+    ...history,
+    warn(message) {
+      if (!warned.has(message)) printWarnings([message], invocation);
+      warned.add(message);
+    },
+    inform: (message) => invocation.terminal.err(`${sanitize(message)}\n`),
+  };
+}
+
+/** Runs `work` with the backup and with this node's etcd, whose cluster ID is checked (S22). */
+export function withRestoreContext<T>(
+  history: BackupHistory,
+  invocation: Invocation,
+  work: (context: RestoreContext) => Promise<T>,
+): Promise<T> {
+  return withOwnEtcd(invocation, history, (etcd) =>
+    withRawKeys(invocation, history, (keys) =>
+      work({ ...keyContextOf(history, invocation), etcd, keys }),
+    ),
+  );
+}
