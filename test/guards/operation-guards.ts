@@ -6,6 +6,19 @@ const inReset = (test: string) => ({ file: 'test/unit/cli/reset.test.ts', test }
 /** Exact restores, preflight checks, fallbacks, remedies and resets. */
 export const operationGuards: readonly Guard[] = [
   {
+    id: 'S26-last-write',
+    rule: 'S26',
+    guard: 'get-key --put waits until the last write of the key is in the backup',
+    prevents: 'An older value is put back as the last one.',
+    file: 'src/backup/restore-keys/await-backup.ts',
+    find: "return event.kind === 'put';",
+    without: 'return false;',
+    caughtBy: {
+      file: 'test/unit/backup/restore-keys/await-backup.test.ts',
+      test: 'S26: the last value of a key is not read before its last write is backed up',
+    },
+  },
+  {
     id: 'S26-lost-record',
     rule: 'S26',
     guard: 'a restore of the latest data does not skip a newer snapshot whose record is missing',

@@ -1,12 +1,18 @@
 import { randomBytes } from 'node:crypto';
-import { expect } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, vi } from 'vitest';
+import { parse } from 'yaml';
 import { z } from 'zod';
+import { RawKeys } from '../../../src/etcd/client/raw-keys.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import type { KubernetesObject, Manifest } from '../../support/kubernetes/api-client.ts';
 import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';
 
 const namespace = 'chains';
 const group = 'chains.test';
+/** More objects than fit in one transaction. */
+const fillers = 130;
 const namespacePath = `/api/v1/namespaces/${namespace}`;
 const databases = `/apis/${group}/v1/namespaces/${namespace}/databases`;
 const objectPaths = [databases, `${namespacePath}/secrets`, `${namespacePath}/configmaps`];
@@ -55,7 +61,11 @@ function create({ api }: ControlPlane, kind: string, name: string, owner?: Kuber
     ({ apiVersion, kind, metadata: { name, uid } }) => ({ apiVersion, kind, name, uid }),
   );
   const apiVersion = kind === 'Database' ? `${group}/v1` : 'v1';
-  const manifest: Manifest = { apiVersion, kind, metadata: { namespace, name, ownerReferences } };
+  const manifest: Manifest = {
+    apiVersion,
+    kind,
+    metadata: { namespace, name, ...(owner && { ownerReferences }) },
+  };
   return api.apply(manifest);
 }
 
@@ -66,11 +76,23 @@ async function uids({ api }: ControlPlane): Promise<Record<string, string>> {
   return Object.fromEntries(objects.map(({ metadata }) => [metadata.name, metadata.uid]));
 }
 
-async function restoreKeys(plane: ControlPlane, ...args: readonly string[]) {
+/** `afterWrite` gives the garbage collector its turn after each transaction, on any machine. */
+async function restoreKeys(
+  plane: ControlPlane,
+  args: readonly string[],
+  afterWrite: () => Promise<unknown> = () => hasCollected(plane),
+) {
+  const { putAll } = RawKeys.prototype;
+  const spy = vi.spyOn(RawKeys.prototype, 'putAll');
+  spy.mockImplementation(async function (this: RawKeys, puts) {
+    const revision = await putAll.call(this, puts);
+    await afterWrite();
+    return revision;
+  });
   const { exit, out, err } = await callE2d(
     ...['snapshot', 'restore-keys', ...args, '--yes', '--json', '--wait', '2m'],
     ...[...plane.storeFlags, ...plane.etcdFlags],
-  );
+  ).finally(() => spy.mockRestore());
   expect(out, err).not.toBe('');
   const { keys } = outputSchema.parse(JSON.parse(out));
   const refused = keys.filter(({ action }) => action === 'refuse');
@@ -104,7 +126,9 @@ export async function recoverOwnerChains(plane: ControlPlane): Promise<void> {
   const settings = await create(plane, 'ConfigMap', 'settings', database);
   await create(plane, 'Secret', 'of-settings', settings);
   // With these, a Secret that is written by its kind's rank is a transaction before its owner.
-  await Promise.all(Array.from({ length: 128 }, (_, at) => create(plane, 'ConfigMap', `f${at}`)));
+  await Promise.all(
+    Array.from({ length: fillers }, (_, at) => create(plane, 'ConfigMap', `f${at}`)),
+  );
   // e2d restores an encrypted value only if a live one has the same key.
   const last = await api.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'in-use' } });
   const at = ['--at', last.metadata.resourceVersion];
@@ -114,16 +138,21 @@ export async function recoverOwnerChains(plane: ControlPlane): Promise<void> {
   // The garbage collector deletes the dependents, and remembers that their owner is gone.
   await api.delete(`${databases}/database`);
   await plane.waitUntil('the chains are gone', async () => {
-    return Object.keys(await uids(plane)).length === 128;
+    return Object.keys(await uids(plane)).length === fillers;
   });
   await api.delete(`${namespacePath}/configmaps`);
   await plane.isBackedUp();
 
   // Without its owner, the Secret is always deleted again.
-  const alone = await restoreKeys(plane, `/registry/secrets/${namespace}/password`, ...at);
+  const alone = await restoreKeys(plane, [`/registry/secrets/${namespace}/password`, ...at], () =>
+    plane.waitUntil(
+      'the Secret is gone',
+      async () => !(await api.get(`${namespacePath}/secrets/password`)),
+    ),
+  );
   expect(alone.lost).toEqual(['password']);
 
-  const first = await restoreKeys(plane, '--namespace', namespace, ...at);
+  const first = await restoreKeys(plane, ['--namespace', namespace, ...at]);
   const order = first.keys.map(({ name }) => name.split('/').at(-1));
   expect(order.filter((name) => /database|password|settings/.test(`${name}`))).toEqual([
     'database',
@@ -145,7 +174,22 @@ export async function recoverOwnerChains(plane: ControlPlane): Promise<void> {
 
   await plane.controllerManager.stop();
   await plane.startControllerManager();
-  expect(await restoreKeys(plane, '--namespace', namespace, ...at)).toMatchObject({ lost: [] });
+  expect(await restoreKeys(plane, ['--namespace', namespace, ...at])).toMatchObject({ lost: [] });
   await hasCollected(plane);
   expect(await uids(plane)).toEqual(before);
+
+  const read = (...args: readonly string[]) =>
+    callE2d(
+      'snapshot',
+      'get-key',
+      `/registry/${group}/databases/${namespace}/database`,
+      ...args,
+      ...at,
+      ...plane.storeFlags,
+    );
+  const file = join(plane.directory, 'database.cbor');
+  await read('--output', file);
+  expect(readFileSync(file).toString('hex', 0, 3)).toBe('d9d9f7');
+  const { managedFields: _, resourceVersion: __, ...metadata } = database.metadata;
+  expect(parse((await read('--yaml')).out)).toEqual({ ...database, metadata });
 }

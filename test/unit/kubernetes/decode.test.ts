@@ -16,6 +16,12 @@ function stored(apiVersion: string, kind: string, ...fields: Field[]): Buffer {
   return Buffer.concat([Buffer.from('k8s\0'), message([1, typeMeta], [2, message(...fields)])]);
 }
 
+/** Kubernetes writes names and strings as CBOR byte strings. */
+function cborWithSpec(hex: string): Buffer {
+  const start = '\xd9\xd9\xf7\xa4\x4aapiVersion\x42v1\x44kind\x46Widget\x48metadata\xa0\x44spec';
+  return Buffer.concat([Buffer.from(start, 'latin1'), Buffer.from(hex, 'hex')]);
+}
+
 describe('decoding a Kubernetes value', () => {
   test.each(storedValues)('gives the same JSON as Kubernetes: $key', async ({ key, object }) => {
     expect(await decodeKubernetesValue(storedValue(key))).toEqual({ kind: 'object', object });
@@ -62,7 +68,37 @@ describe('decoding a Kubernetes value', () => {
     expect(decoded).toEqual({ kind: 'encrypted', provider, keyName });
   });
 
+  test('reads the key ID of KMS v2 from field 2', async () => {
+    const encrypted = message(text(1, 'data'), text(2, 'key-7'), text(3, 'seed'), [5, 1]);
+    const value = Buffer.concat([Buffer.from('k8s:enc:kms:v2:vault:'), encrypted]);
+    expect(await decodeKubernetesValue(value)).toMatchObject({
+      keyName: 'vault',
+      kmsKeyId: 'key-7',
+    });
+  });
+
+  test.each<[string, unknown]>([
+    ['1903e8', 1000],
+    ['1b000000e8d4a51000', 1e12],
+    ['3863', -100],
+    ['f9c400', -4],
+    ['f90001', 2 ** -24],
+    ['fa47c35000', 1e5],
+    ['fb3ff199999999999a', 1.1],
+    ['83f4f5f6', [false, true, null]],
+    ['62c3bc', 'ü'],
+    ['42c3bc', 'ü'],
+    ['d642c3bc', 'w7w='],
+  ])('reads the CBOR item %s', async (hex, spec) => {
+    const object = { apiVersion: 'v1', kind: 'Widget', metadata: {}, spec };
+    expect(await decodeKubernetesValue(cborWithSpec(hex))).toEqual({ kind: 'object', object });
+  });
+
   test.each([
+    ['truncated CBOR', cborWithSpec('43c3')],
+    ['CBOR with a huge count', cborWithSpec('9bffffffffffffffff')],
+    ['CBOR that is nested too deeply', cborWithSpec(`${'81'.repeat(1e5)}00`)],
+    ['CBOR with trailing data', cborWithSpec('0000')],
     ['an empty value', Buffer.alloc(0)],
     ['text', Buffer.from('true')],
     ['JSON of another application', Buffer.from('{"kind":"apple"}')],
