@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { Etcd3 } from 'etcd3';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
+import { EtcdProcess, waitUntilEtcdHealthy } from '../../support/etcd-launcher.ts';
 import { fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -246,4 +248,33 @@ test('S26: does not take an older deletion for the most recent one across a gap'
   const { exit, err } = await restoreKeys('/gap/a', '--yes');
   expect({ exit, err }).toEqual({ exit: 1, err: expect.stringContaining('the change log lacks') });
   expect(await etcd.get('/gap/a')).toBeNull();
+});
+
+test("S22: without e2d, both commands write to the node's own etcd, and to no other cluster", async () => {
+  const node = cluster.node(0);
+  await takeSnapshot();
+  await put('/own/a', 'a');
+  const at = ['--at', String(await put('/own/b', 'b')), ...shelf.access];
+  await etcd.delete().prefix('/own/');
+  await isBackedUp();
+  await node.killE2d();
+  // Without the address in the pid file, the commands below would use the default address.
+  const clientUrl = `http://${node.endpoint}`;
+  expect(await readPidFile(join(node.dataDir, 'e2d'))).toMatchObject({ clientUrl });
+  const restoreBoth = async () => [
+    await callE2d('snapshot', 'get-key', '/own/a', '--put', ...at, '--data-dir', node.dataDir),
+    await callE2d('snapshot', 'restore-keys', '/own/b', '--yes', ...at, '--data-dir', node.dataDir),
+  ];
+  expect(await restoreBoth()).toMatchObject([{ exit: 0 }, { exit: 0 }]);
+  expect(await valuesOf('/own/')).toEqual({ '/own/a': 'a', '/own/b': 'b' });
+
+  await node.killEtcd();
+  const peerUrl = `http://${node.host}:22380`;
+  const foreign = new EtcdProcess(cluster.directory, 'foreign', { clientUrl, peerUrl });
+  onTestFinished(() => foreign.kill());
+  foreign.start('new', `foreign=${peerUrl}`);
+  await waitUntilEtcdHealthy(foreign);
+  const refusal = { exit: 1, err: expect.stringMatching(/is served by cluster \w+, not \w+/) };
+  expect(await restoreBoth()).toMatchObject([refusal, refusal]);
+  expect(await node.gateway.list('/')).toEqual([]);
 });
