@@ -21,6 +21,7 @@ import { realEtcdHost } from '../member/real-etcd-host.ts';
 import { ungossipedEtcdFile } from '../peers/peerless-etcds-file.ts';
 import { throttledLogger } from '../runtime/throttled-logger.ts';
 import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
+import { restorableUpTo } from '../shutdown/shutdown-host.ts';
 import { readTlsListing, writeTlsListing } from '../tls-migration/listing-file.ts';
 import type { Host } from './host.ts';
 
@@ -53,7 +54,12 @@ export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   });
   const onProgress = (message: string) => log.info(message);
   const staging = new RestoreStaging({ dataDir, clock, binaries, onProgress });
-  const receipts = new ReceiptManager({ stateDir, clock, onProblem: warn });
+  const receipts = new ReceiptManager({
+    stateDir,
+    clock,
+    onProblem: warn,
+    backedUpTo: async (lineage) => snapshots && restorableUpTo(() => snapshots.open(), lineage),
+  });
   const snapshots =
     config.snapshots &&
     new StoreManager({

@@ -9,6 +9,7 @@ import { removeStaleScratch } from '../backup/restore/offline/scratch-directory.
 import { clearRestoreTestDir } from '../backup/restore/restore-test-dir.ts';
 import { checkTls } from '../certificates/check-tls.ts';
 import { systemClock } from '../clock/clock.ts';
+import { deadline } from '../clock/deadline.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { storeReportOf } from '../config/store-report.ts';
 import type { ControlMethods, ControlParameters } from '../control/requests.ts';
@@ -200,6 +201,7 @@ async function runChart(
     preflight: preflightMethod(host, stop.graceful),
     gossipKeys: () => gossipKeys?.report() ?? noGossipKeys,
     ...restoreMethods(driver, host, config),
+    flushBackup: () => flushBackup({ driver, host, resources }, stop.graceful),
     inspect: ({ since }: ControlParameters) =>
       inspection.report({
         status: status(),
@@ -346,6 +348,19 @@ function backupsOf({ config, driver, host, resources, log }: HttpDeps): BackupDe
     },
     onRequested: (by) => log.info(`${by} requested a snapshot over HTTP.`),
   };
+}
+
+const flushTimeoutMs = 45_000;
+
+/** S30: stores all writes before `e2d release` kills this e2d. Null without a backup store. */
+async function flushBackup(
+  { driver, host, resources }: Pick<HttpDeps, 'driver' | 'host' | 'resources'>,
+  signal: AbortSignal,
+): Promise<{ readonly revision: number } | null> {
+  const { lineage, requiredSize } = driver.snapshot.context.identity;
+  if (host.snapshots === null || lineage === null) return null;
+  const request = { lineage, requiredSize, endpoint: resources.own, trigger: 'request' } as const;
+  return { revision: await host.snapshots.flush(request, deadline(flushTimeoutMs, signal)) };
 }
 
 function restoreMethods(

@@ -5,6 +5,8 @@ import type { StoppedHistory } from '../backup/change-log/log-source.ts';
 import { anyEtcdVersion, BackupReader } from '../backup/snapshots/backup-reader.ts';
 import type { StoreView } from '../backup/snapshots/open-snapshots.ts';
 import type { Bounds, ObjectStore } from '../backup/store/object-store.ts';
+import { deadline } from '../clock/deadline.ts';
+import { rejectOnAbort } from '../clock/reject-on-abort.ts';
 
 /** The data directory of a member whose etcd has exited. */
 export interface StoppedData extends Omit<StopReport, 'acknowledgedRevision'> {
@@ -51,6 +53,20 @@ export async function readBackupEnd(
   const { entry, ranges } = plan;
   const hasFailed = entry.kind === 'e2d' && entry.proof?.withoutChanges !== undefined;
   return { newest, revision, isRestorable: !hasFailed || ranges.length === 0 };
+}
+
+/** A restored cluster does not wait long for the backup store (S19). */
+const receiptTimeoutMs = 4_000;
+
+/** Returns the last revision of a lineage, if it can be restored. Rejects if that takes long. */
+export async function restorableUpTo(
+  open: () => Promise<StoreView>,
+  lineage: string,
+): Promise<number | null> {
+  const signal = deadline(receiptTimeoutMs);
+  const reading = open().then((store) => readBackupEnd(store, lineage, { signal }));
+  const end = await Promise.race([reading, rejectOnAbort(signal)]);
+  return end?.isRestorable ? end.revision : null;
 }
 
 export interface HasShutdownHost {

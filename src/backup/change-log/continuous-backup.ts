@@ -138,6 +138,18 @@ export class ContinuousBackup {
     return storing;
   }
 
+  /** Like `storeLast`, but a running watch continues. Returns the last stored revision, or null. */
+  async storeNow(signal: AbortSignal, owner: LogOwner): Promise<number | null> {
+    const snapshotId = this.followedId;
+    if (snapshotId === null) return (await this.storeLast(signal, owner))?.revision ?? null;
+    const log = this.#createLog({ snapshotId, endpoint: owner.endpoint });
+    await log.catchUp(signal);
+    await this.store(signal);
+    await log.recordIdle(signal);
+    const isComplete = !log.lacksUsers && !this.#spool.lost.has(snapshotId);
+    return isComplete ? Math.max(log.storedRevision, log.state?.revision ?? 0) : null;
+  }
+
   /** Notes a snapshot that was just taken from the cluster, and from which a log can start. */
   noteSnapshot(snapshot: KnownSnapshot): void {
     this.#newest = snapshot;

@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { BootstrapPlan } from '../../../machines/facts.ts';
 import type { Clock } from '../../clock/clock.ts';
@@ -5,6 +6,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
+import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { EtcdSelector } from '../../member/etcd-selector.ts';
 import type { StoreManager } from '../snapshots/manager.ts';
@@ -149,9 +151,19 @@ async function install(
     nodeId: identity.nodeId,
     clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
     secured: snapshots?.secured ?? null,
+    lastRevision:
+      plan.snapshot?.replaces === undefined ? undefined : await revisionIn(config.dataDir),
   };
   await snapshots?.noteRestored(plan);
   const { movedTo } = await staging.install(plan);
   await receipts.begin({ ...installed, movedTo });
   return { movedTo };
+}
+
+/** Returns undefined if the database is missing or damaged, which must not block a restore. */
+function revisionIn(dataDir: string): Promise<number | undefined> {
+  return readDatabaseEnd(join(dataDir, 'member', 'snap', 'db')).then(
+    ({ revision }) => revision,
+    () => undefined,
+  );
 }

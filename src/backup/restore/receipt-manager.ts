@@ -8,6 +8,8 @@ import { type RestoreReceipt, readReceipt, receiptPath, writeReceipt } from './r
 export interface ReceiptManagerDeps {
   readonly stateDir: string;
   readonly clock: Pick<Clock, 'wallTime'>;
+  /** Reads the last revision of a lineage that can be restored. Null if there is none. */
+  readonly backedUpTo?: (lineage: string) => Promise<number | null>;
   /** Called if a receipt cannot be written. This does not fail the restore. */
   readonly onProblem: (message: string) => void;
 }
@@ -24,6 +26,8 @@ export interface Installed {
   /** The latest snapshot that this node took before a disruptive change. */
   readonly secured: TakenSnapshot | null;
   readonly movedTo: string | null;
+  /** The last revision in the data that is moved aside, if it can be read. */
+  readonly lastRevision?: number | undefined;
 }
 
 /**
@@ -50,7 +54,8 @@ export class ReceiptManager {
   }
 
   /** Writes the receipt as soon as the restored data is installed. */
-  async begin({ plan, node, nodeId, clusterId, secured, movedTo }: Installed): Promise<void> {
+  async begin(data: Installed): Promise<void> {
+    const { plan, node, nodeId, clusterId, secured, movedTo, lastRevision } = data;
     const { snapshot, coordinator, id: lineage } = plan;
     if (snapshot === undefined) return;
     const movedAside = movedTo === null ? [] : [movedTo];
@@ -74,8 +79,9 @@ export class ReceiptManager {
       after: { lineage, clusterId: null, revision: null },
       leftBehind: discarded && {
         ...discarded,
-        to: Math.max(discarded.to, safetySnapshot?.revision ?? 0),
+        to: Math.max(discarded.to, safetySnapshot?.revision ?? 0, lastRevision ?? 0),
       },
+      ...(lastRevision !== undefined && { lastRevision }),
       ...(copy && { copy }),
       freshSnapshot: safetySnapshot?.id ?? null,
       movedAside,
@@ -96,19 +102,40 @@ export class ReceiptManager {
     if (existing === null) return;
     const { source, before } = existing;
     const from = source.lineage ?? parent?.lineage ?? null;
-    await this.#write({
+    const concluded = {
       ...existing,
       writtenAt: this.#now(),
       source: { ...source, lineage: from },
       before: { ...before, lineage: before.lineage ?? from },
       after: { lineage, clusterId, revision },
-    });
+    };
+    await this.#write(await this.#withBackupEnd(concluded));
   }
 
   /** Returns the receipt of the restore that started a lineage, and its path, or null. */
   async read(lineage: string | null) {
-    const receipt = lineage === null ? null : await readReceipt(this.#deps.stateDir, lineage);
-    return receipt && { receipt, path: receiptPath(this.#deps.stateDir, receipt.after.lineage) };
+    const existing = lineage === null ? null : await readReceipt(this.#deps.stateDir, lineage);
+    if (existing === null) return null;
+    // A slow member may have stored its last writes only after the new cluster started.
+    const isConcluded = existing.after.clusterId !== null;
+    const receipt = await this.#withBackupEnd(existing);
+    if (isConcluded && receipt !== existing) await this.#write(receipt);
+    return { receipt, path: receiptPath(this.#deps.stateDir, receipt.after.lineage) };
+  }
+
+  /** S30: other members may have kept quorum, and stored writes that this node's data lacks. */
+  async #withBackupEnd(receipt: RestoreReceipt): Promise<RestoreReceipt> {
+    const { kind, source, before, leftBehind } = receipt;
+    if (before.lineage === null || (kind !== 'goBack' && kind !== 'rebuild')) return receipt;
+    // The receipt then says that the end of the backup is unknown.
+    const backedUpTo = (await this.#deps.backedUpTo?.(before.lineage).catch(() => null)) ?? null;
+    if (backedUpTo === null || backedUpTo <= (receipt.backedUpTo ?? 0)) return receipt;
+    const to = Math.max(backedUpTo, receipt.lastRevision ?? 0, leftBehind?.to ?? 0);
+    const discarded = leftBehind ?? { from: (source.revision ?? to) + 1 };
+    const isKnown = leftBehind !== null || (kind === 'goBack' && source.lineage === before.lineage);
+    const hasRange = isKnown && receipt.copy === undefined && discarded.from <= to;
+    const range = hasRange ? { from: discarded.from, to } : leftBehind;
+    return { ...receipt, backedUpTo, lastRevision: to, leftBehind: range };
   }
 
   async #write(receipt: RestoreReceipt): Promise<void> {

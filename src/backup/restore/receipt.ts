@@ -24,11 +24,15 @@ const receiptSchema = z.object({
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),
   /** The revisions of the previous lineage that are known to be missing from the new one. */
   leftBehind: z.object({ from: z.number(), to: z.number() }).nullable(),
+  /** The last revision of the replaced lineage, from this node's data and from the backup. */
+  lastRevision: z.number().exactOptional(),
+  /** The last revision of the replaced lineage that can be restored. Absent if it is unknown. */
+  backedUpTo: z.number().exactOptional(),
   /** Set if the restored data is a copy of all keys, made for another etcd version. */
   copy: z.object({ etcdVersion: z.string(), ofRevision: z.number() }).exactOptional(),
   /**
-   * The ID of the snapshot that holds the discarded revisions. Null if none was taken, or if
-   * another node took it.
+   * The ID of the last snapshot before a rollback. `ID@latest` also has the revisions after it.
+   * Null if none was taken, or if another node took it.
    */
   freshSnapshot: text,
   /** The directories on this node that hold the previous data. */

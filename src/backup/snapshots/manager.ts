@@ -201,6 +201,13 @@ export class StoreManager implements SnapshotManager {
       : this.#continuousBackup.store(signal);
   }
 
+  /** S30: stores every write that etcd has now, and returns the last revision that is stored. */
+  async flush(request: SnapshotRequest, signal: AbortSignal): Promise<number> {
+    // The snapshot makes up for a failure, or reports a broken backup store.
+    const stored = await this.#continuousBackup.storeNow(signal, request).catch(() => null);
+    return stored ?? (await this.take(request, signal)).revision;
+  }
+
   /** Checks the backup store's identity, and returns its objects for access to `control/`. */
   async openControl(signal: AbortSignal): Promise<ObjectStore> {
     const { catalogue } = await this.open();

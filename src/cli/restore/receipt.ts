@@ -13,6 +13,7 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
     ['kept', kept],
     ['discarded', describeDiscarded(receipt)],
     ...describeSafetySnapshot(receipt).map((line): Row => ['', line]),
+    ...undoRows(receipt),
     ['old lineage', before.lineage ?? 'unknown'],
     ['new lineage', `${after.lineage}, cluster ${after.clusterId ?? 'unknown'}`],
     ['moved aside', movedAside.length === 0 ? `nothing on ${node}` : movedAside.join(', ')],
@@ -23,9 +24,10 @@ export function renderReceipt(receipt: RestoreReceipt, path: string): string {
   return linesOf(rows);
 }
 
-function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): string[] {
+function describeSafetySnapshot(receipt: RestoreReceipt): string[] {
+  const { freshSnapshot, kind, copy } = receipt;
   if (copy !== undefined) return ['no writes were lost'];
-  const rest = 'any writes after that snapshot are only in the data that was moved aside';
+  const rest = describeLaterWrites(receipt);
   if (freshSnapshot !== null)
     return [`the discarded data is saved in snapshot ${freshSnapshot}`, rest];
   if (kind === 'rebuild')
@@ -33,6 +35,22 @@ function describeSafetySnapshot({ freshSnapshot, kind, copy }: RestoreReceipt): 
   return kind === 'goBack'
     ? [`the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`, rest]
     : ['no safety snapshot was taken'];
+}
+
+/** S30: says whether the writes after the safety snapshot are in the backup too. */
+function describeLaterWrites({ lastRevision, backedUpTo }: RestoreReceipt): string {
+  if (typeof backedUpTo !== 'number' || typeof lastRevision !== 'number') {
+    return 'any writes after that snapshot may be only in the data that was moved aside';
+  }
+  if (backedUpTo >= lastRevision) return `the backup has every write, up to revision ${backedUpTo}`;
+  const missing = formatRevisionRange({ from: backedUpTo + 1, to: lastRevision });
+  return `not backed up, and only in the data that was moved aside: ${missing}`;
+}
+
+/** The snapshot alone lacks the writes that etcd accepted until it stopped. */
+function undoRows({ freshSnapshot, copy }: RestoreReceipt): readonly Row[] {
+  if (freshSnapshot === null || copy !== undefined) return [];
+  return [['to undo', `e2d restore ${freshSnapshot}@latest`]];
 }
 
 /**
