@@ -1,5 +1,6 @@
 import { AcknowledgedWrites } from './checkers/acknowledged-writes.ts';
 import { BackgroundTasksChecker } from './checkers/background-tasks.ts';
+import { BackupLifetimeChecker } from './checkers/backup-lifetime.ts';
 import { BackupRetentionChecker } from './checkers/backup-retention.ts';
 import { ChangeLogChecker } from './checkers/change-log.ts';
 import type { Checker, Violation } from './checkers/checker.ts';
@@ -121,6 +122,7 @@ function safetyCheckers(draft: ClusterSettings, world: () => World): readonly Ch
     new ShutdownChecker(world),
     new RestoredStateChecker(world),
     new ChangeLogChecker(world),
+    new BackupLifetimeChecker(world),
     new NewLineageChecker(),
     new EffectReasonChecker(),
     new UnrelatedClusterChecker(),

@@ -5,8 +5,12 @@ const recording = 'src/shutdown/record-shutdown.ts';
 const takingOver = 'src/shutdown/take-over.ts';
 const simulated = (test: string) => ({ file: 'test/unit/simulation/shutdown.test.ts', test });
 const inChart = (test: string) => ({ file: 'test/unit/machines/shutdown/machine.test.ts', test });
+const inLifetime = (test: string) => ({
+  file: 'test/unit/simulation/backup-lifetime.test.ts',
+  test,
+});
 
-/** The guards of a clean shutdown and of the takeover by new machines. */
+/** The guards of a planned stop and of the takeover by new machines. */
 export const shutdownGuards: readonly Guard[] = [
   {
     id: 'S29-majority',
@@ -90,5 +94,35 @@ export const shutdownGuards: readonly Guard[] = [
     find: 'end?.revision !== record.revision || end.newest.record.raftIndex > record.raftIndex',
     without: 'false',
     caughtBy: simulated('when the cluster restarted without a claim'),
+  },
+  {
+    id: 'S30-during-operation',
+    rule: 'S30',
+    guard: 'the backup continues while a node restores, decides or stops',
+    prevents: 'Writes during a slow rollback are lost with the machine.',
+    file: 'machines/backup/lifetime.ts',
+    find: 'isBackedUp(context) && !etcdIsNotRunning(context)',
+    without: 'false',
+    caughtBy: inLifetime('a slow rollback backs up every write'),
+  },
+  {
+    id: 'S30-rollback-finishes',
+    rule: 'S30',
+    guard: 'a rollback stores the last writes before it moves the data aside',
+    prevents: 'Undoing a rollback loses acknowledged writes.',
+    file: 'machines/paths/restore-from-snapshot/next-step.ts',
+    find: "isReplacing && settings.snapshots !== null && data.kind === 'readable'",
+    without: 'false',
+    caughtBy: inLifetime('a rollback without a change log stores the last writes'),
+  },
+  {
+    id: 'S30-no-gap',
+    rule: 'S30',
+    guard: 'the change log is continued from the database of the stopped etcd',
+    prevents: 'The revisions just before a stop cannot be restored.',
+    file: 'src/shutdown/finish-backup.ts',
+    find: 'if (data.revision > end.revision) {',
+    without: 'if (false) {',
+    caughtBy: inLifetime('a stop leaves no gap in the change log'),
   },
 ];

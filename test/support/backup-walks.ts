@@ -130,6 +130,10 @@ export const backupWalks: Readonly<Record<string, readonly [() => ChartRun, stri
     () => keepingEtcd().done('storeChanges', stored, 'storeLastChanges'),
     'leaveGossip',
   ],
+  'without a change log, it has nothing to upload': [
+    () => stoppingWithLog({ keepEtcdOnExit: true, snapshots: withoutLog }),
+    'leaveGossip',
+  ],
   'it exits if that fails': [() => keepingEtcd().fails('storeLastChanges'), 'leaveGossip'],
   'it exits if that is slow': [() => keepingEtcd().elapse('lastChangesDeadline'), 'leaveGossip'],
 };

@@ -44,6 +44,10 @@ export async function e2dKeys(endpoint: string): Promise<Record<string, unknown>
   return Object.fromEntries(e2dPairs.map(([key, value]) => [key, JSON.parse(value)]));
 }
 
+export async function deleteKey(endpoint: string, key: string): Promise<void> {
+  await etcdctl(endpoint, 'del', key);
+}
+
 function decoded(base64: string): string {
   return Buffer.from(base64, 'base64').toString();
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { z } from 'zod';
 import { commandOf } from '../../adoption/etcd-unit.ts';
 import { configFileOf } from '../../adoption/own-service.ts';
 import {
@@ -12,8 +13,11 @@ import {
 } from '../../adoption/release.ts';
 import { disabledManifestPath } from '../../adoption/supervisor.ts';
 import { refuseReturn, returnToKubelet } from '../../adoption/to-kubelet.ts';
+import { controlSocketOf } from '../../config/paths.ts';
+import { textOf } from '../../errors/e2d-error.ts';
 import { sanitizeLines } from '../../errors/sanitize.ts';
 import { volatilePrefix } from '../../etcd/membership/keys.ts';
+import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf, withOwnCluster, withOwnEtcd } from '../etcd/own-cluster.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
@@ -45,6 +49,8 @@ export async function run(invocation: Invocation): Promise<number> {
     if (isDryRun) return 0;
     const message = 'This member will no longer be repaired automatically.';
     await confirmUnlessYes({ sentence: message, word: name }, invocation, signal);
+    // The return to the kubelet is a graceful stop, which finishes the backup itself.
+    if (returning === null) terminal.out(sanitizeLines(await flushBackup(plan, signal)));
     if (returning === null) await releaseRunningEtcd(plan, signal);
     else {
       await withOwnCluster(invocation, session, (cluster) =>
@@ -56,6 +62,27 @@ export async function run(invocation: Invocation): Promise<number> {
     return 0;
   });
 }
+
+/** Longer than the node takes to give up. */
+const flushTimeoutMs = 50_000;
+
+/** S30: has the node store all writes before it is killed. Returns what to tell the operator. */
+async function flushBackup({ config, report }: ReleasePlan, signal: AbortSignal): Promise<string> {
+  if (report === null || config.snapshots === null) return '';
+  const socket = controlSocketOf(config.stateDir);
+  try {
+    const options = { timeoutMs: flushTimeoutMs, signal };
+    const flushed = flushedSchema.parse(await askNode(socket, { method: 'flushBackup' }, options));
+    return flushed === null
+      ? ''
+      : `The backup has all writes up to revision ${flushed.revision}.\n`;
+  } catch (error) {
+    signal.throwIfAborted();
+    return `Warning: the last writes may not be backed up. "e2d snapshot list --ranges" shows where the backup ends. ${textOf(error)}\n`;
+  }
+}
+
+const flushedSchema = z.object({ revision: z.number() }).nullable();
 
 async function requestOf(invocation: Invocation, session: Session): Promise<ReleaseRequest> {
   const { environment } = session;

@@ -46,7 +46,7 @@ export function renderRollback(preview: PreviewInput): string {
     keptLine(preview),
     discardedLine(preview),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
-    'Warning: writes made after the safety snapshot may not be backed up. Stop all writers first.',
+    'Writes after that snapshot are backed up too. The receipt names any that were not.',
     'Downtime: the cluster does not serve clients during the rollback.',
     'Also rolled back: users, roles, whether authentication is enabled, and the etcd settings',
     '  made with "e2d cluster set", including their change history.',

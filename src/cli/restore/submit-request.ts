@@ -1,6 +1,9 @@
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
+import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
+import { systemClock } from '../../clock/clock.ts';
+import { pause } from '../../clock/pause.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { refused, refuseOtherLineage } from '../../recovery/refusals.ts';
 import {
@@ -121,7 +124,7 @@ export async function executeRestore(
   print(
     `The node accepted the request. The ${watch.noun} continues even if you stop this command.`,
   );
-  const { cluster } = await followRestore({
+  const restored = await followRestore({
     watch,
     ask: (since) => askInspection(node, { since, timeoutMs, signal }),
     pause: pauseUntilProgress(node, { longestMs: 300, signal }),
@@ -129,6 +132,8 @@ export async function executeRestore(
     signal,
     waitMs,
   });
+  const { cluster } = restored;
+  if (order.kind === 'goBack') await awaitOtherNodes(restored, node, { timeoutMs, signal });
   const written = await askReceipt(node, { timeoutMs, signal });
   terminal.out(
     written === null
@@ -141,4 +146,25 @@ export async function executeRestore(
         'lost node, with the same options.\nReplacements and surviving nodes join automatically.\n',
     );
   }
+}
+
+/** A node gives up storing its last writes after 45 s. */
+const otherNodesWaitMs = 60_000;
+
+/** S30: the receipt is complete only once the slowest node has stored its last writes. */
+async function awaitOtherNodes(
+  first: InspectReport,
+  node: NodeAddress,
+  options: { readonly timeoutMs: number; readonly signal: AbortSignal },
+): Promise<void> {
+  const untilMs = systemClock.nowMs() + otherNodesWaitMs;
+  let report: InspectReport | null = first;
+  while (report?.peers.some(isRestoring) && systemClock.nowMs() < untilMs) {
+    await pause(300, systemClock, options.signal).catch(() => undefined);
+    report = await askInspection(node, options).catch(() => null);
+  }
+}
+
+function isRestoring({ liveness, status }: InspectReport['peers'][number]): boolean {
+  return liveness === 'alive' && status === 'restoring';
 }

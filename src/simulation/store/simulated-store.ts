@@ -89,6 +89,12 @@ export class SimulatedStore {
     this.#staleKeys = new Set(this.#objects.keys());
   }
 
+  /** True while a fault makes calls fail, wait or show outdated listings. */
+  get isFaulty(): boolean {
+    const isImpaired = this.isDown || this.isFull || this.slowMs > 0 || this.failing > 0;
+    return isImpaired || this.#staleKeys !== null || !this.isMounted;
+  }
+
   /** Undoes `freeze`, so that listings are current again. */
   thaw(): void {
     this.#staleKeys = null;

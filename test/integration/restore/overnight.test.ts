@@ -1,5 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
+import { deleteKey, putKey } from '../../support/keyspace.ts';
+import { appPairs, restoreRevisionJump } from '../../support/recovery.ts';
 import { type BackupStoreView, fileTestStore } from '../../support/shelf.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
@@ -37,12 +39,24 @@ test('S29: three new machines restore every acknowledged write, and the old ones
   onTestFinished(remove);
   const oldCluster = createCluster(3, shelf.access);
   await oldCluster.startHealthy();
+  await shelf.hasSnapshot(0, { cluster: oldCluster });
+  await putKey(oldCluster.node(0).gateway, '/app/deleted', 'precious');
+  await deleteKey(oldCluster.node(0).endpoint, '/app/deleted');
   const writer = await stopUnderLoad(oldCluster, shelf);
 
   const newCluster = createCluster(3, shelf.access);
   newCluster.start();
   await newCluster.isHealthy(newCluster.nodes, 120_000);
   await writer.assertAllAcknowledged(newCluster.node(0).gateway);
+
+  // S30: the change log has no gap before the stop, so the deletion can still be found.
+  await newCluster.node(0).isSettled();
+  await shelf.hasSnapshot(restoreRevisionJump, { cluster: newCluster });
+  const restored = await newCluster
+    .node(0)
+    .run('snapshot', 'restore-keys', '/app/deleted', '--yes', ...shelf.access);
+  expect(restored.code, restored.stderr).toBe(0);
+  expect(await appPairs(newCluster.node(0).endpoint)).toEqual([['/app/deleted', 'precious']]);
 
   // With the new machines down, the old member can learn of them only from the claim.
   await Promise.all(newCluster.nodes.map((node) => node.killBoth()));

@@ -1,5 +1,6 @@
 import { expect } from 'vitest';
 import { AcknowledgedWrites } from '../../../src/simulation/checkers/acknowledged-writes.ts';
+import { BackupLifetimeChecker } from '../../../src/simulation/checkers/backup-lifetime.ts';
 import { BackupRetentionChecker } from '../../../src/simulation/checkers/backup-retention.ts';
 import type { Checker } from '../../../src/simulation/checkers/checker.ts';
 import { SingleLineageChecker } from '../../../src/simulation/checkers/one-lineage.ts';
@@ -34,6 +35,7 @@ export async function shutdownWorld(
       new BackupRetentionChecker(getWorld),
       new RestoredStateChecker(getWorld),
       new ShutdownChecker(getWorld),
+      new BackupLifetimeChecker(getWorld),
     ],
   ];
   const run = emptyWorld(checkers, {
@@ -66,12 +68,12 @@ export async function shutdownWorld(
   }
 
   let written = 0;
-  async function keepWriting(machine: SimulatedMachine): Promise<void> {
+  async function keepWriting(machine: SimulatedMachine, pauseMs = 40): Promise<void> {
     const client = clientOf(world, machine);
     while (runsEtcd(machine)) {
       written += 1;
       await client.put(`key/${written % 20}`, `${written}`, { timeoutMs: 500 }).catch(() => null);
-      await world.passed(40);
+      await world.passed(pauseMs);
     }
   }
 
@@ -86,6 +88,7 @@ export async function shutdownWorld(
     old,
     pass,
     until,
+    keepWriting,
     /** Sends SIGTERM to each machine while clients write. Returns a function to restart them. */
     async stop(machines: Machines, { apartMs = 0, isBusy = true } = {}): Promise<() => void> {
       for (const machine of isBusy ? machines : []) void keepWriting(machine);
