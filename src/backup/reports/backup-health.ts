@@ -101,7 +101,8 @@ export class BackupHealth {
     const nowMs = this.#clock.nowMs();
     const isOverLimit = behindMs !== null && behindMs > limitMs;
     // The node that writes the backup knows which writes it has not stored.
-    const isOwnBacklog = this.#writerSinceMs !== null && behindMs !== null && behindMs > 0;
+    const isWriting = this.#writerSinceMs !== null && behindMs !== null && behindMs > 0;
+    const isOwnBacklog = isWriting && (isOverLimit || !this.#store.failure()?.isWrongStore);
     const missing =
       (isOverLimit ? null : this.#unseenRevision(context)) ??
       (isOwnBacklog ? null : this.#unreadStore(context)) ??
@@ -137,7 +138,9 @@ export class BackupHealth {
     const overdue = read?.isOverdue ? { atMs: read.atMs, message: 'it does not answer' } : null;
     const failure = this.#store.failure() ?? overdue;
     if (failure === null) return null;
-    const uploadedAtMs = context.changes?.stored?.atMs ?? Number.NEGATIVE_INFINITY;
+    // Uploads can still succeed after a directory was moved, but a restore would not find them.
+    const upload = this.#store.failure()?.isWrongStore ? null : context.changes?.stored;
+    const uploadedAtMs = upload?.atMs ?? Number.NEGATIVE_INFINITY;
     if (uploadedAtMs > Math.max(failure.atMs, nowMs - lagLimitMs(context))) return null;
     const error = `this node cannot read the backup store: ${failure.message.replace(/\.$/, '')}`;
     return unknown({ cause: 'store', error }, nowMs - Math.max(failure.atMs, uploadedAtMs));

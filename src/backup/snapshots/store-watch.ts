@@ -62,6 +62,8 @@ export interface StoreFailure {
   readonly atMs: number;
   /** The error of the latest one. */
   readonly message: string;
+  /** The configured location no longer holds this node's backup store. */
+  readonly isWrongStore?: boolean;
 }
 
 /** What a node knows about the cluster that is being backed up. */
@@ -207,7 +209,11 @@ export class StoreWatch {
           this.#failure =
             failure === null || this.#points !== points
               ? null
-              : { atMs: this.#failure?.atMs ?? clock.nowMs(), message: textOf(failure.problem) };
+              : {
+                  atMs: this.#failure?.atMs ?? clock.nowMs(),
+                  message: textOf(failure.problem),
+                  isWrongStore: wrongStoreWarning(failure.problem) !== null,
+                };
           const warning = wrongStoreWarning(failure?.problem);
           if (warning !== null && warning !== this.#wrongStoreWarning) onProblem(warning);
           this.#wrongStoreWarning = warning;

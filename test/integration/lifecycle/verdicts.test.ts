@@ -1,6 +1,6 @@
-import { renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { metricsText } from '../../../src/node/reports/metrics-text.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -43,18 +43,23 @@ beforeAll(async () => {
   });
   node = cluster.node(0);
   store = join(cluster.directory, 'store');
+  mkdirSync(store);
   node.start('--snapshot-backup-url', `file://${store}/`, '--backup-delay', '1s');
   await cluster.isHealthy();
   writer = cluster.writer(cluster.nodes, 250);
-  await allIsKnown();
 });
+
+beforeEach(async () => {
+  await allIsKnown();
+}, 300_000);
 
 afterAll(() => cluster.destroy());
 
 test('S24: a slow etcd is reported as slow, by status and by a command', async () => {
   const pid = node.etcdPid;
   process.kill(pid, 'SIGSTOP');
-  const flags = cluster.tls?.flagsFor(node.host) ?? [];
+  const { ca = '', certificate = '', key = '' } = cluster.tls?.client ?? {};
+  const flags = ['--ca-cert', ca, '--client-cert', certificate, '--client-key', key];
   const refused = node.run('cluster', 'resume', '--host', node.host, ...flags);
   const report = await waitForReport(
     'no verdict is left',
@@ -66,21 +71,22 @@ test('S24: a slow etcd is reported as slow, by status and by a command', async (
   const unknown = { state: 'unknown', cause: 'slow' };
   expect(report.verdicts).toMatchObject({ etcd: unknown, quorum: unknown, backup: unknown });
   expect(stderr).toContain('Cannot tell whether the cluster has quorum');
-  await allIsKnown();
 });
 
 test('S24: a broken backup store changes only the verdict on the backup', async () => {
   renameSync(store, `${store}.away`);
   writeFileSync(store, '');
+  onTestFinished(() => {
+    rmSync(store);
+    renameSync(`${store}.away`, store);
+  });
   await writer.hasWritten(5);
   const { verdicts } = await waitForReport(
-    'uploads fail',
-    ({ snapshots, quorum }) => (snapshots?.changes?.failures ?? 0) > 0 && quorum.state === 'held',
+    'the backup is not known to work',
+    ({ verdicts, quorum }) =>
+      ['unhealthy', 'unknown'].includes(verdicts?.backup?.state ?? '') && quorum.state === 'held',
   );
-  expect(['behind', 'unhealthy', 'unknown']).toContain(verdicts?.backup?.state);
-  rmSync(store);
-  renameSync(`${store}.away`, store);
-  await allIsKnown();
+  expect(verdicts).toMatchObject({ quorum: { state: 'held' }, certificates: { state: 'valid' } });
 });
 
 test('S24: a failed TLS handshake gives no verdict, and fires the backup alert', async () => {
