@@ -77,4 +77,6 @@ export interface PictureDescription {
   /** The id of the state that the picture shows. */
   readonly state: string;
   readonly description: string;
+  /** It enlarges a part of another picture, so this one is shown only on request. */
+  readonly isDetail: boolean;
 }

@@ -1,3 +1,4 @@
+import type { LifecyclePath } from '../../machines/lifecycle/decision.ts';
 import type { Chart, ChartState, ChartTransition } from './chart.ts';
 import {
   ACTIVE,
@@ -14,7 +15,7 @@ import { type Arrow, type Box, drawPicture, type Picture, pathTo, type View } fr
 
 /** Renders a chart in Graphviz's DOT language, for `dot -Tsvg`. */
 export function renderDot(chart: Chart, view: View = {}): string {
-  return writeDot(drawPicture(chart, view), view.opened !== undefined);
+  return writeDot(drawPicture(chart, view), view.isBrief === true);
 }
 
 /**
@@ -38,6 +39,18 @@ const GRAPH = [
   `node [shape=box, style="rounded,filled", fontname="${FONT}", fontsize=11, height=0.4]`,
   `edge [fontname="${FONT}", fontsize=10.5, arrowsize=0.75]`,
 ];
+
+/** When the supervisor chooses each path, by the guard of its transition. */
+const pathChoices: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    'restart-existing': 'has its data',
+    'register-address': 'has data, new address',
+    join: 'new to a running cluster',
+    'remove-dead-then-rejoin': 'member lost its data',
+    'bootstrap-new': 'no cluster, no backup',
+    'restore-from-snapshot': 'cluster lost, or rollback',
+  } satisfies Record<LifecyclePath, string>).map(([path, text]) => [`decidedTo(${path})`, text]),
+);
 
 /** Pads a label away from its arrow. */
 const NO_BREAK = '\u00a0';
@@ -168,8 +181,13 @@ function isBackEdge(start: Path, end: Path, boxes: readonly Box[]): boolean {
   return false;
 }
 
-/** A brief picture names only events. Guards are in the tooltip; colours mark errors and delays. */
-function briefText({ kind, trigger }: ChartTransition): readonly string[] {
+/**
+ * A brief picture names only events and the choice of a path. Other guards are in the tooltip, and
+ * colours mark errors and delays.
+ */
+function briefText({ kind, trigger, guard }: ChartTransition): readonly string[] {
+  const choice = guard === null ? undefined : pathChoices.get(guard);
+  if (choice !== undefined) return [choice];
   return kind === 'event' ? [trigger] : [];
 }
 

@@ -1,3 +1,5 @@
+import { plainName } from '../../machines/plain-names.ts';
+
 /** The name shown for an inline action or guard. */
 export const ANONYMOUS = '(anonymous)';
 
@@ -50,10 +52,10 @@ export function nameOfAction(action: unknown): string {
     return nameOf(action);
   }
   if ('type' in action && action.type === 'xstate.spawnChild' && 'src' in action) {
-    return `start ${String(action.src)}`;
+    return `start ${plainName(String(action.src))}`;
   }
   if ('type' in action && action.type === 'xstate.stopChild' && 'actorRef' in action) {
-    return `stop ${String(action.actorRef)}`;
+    return `stop ${plainName(String(action.actorRef))}`;
   }
   const isRaise = 'type' in action && action.type === 'xstate.raise';
   const event = isRaise && 'event' in action ? action.event : null;

@@ -44,6 +44,8 @@ export interface View {
   readonly scope?: string;
   /** The ids of the other states to expand. If absent, all are expanded. */
   readonly opened?: ReadonlySet<string>;
+  /** Leaves descriptions, guards and actions to the tooltips. */
+  readonly isBrief?: boolean;
   /** Ids of the states that are active, parents included. */
   readonly active?: ReadonlySet<string>;
 }

@@ -1,4 +1,5 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
+import { plainName } from '../../machines/plain-names.ts';
 import type { Chart, ChartState, ChartTransition, TriggerKind } from './chart.ts';
 import { nameOfAction, nameOfGuard } from './names.ts';
 
@@ -18,8 +19,8 @@ function readState(node: AnyStateNode): ChartState {
     entry: node.entry.filter(isAuthoredAction).map(nameOfAction),
     exit: node.exit.filter(isAuthoredAction).map(nameOfAction),
     invokes: node.invoke.map(({ id, src }) => ({
-      id,
-      src: typeof src === 'string' ? src : '(anonymous)',
+      id: plainName(id),
+      src: typeof src === 'string' ? plainName(src) : '(anonymous)',
     })),
     transitions: readTransitions(node),
     states: Object.values(node.states).map((child) => readState(child)),
@@ -98,7 +99,7 @@ function triggerOf(
   const internal = /^xstate\.(after|done\.state|done\.actor|error\.actor|snapshot)\.(.+)$/;
   const [, family, subject = ''] = internal.exec(eventType) ?? [];
   const actor = actors.get(subject);
-  const actorName = typeof actor === 'string' ? actor : subject;
+  const actorName = plainName(typeof actor === 'string' ? actor : subject);
   switch (family) {
     case 'after':
       return { kind: 'delay', trigger: `after ${delayName(subject, stateId)}` };
@@ -118,7 +119,7 @@ function triggerOf(
 /** Parses `<delay>.<state id>`, where the delay is a name or a number of milliseconds. */
 function delayName(subject: string, stateId: string): string {
   const delay = subject.endsWith(`.${stateId}`) ? subject.slice(0, -stateId.length - 1) : subject;
-  return /^\d+$/.test(delay) ? `${delay} ms` : delay;
+  return /^\d+$/.test(delay) ? `${delay} ms` : plainName(delay);
 }
 
 function rulesOf(meta: unknown): readonly string[] {

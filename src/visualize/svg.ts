@@ -14,7 +14,7 @@ export async function renderSvg(subject: Subject): Promise<string> {
   const graphviz = await Graphviz.load();
   const { chart, view } = subject;
   const parts = splitRegions(drawPicture(chart, view));
-  const drawings = parts.map((part) => layOut(graphviz, part, view.opened !== undefined));
+  const drawings = parts.map((part) => layOut(graphviz, part, view.isBrief === true));
   return framePicture(subject, inRows(drawings));
 }
 

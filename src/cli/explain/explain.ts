@@ -1,11 +1,10 @@
-import { releasedId } from '../../../machines/renamed-states.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
 import type { Invocation } from '../command.ts';
 import { screenOf } from '../inspect/screen.ts';
 import { isOn, isVerbose, refuseBadFlags } from '../own-flags.ts';
 import { renderTopic, renderTopicList } from './render.ts';
 import { findTopics } from './search.ts';
-import { type Topic, topicsOf } from './topics.ts';
+import { releasedIdOf, type Topic, topicsOf } from './topics.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   refuseBadFlags(invocation);
@@ -27,7 +26,7 @@ export async function run(invocation: Invocation): Promise<number> {
 }
 
 function withReleasedId(topic: Topic): Topic {
-  return topic.kind === 'state' ? { ...topic, id: releasedId(topic.id) } : topic;
+  return { ...topic, id: releasedIdOf(topic) };
 }
 
 /** The details of a rule are internal states and transitions, which an operator rarely needs. */

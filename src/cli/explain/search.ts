@@ -2,7 +2,7 @@ import { releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { didYouMean } from '../../config/suggest.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import type { Topic } from './topics.ts';
+import { releasedIdOf, type Topic } from './topics.ts';
 
 /**
  * Finds the topics that match a word, ignoring case. A state matches by its id, its released id, its
@@ -11,7 +11,10 @@ import type { Topic } from './topics.ts';
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {
   const term = word.toLowerCase();
-  const others = topics.filter(({ kind, id }) => kind !== 'state' && spellings(id).includes(term));
+  const others = topics.filter(
+    (topic) =>
+      topic.kind !== 'state' && [topic.id, releasedIdOf(topic)].flatMap(spellings).includes(term),
+  );
   const states = topics.filter(({ kind }) => kind === 'state');
   const meanings = meaningsOf(
     term,

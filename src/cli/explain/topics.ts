@@ -1,4 +1,6 @@
 import { effectDescriptions, observerDescriptions } from '../../../machines/effects.ts';
+import { plainName, recordedName } from '../../../machines/plain-names.ts';
+import { releasedId } from '../../../machines/renamed-states.ts';
 import { rules } from '../../../machines/rules.ts';
 import { publicNameOf } from '../../../machines/state-names.ts';
 import { codes } from '../../errors/codes.ts';
@@ -61,10 +63,10 @@ export function topicsOf(charts: readonly Chart[]): readonly Topic[] {
     ),
     ...internalEventTopics(chartIndex),
     ...Object.entries(effectDescriptions).map(([id, message]) =>
-      actorTopic(chartIndex, 'effect', { id, sentence: message }),
+      actorTopic(chartIndex, 'effect', { id: plainName(id), sentence: message }),
     ),
     ...Object.entries(observerDescriptions).map(([id, message]) =>
-      actorTopic(chartIndex, 'observer', { id, sentence: message }),
+      actorTopic(chartIndex, 'observer', { id: plainName(id), sentence: message }),
     ),
     ...guardTopics(chartIndex),
     ...delayTopics(chartIndex),
@@ -149,7 +151,7 @@ function actorTopic(
 ): Topic {
   const states = chartIndex.states.filter(({ invokes }) => invokes.some(({ src }) => src === id));
   const runs = states.map((state) => state.id);
-  return topic(kind, id, sentence, { 'runs in': runs });
+  return topic(kind, id, sentence, { 'runs in': runs, ...recordedAs(id) });
 }
 
 function guardTopics(chartIndex: ChartIndex): readonly Topic[] {
@@ -178,8 +180,20 @@ function delayTopics(chartIndex: ChartIndex): readonly Topic[] {
       'ends in': delayed
         .filter(({ trigger }) => trigger === `after ${name}`)
         .map(describeTransition),
+      ...recordedAs(name),
     }),
   );
+}
+
+function recordedAs(name: string): Topic['details'] {
+  const id = recordedName(name);
+  return { 'name in JSON and event logs': id === name ? [] : [id] };
+}
+
+/** Returns the id that a topic had when it was released, which is the one in JSON. */
+export function releasedIdOf({ kind, id }: Topic): string {
+  if (kind === 'state') return releasedId(id);
+  return kind === 'effect' || kind === 'observer' || kind === 'delay' ? recordedName(id) : id;
 }
 
 /** Formats a transition as `node.active.deciding: [decisionRefuses] (S7) → node.failed`. */

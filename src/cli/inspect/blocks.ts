@@ -3,9 +3,10 @@ import type {
   InspectReport,
   RecordingReport,
 } from '../../../machines/inspect-report.ts';
+import { plainName, plainSummary } from '../../../machines/plain-names.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
-import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
+import { changedStates, chartPath, shortStateId } from '../../journal/replay/state-paths.ts';
 import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
 import { ageText } from './screen.ts';
 
@@ -63,7 +64,7 @@ function recentTexts({ recent, atMs }: InspectReport): readonly Text[] {
   const width = Math.max(0, ...ages.map((age) => age.length));
   return shown.map((step, index) => ({
     head: `${(ages[index] ?? '').padStart(width)}  ${stepText(step)}`,
-    tail: `  ${step.summary}`,
+    tail: `  ${plainSummary(step)}`,
   }));
 }
 
@@ -78,7 +79,7 @@ function isSignificant({ from, to, effects, decision }: InspectedStep): boolean 
 function stepText({ from, to, effects, decision }: InspectedStep): string {
   const entered = changedStates(from, to).entered.map(shortStateId);
   const startedEffects = effects.flatMap(({ id, reason }) =>
-    reason === null ? [] : [`${id} (${reason.rule})`],
+    reason === null ? [] : [`${plainName(id)} (${reason.rule})`],
   );
   const parts = [
     ...(decision === null ? [] : [`decision: ${decision.kind} (${decision.rule})`]),
@@ -86,7 +87,9 @@ function stepText({ from, to, effects, decision }: InspectedStep): string {
     ...(startedEffects.length === 0 ? [] : [`started ${startedEffects.join(', ')}`]),
   ];
   if (parts.length > 0) return parts.join('; ');
-  return effects.length === 0 ? `→ ${to}` : `started ${effects.map(({ id }) => id).join(', ')}`;
+  return effects.length === 0
+    ? `→ ${chartPath(to)}`
+    : `started ${effects.map(({ id }) => plainName(id)).join(', ')}`;
 }
 
 export function recordingText({ state, file, problem }: RecordingReport): string {

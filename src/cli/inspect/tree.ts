@@ -1,4 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
+import { plainName } from '../../../machines/plain-names.ts';
 import { type ChartState, withDescendants } from '../../visualize/chart.ts';
 import { colourOf, type StateColour } from '../../visualize/colours.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
@@ -17,7 +18,7 @@ const styleOf: Readonly<Record<StateColour, Style>> = {
 
 const supervisor = 'node';
 const nameColumns = 21;
-const stateColumns = 28;
+const stateColumns = 32;
 const ageColumns = 8;
 /** On a narrower screen, the states are listed below the name of their chart. */
 const columnsForNames = 60;
@@ -119,16 +120,17 @@ function detailLines(
     .filter(({ kind }) => kind === 'effect')
     .map(({ id, src, sinceMs, reason }) => {
       const why = reason === null ? '' : `: ${reason.sentence} (rule ${reason.rule})`;
-      return `effect ${id === src ? id : `${id} (${src})`} for ${ageText(sinceMs)}${why}`;
+      const label = id === src ? plainName(id) : `${plainName(id)} (${plainName(src)})`;
+      return `effect ${label} for ${ageText(sinceMs)}${why}`;
     });
   const observers = inChart
     .filter(({ kind }) => kind === 'observer')
-    .map(({ id, sinceMs }) => `${id} ${ageText(sinceMs)}`);
+    .map(({ id, sinceMs }) => `${plainName(id)} ${ageText(sinceMs)}`);
   const delays = timers
     .filter(({ state }) => (chartOf(state) || supervisor) === name)
     .map(({ name: delay, state, leftMs }) => {
       const left = leftMs < 1_000 ? `${leftMs}ms` : ageText(leftMs);
-      return `timer ${delay} fires in ${left}${state === '' ? '' : ` (${nameInChart(state)})`}`;
+      return `timer ${plainName(delay)} fires in ${left}${state === '' ? '' : ` (${nameInChart(state)})`}`;
     });
   const error = charts?.find((chart) => chart.name === name)?.error;
   const inner = { ...screen, columns: screen.columns - prefix.length };

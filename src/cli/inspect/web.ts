@@ -117,10 +117,11 @@ async function chartFiles(
         statesImpliedBy(name),
       ]),
     ),
-    pictures: subjects.map(({ name, state, description }) => ({
+    pictures: subjects.map(({ name, state, description, isDetail = false }) => ({
       name,
       state: state.id,
       description,
+      isDetail,
     })),
     rules,
     ...(recorded.length === 0 ? {} : { recordedFiles: recorded.map(({ name }) => name) }),

@@ -5,6 +5,7 @@ import {
   describeEffect,
   type EffectDifference,
 } from '../../journal/replay/divergence.ts';
+import { chartPath } from '../../journal/replay/state-paths.ts';
 import type { RunVerdict } from './pass.ts';
 
 /** Describes the result of a replayed run. */
@@ -87,8 +88,8 @@ function divergenceLines(divergence: Divergence): readonly string[] {
   return [
     ...(problem === null ? [] : [`  Problem: ${problem}.`]),
     ...(effect === null ? [] : effectLines(effect)),
-    `  recorded state: ${expectedState}`,
-    ...(actualState === null ? [] : [`  replayed state: ${actualState}`]),
+    `  recorded state: ${chartPath(expectedState)}`,
+    ...(actualState === null ? [] : [`  replayed state: ${chartPath(actualState)}`]),
   ];
 }
 

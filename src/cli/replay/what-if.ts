@@ -5,6 +5,7 @@ import { didYouMean } from '../../config/suggest.ts';
 import { describeEvent } from '../../journal/replay/describe-event.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import type { Outcome } from '../../journal/replay/outcome.ts';
+import { chartPath } from '../../journal/replay/state-paths.ts';
 import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import type { OutcomeDifference } from '../../journal/replay/what-if.ts';
 
@@ -99,7 +100,7 @@ export function renderDifference(
     `${run.label} would have acted differently at entry ${seq}, ${new Date(atMs).toISOString()}.`,
     because === null ? describeEvent(difference.event) : `At that point, ${because}.`,
     '',
-    ...comparisonLines('State', [recorded.state], [instead.state]),
+    ...comparisonLines('State', [chartPath(recorded.state)], [chartPath(instead.state)]),
     ...comparisonLines('Decision', decisionLines(recorded), decisionLines(instead)),
     ...comparisonLines('Effects', effectLines(recorded), effectLines(instead)),
   ];

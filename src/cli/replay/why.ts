@@ -1,10 +1,11 @@
+import { plainEventType } from '../../../machines/plain-names.ts';
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import { describeEvent } from '../../journal/replay/describe-event.ts';
 import { describeEffect } from '../../journal/replay/divergence.ts';
 import type { Explanation } from '../../journal/replay/explain-entry.ts';
 import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
-import { changedStates, shortStateId } from '../../journal/replay/state-paths.ts';
+import { changedStates, chartPath, shortStateId } from '../../journal/replay/state-paths.ts';
 import type { TimelineEntry } from '../../journal/replay/timeline.ts';
 import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
 import { transitionText } from '../../visualize/labels.ts';
@@ -28,14 +29,14 @@ export function whyLines(
   return [
     `Entry ${seq} of ${run.label}, ${new Date(wallMs).toISOString()}`,
     '',
-    ...block('Event', [describeEvent(event), `(${event.type})`]),
+    ...block('Event', [describeEvent(event), `(${plainEventType(event.type)})`]),
     ...block('State', [
       ...(explanation.before === null || explanation.before === explanation.after
         ? []
-        : [`before: ${explanation.before}`]),
+        : [`before: ${chartPath(explanation.before)}`]),
       explanation.before === explanation.after
-        ? `${explanation.after}, since entry ${stateSinceSeq}`
-        : `after:  ${explanation.after}`,
+        ? `${chartPath(explanation.after)}, since entry ${stateSinceSeq}`
+        : `after:  ${chartPath(explanation.after)}`,
     ]),
     ...block('Chart', [
       ...(taken?.map(transitionLine) ?? [

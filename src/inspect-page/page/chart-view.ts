@@ -19,6 +19,7 @@ interface Picture {
   readonly name: string;
   readonly state: string;
   readonly isOverview: boolean;
+  readonly isDetail: boolean;
   readonly svg: SVGSVGElement;
   readonly scroller: HTMLElement;
   readonly figure: HTMLElement;
@@ -92,7 +93,7 @@ export class ChartView {
     this.#flashTimers.set(group, setTimeout(end, flashMs + Math.min(order, 5) * 200));
   }
 
-  async #draw({ name, state, description }: PictureDescription): Promise<Picture> {
+  async #draw({ name, state, description, isDetail }: PictureDescription): Promise<Picture> {
     const file = `${name}.svg`;
     const text = (await downloadText(`/${file}`)).replace(/<style>[\s\S]*?<\/style>/, '');
     const parsed = new DOMParser().parseFromString(text, 'image/svg+xml').documentElement;
@@ -111,6 +112,7 @@ export class ChartView {
       name,
       state,
       isOverview: name === supervisor,
+      isDetail,
       svg,
       scroller,
       figure: element('figure', caption, scroller, { 'data-picture': name }),
@@ -136,8 +138,10 @@ export class ChartView {
 
   #updateVisible(): void {
     const { value } = byId('picture', HTMLSelectElement);
-    const isShown = ({ isOverview, state }: Picture, index: number) =>
-      value === followActive ? isOverview || this.#active.has(state) : Number(value) === index;
+    const isShown = ({ isOverview, isDetail, state }: Picture, index: number) =>
+      value === followActive
+        ? isOverview || (!isDetail && this.#active.has(state))
+        : Number(value) === index;
     const shown = this.#pictures.filter(isShown);
     for (const picture of this.#pictures) picture.figure.hidden = !shown.includes(picture);
     const changed =

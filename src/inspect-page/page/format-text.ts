@@ -1,5 +1,7 @@
 // Formats times, sizes and names for display.
 
+import { plainEventType } from '../../../machines/plain-names.ts';
+
 const clock = new Intl.DateTimeFormat(undefined, {
   hour: '2-digit',
   minute: '2-digit',
@@ -56,7 +58,7 @@ export function splitCamelCase(name: string): string {
 
 /** Turns the type of an internal XState event into the label that the pictures use. */
 export function eventName(event: string): string {
-  return event
+  return plainEventType(event)
     .replace(/^xstate\.init$/, 'start')
     .replace(/^xstate\.(done|error)\.actor\./, '$1: ')
     .replace(/^timer\./, 'after ');

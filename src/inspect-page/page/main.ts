@@ -1,5 +1,6 @@
 // The page of `e2d inspect --web`: one node live, its recent past, or recorded logs.
 
+import { plainEventType } from '../../../machines/plain-names.ts';
 import type { ChartDescription, LiveErrorEvent, PageReport, ReportEvent } from '../protocol.ts';
 import { ChartView } from './chart-view.ts';
 import { download, downloadText } from './download.ts';
@@ -39,7 +40,7 @@ class Page {
     this.#stateIdsIn = statesInCharts(chart.statesByPublicId);
     this.#hash = chart.definitionHash;
     this.#panel = new Panel(chart);
-    this.#stepsList = new StepsList((nth) => this.#goTo(nth));
+    this.#stepsList = new StepsList((nth) => this.#goTo(nth), this.#stateIdsIn);
     this.#chartView = chartView;
   }
 
@@ -115,7 +116,7 @@ class Page {
 
   #flash(step: Step, order = 0): void {
     const before = this.#stateIdsIn(step.from);
-    this.#chartView.flash(before, this.#stateIdsIn(step.to), step.event, order);
+    this.#chartView.flash(before, this.#stateIdsIn(step.to), plainEventType(step.event), order);
   }
 
   #render(): void {

@@ -1,5 +1,6 @@
 // The text part of the page: the cluster's status, the backups, and the node's state.
 
+import { plainName } from '../../../machines/plain-names.ts';
 import type { ChartDescription, StateDescription } from '../protocol.ts';
 import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
 import { byId, type Content, element, fill, pair } from './elements.ts';
@@ -170,7 +171,11 @@ export class Panel {
         .map(({ name, state, dueMs }) =>
           element(
             'li',
-            element('span', splitCamelCase(name), element('small', splitCamelCase(shortId(state)))),
+            element(
+              'span',
+              splitCamelCase(plainName(name)),
+              element('small', splitCamelCase(shortId(state))),
+            ),
             element('span', { 'data-due': dueMs }),
           ),
         ),
@@ -187,8 +192,8 @@ export class Panel {
           'li',
           element(
             'span',
-            splitCamelCase(src),
-            id === src ? null : element('small', id),
+            splitCamelCase(plainName(src)),
+            id === src ? null : element('small', plainName(id)),
             reason ? element('small', `${reason.rule}: ${reason.sentence}`) : null,
           ),
           sinceMs === null

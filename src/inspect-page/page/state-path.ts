@@ -65,11 +65,3 @@ export function shortId(id: string): string {
 export function parentOf(id: string): string {
   return id.slice(0, Math.max(0, id.lastIndexOf('.')));
 }
-
-/** Returns the innermost state that contains all the given states. */
-export function commonParent(ids: readonly string[]): string {
-  let shared = parentOf(ids[0] ?? '');
-  while (!ids.every((id) => id.startsWith(`${shared}.`)) && shared !== '')
-    shared = parentOf(shared);
-  return shared;
-}

@@ -1,8 +1,9 @@
 // Lists the steps around the selected one, newest first. A click on a step selects it.
 
+import { plainName, plainSummary } from '../../../machines/plain-names.ts';
 import { byId, element, fill } from './elements.ts';
 import { eventName, timeOfDay } from './format-text.ts';
-import { activeIds, commonParent, leavesOf, shortId, supervisor } from './state-path.ts';
+import { leavesOf, type StatesIn, shortId } from './state-path.ts';
 import type { Step } from './step.ts';
 
 const maxListed = 15;
@@ -10,9 +11,11 @@ const maxAhead = 5;
 
 export class StepsList {
   readonly #goTo: (nth: number) => void;
+  readonly #statesIn: StatesIn;
 
   /** @param goTo selects a step by its index among the visible steps */
-  constructor(goTo: (nth: number) => void) {
+  constructor(goTo: (nth: number) => void, statesIn: StatesIn) {
+    this.#statesIn = statesIn;
     this.#goTo = goTo;
   }
 
@@ -78,7 +81,7 @@ export class StepsList {
           'span.what',
           severalNodes ? `${step.node} · ` : null,
           element('strong', eventName(step.event)),
-          step.summary ? ` ${step.summary}` : null,
+          step.summary ? ` ${plainSummary({ event: step.event, summary: step.summary })}` : null,
           step.times > 1 ? ` (${step.times} times)` : null,
         ),
         this.#notes(step).map((note) => element('small', note)),
@@ -90,13 +93,13 @@ export class StepsList {
   }
 
   #notes({ from, to, effects, decision }: Step): readonly string[] {
-    const unexplained = effects.filter(({ reason }) => !reason).map(({ id }) => id);
+    const unexplained = effects.filter(({ reason }) => !reason).map(({ id }) => plainName(id));
     return [
       from === to ? null : this.#describeTransition(from, to),
       decision === null ? null : `${decision.rule}: ${decision.reason}`,
       ...effects.map(({ id, reason }) =>
         reason && reason.sentence !== decision?.reason
-          ? `started ${id} (${reason.rule}: ${reason.sentence})`
+          ? `started ${plainName(id)} (${reason.rule}: ${reason.sentence})`
           : null,
       ),
       unexplained.length === 0 ? null : `started ${unexplained.join(', ')}`,
@@ -105,13 +108,11 @@ export class StepsList {
 
   /** Names only the states that changed. */
   #describeTransition(from: string, to: string): string {
-    const before = leavesOf(activeIds(supervisor, from));
-    const after = leavesOf(activeIds(supervisor, to));
+    const before = leavesOf(this.#statesIn(from));
+    const after = leavesOf(this.#statesIn(to));
     const left = before.filter((id) => !after.includes(id));
     const entered = after.filter((id) => !before.includes(id));
-    const shared = commonParent([...left, ...entered]).length + 1;
-    const names = (ids: readonly string[]) =>
-      ids.map((id) => id.slice(shared) || shortId(id)).join(', ');
-    return `${names(left) || from} → ${names(entered) || to}`;
+    const names = (ids: readonly string[]) => ids.map(shortId).join(', ');
+    return `${names(left)} → ${names(entered)}`.trim();
   }
 }

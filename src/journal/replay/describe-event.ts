@@ -1,3 +1,4 @@
+import { plainEventType } from '../../../machines/plain-names.ts';
 import type { Entry } from '../entry.ts';
 import { isObject } from './same-json.ts';
 
@@ -6,7 +7,7 @@ type RecordedEvent = Entry['event'];
 /** Returns a short name for an event, such as `done launchEtcd` or `after restartBackoff`. */
 export function eventName({ type }: RecordedEvent): string {
   const [, kind, rest = ''] =
-    /^(?:xstate\.)?(init|done\.actor|error\.actor|timer)\.?(.*)$/.exec(type) ?? [];
+    /^(?:xstate\.)?(init|done\.actor|error\.actor|timer)\.?(.*)$/.exec(plainEventType(type)) ?? [];
   switch (kind) {
     case 'init':
       return 'start';
@@ -26,7 +27,7 @@ export function describeEvent(event: RecordedEvent): string {
   const describe = describers[event.type];
   if (describe !== undefined) return describe(event);
   const [, kind, rest = ''] =
-    /^(?:xstate\.)?(done\.actor|error\.actor|timer)\.(.*)$/.exec(event.type) ?? [];
+    /^(?:xstate\.)?(done\.actor|error\.actor|timer)\.(.*)$/.exec(plainEventType(event.type)) ?? [];
   switch (kind) {
     case 'done.actor':
       return `The effect ${rest} finished${outcomeText(event['output'])}.`;

@@ -1,3 +1,4 @@
+import { plainEventType, plainName } from '../../../machines/plain-names.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
 import type { Entry } from '../entry.ts';
 
@@ -34,6 +35,6 @@ export function describeEffect(effect: RecordedEffect | null): string {
   const reason = reasonOf(effect);
   const because = reason === null ? '' : ` (${reason.rule}: ${reason.sentence})`;
   return effect.kind === 'schedule'
-    ? `schedule ${effect.event.type} in ${Math.round(effect.delayMs)} ms`
-    : `${effect.kind} ${effect.id}${because}`;
+    ? `schedule ${plainEventType(effect.event.type)} in ${Math.round(effect.delayMs)} ms`
+    : `${effect.kind} ${plainName(effect.id)}${because}`;
 }

@@ -29,6 +29,11 @@ export function changeOf(before: string | null, after: string): StateChange {
   return { from: joined(exited), to: joined(entered) };
 }
 
+/** Lists the innermost states of a public state under the charts' own names. */
+export function chartPath(state: string): string {
+  return changeOf(null, state).to;
+}
+
 /** Returns the ids of the innermost states that were exited and entered between public states. */
 export function changedStates(before: string | null, after: string) {
   const old = leavesOf(before ?? '');

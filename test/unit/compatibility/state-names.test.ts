@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { plainName, recordedName } from '../../../machines/plain-names.ts';
 import { currentId, releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { findTopics } from '../../../src/cli/explain/search.ts';
-import { topicsOf } from '../../../src/cli/explain/topics.ts';
+import { releasedIdOf, topicsOf } from '../../../src/cli/explain/topics.ts';
 import { withDescendants } from '../../../src/visualize/chart.ts';
 import { ownCharts } from '../../../src/visualize/own-charts.ts';
 
@@ -46,5 +47,23 @@ test('a renamed state is found by its released id and by its current one', () =>
         word,
       ).toContain(id);
     }
+  }
+});
+
+test('every recorded effect and timer has a plain name of its own', () => {
+  const file = new URL('../../architecture/recorded-names.json', import.meta.url);
+  const recorded: Record<string, string[]> = JSON.parse(readFileSync(file, 'utf8'));
+  const ids = Object.values(recorded).flat();
+  expect(ids.map(plainName).map(recordedName)).toEqual(ids);
+});
+
+test.each([
+  ['thinStore', 'pruneSnapshots'],
+  ['surveyHost', 'checkDisks'],
+  ['hearsay', 'gossipDelay'],
+])('%s is explained as %s, and keeps its id in JSON', (id, name) => {
+  for (const word of [id, name]) {
+    const found = findTopics(word, topicsOf(ownCharts()));
+    expect(found.map((topic) => [topic.id, releasedIdOf(topic)])).toEqual([[name, id]]);
   }
 });

@@ -4,12 +4,7 @@ import { statePath } from '../../../machines/state-path.ts';
 import { arrowsTaken } from '../../../src/inspect-page/page/arrows.ts';
 import { bytes, duration, eventName } from '../../../src/inspect-page/page/format-text.ts';
 import { readLog } from '../../../src/inspect-page/page/read-log.ts';
-import {
-  activeIds,
-  commonParent,
-  shortId,
-  statesInCharts,
-} from '../../../src/inspect-page/page/state-path.ts';
+import { activeIds, shortId, statesInCharts } from '../../../src/inspect-page/page/state-path.ts';
 import { Timeline } from '../../../src/inspect-page/page/timeline.ts';
 import { EntryEncoder } from '../../../src/journal/entry-encoder.ts';
 import { settledVoter } from '../../support/chart-run.ts';
@@ -38,11 +33,6 @@ describe('a state as one line', () => {
     ['a.((', ['n', 'n.a']],
   ])('%j', (line, ids) => {
     expect(activeIds('n', line)).toEqual(ids);
-  });
-
-  test('has a common parent for all states', () => {
-    expect(commonParent(['n.a.b.c', 'n.a.d'])).toBe('n.a');
-    expect(commonParent(['n.a.b', 'n.ab'])).toBe('n');
   });
 });
 

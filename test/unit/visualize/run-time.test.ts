@@ -50,6 +50,26 @@ describe('the bundled diagrams', () => {
     for (const path of paths) expect(svg.replaceAll('&#45;', '-')).toContain(`>${path}</text>`);
   });
 
+  test('of the supervisor say when each path is chosen', async () => {
+    const arrows = (await readPicture('node'))
+      .split('<g ')
+      .filter((group) => group.includes('[decidedTo('));
+    expect(arrows).toHaveLength(6);
+    for (const arrow of arrows) expect(arrow).toMatch(/<text[^>]*>[^<]*\w+ \w+/);
+  });
+
+  test('of the parts of the member fit on one screen', async () => {
+    const parts = ownCharts()
+      .flatMap(subjectsOf)
+      .filter(({ isDetail }) => isDetail);
+    expect(parts.map(({ name }) => name)).toContain('member-etcd');
+    for (const { name } of parts) {
+      const [, width, height] = /width="(\d+)" height="(\d+)"/.exec(await readPicture(name)) ?? [];
+      expect(Number(width), name).toBeLessThanOrEqual(1920);
+      expect(Number(height), name).toBeLessThanOrEqual(1080);
+    }
+  });
+
   test.each(['unheard-of', '../package', '', 'a/b'])('are not found as "%s"', async (name) => {
     await expect(readPicture(name)).rejects.toMatchObject({
       code: 'E2D_NO_PICTURE',
