@@ -326,7 +326,7 @@ export interface SnapshotReport {
 export interface RestoreTimeReport {
   /** The time to restore the latest revision on one node, from the download until etcd serves. */
   readonly estimateMs: number;
-  /** The part of the estimate that a new snapshot would not save. */
+  /** The restore time right after a new snapshot, with no changes to replay. */
   readonly minimumMs: number;
   readonly targetMs: number | null;
   /** False if the estimate uses default speeds, because no restore test has measured them. */

@@ -151,7 +151,7 @@ export function waitForShutdownClaim(facts: LifecycleFacts): Decision | null {
         'Switch this machine off, or move the directory "member" out of its data directory to join the new cluster.',
       ),
       runCommand(['recover', '--source', 'this-node'], {
-        when: `Only if the new machines never served and are permanently gone, delete e2d.shutdown/${takeover.lineage}/ from the backup store. If you cannot`,
+        when: `If the new machines are permanently gone and never accepted a write, delete e2d.shutdown/${takeover.lineage}/ from the backup store. If you cannot delete it`,
       }),
     ),
     facts: cite(facts),

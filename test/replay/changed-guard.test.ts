@@ -14,5 +14,5 @@ test('a changed guard makes replay fail at the decision that it changes', async 
   }
   const { exit, out } = await callE2d('replay', join(setsDirectory, '3c31f5e0/replacement'));
   expect(exit).toBe(1);
-  expect(out).toMatch(/recorded: start remove \(S11: .*\n {4}replayed: none\n/);
+  expect(out).toMatch(/recorded: start removeMember \(S11: .*\n {4}replayed: none\n/);
 });

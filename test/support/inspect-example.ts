@@ -104,7 +104,6 @@ export class InspectedRun {
 export function suspectingRun(): InspectedRun {
   const memberIdentity = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
   const members = [member('a'), member('b'), member('c')];
-  const probe = probed();
   const b = peer('b', { status: 'running', data: 'readable', unreachable: ['mc'] });
   const c = peer('c', { status: 'running', data: 'readable' });
   return new InspectedRun()
@@ -117,11 +116,11 @@ export function suspectingRun(): InspectedRun {
     .send({ type: 'gossip.changed', atMs: 200, peers: [b, c] })
     .done('launchEtcd', { pid: 4343 })
     .after(900)
-    .send(probe)
+    .send(probed())
     .send(observed(1_100, { members, statuses: statuses('a', 'b', 'c') }))
     .elapse('establishment')
     .after(3_600_000)
-    .send(probe)
+    .send(probed())
     .send(observed(3_601_100, { members, statuses: statuses('a', 'b', 'c') }))
     .after(1_000)
     .send({ type: 'gossip.changed', atMs: 3_602_100, peers: [b, { ...c, liveness: 'failed' }] })

@@ -5,8 +5,8 @@ import { E2dError } from '../../errors/e2d-error.ts';
 import { releasedIdOf, type Topic } from './topics.ts';
 
 /**
- * Finds the topics that match a word, ignoring case. A state matches by its id, its released id, its
- * public name, or the last parts of one. Returns several topics if they share the name. Throws
+ * Finds the topics that match a word, ignoring case. A state matches by its id, its released id,
+ * its public name, or the last parts of one. Returns several topics if they share the name. Throws
  * `E2D_UNKNOWN_WORD`.
  */
 export function findTopics(word: string, topics: readonly Topic[]): readonly Topic[] {

@@ -2,7 +2,7 @@ import type { ActiveState, InspectReport } from '../../../machines/inspect-repor
 import { currentId } from '../../../machines/renamed-states.ts';
 import { statesImpliedBy, statesNamed } from '../../../machines/state-names.ts';
 
-/** Maps the released state ids of a report to those in the charts. An unknown state keeps its id. */
+/** Maps the released state ids in a report to the current ones. Unknown ids are kept. */
 export function withCurrentIds(report: InspectReport): InspectReport {
   if (report.charts === undefined) return fromSingleChart(report);
   return {

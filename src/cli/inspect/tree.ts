@@ -119,7 +119,7 @@ function detailLines(
   const effects = inChart
     .filter(({ kind }) => kind === 'effect')
     .map(({ id, src, sinceMs, reason }) => {
-      const why = reason === null ? '' : `: ${reason.sentence} (rule ${reason.rule})`;
+      const why = reason === null ? '' : `: ${reason.sentence} (${reason.rule})`;
       const label = id === src ? plainName(id) : `${plainName(id)} (${plainName(src)})`;
       return `effect ${label} for ${ageText(sinceMs)}${why}`;
     });

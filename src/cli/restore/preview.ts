@@ -47,7 +47,7 @@ export function renderRollback(preview: PreviewInput): string {
     discardedLine(preview),
     'Safety snapshot: e2d first takes a new snapshot of the current data.',
     'Writes after that snapshot are backed up too. The receipt names any that were not.',
-    'Downtime: the cluster does not serve clients during the rollback.',
+    'Downtime: the cluster serves while the backup is prepared, then stops to switch to it.',
     'Also rolled back: users, roles, whether authentication is enabled, and the etcd settings',
     '  made with "e2d cluster set", including their change history.',
     'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',

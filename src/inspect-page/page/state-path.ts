@@ -57,7 +57,7 @@ export function statesInCharts(table: Readonly<Record<string, readonly string[]>
   return (line) => [...new Set(activeIds(supervisor, line).flatMap((id) => table[id] ?? [id]))];
 }
 
-/** `node.active.running` becomes `active.running`, and `join.active.rateLimited` `join.rateLimited`. */
+/** `node.active.running` becomes `active.running`, and `join.active.refused` `join.refused`. */
 export function shortId(id: string): string {
   return id.replace(/^node\.|(?<=^[^.]+)\.active\b/, '');
 }

@@ -274,11 +274,12 @@ function restoreEvents(): (step: Step) => readonly LogEvent[] {
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
       const takenAtMs = timeOfName(snapshot.id);
       const taken = takenAtMs === null ? '' : `, taken at ${utcSeconds(takenAtMs)}`;
+      // A cluster that shut down cleanly has no later writes (S29).
+      const later = identity.takesOver === undefined ? '. Any later writes are not restored' : '';
       const message = isOwnData(snapshot.id)
         ? `rebuilding the cluster from this node's data (revision ${snapshot.revision})`
         : `restoring the cluster from snapshot ${snapshot.id} (revision ` +
-          `${revisionOf(snapshot)}${taken})${describeReplayedChanges(snapshot)}. Later writes are not ` +
-          'restored';
+          `${revisionOf(snapshot)}${taken})${describeReplayedChanges(snapshot)}${later}`;
       return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence: message }];
     }
     if (!isNew) return [];

@@ -110,6 +110,8 @@ test.each([375, 320, 768, 1_920])('fits a window that is %i pixels wide', async 
 test('highlights the active state in colour', async () => {
   const page = await open();
   const box = page.locator('figure[data-picture="node"] g.node.active');
+  // The timeline covers the bottom of the window.
+  await box.evaluate((group) => group.scrollIntoView({ block: 'center' }));
   // Colours fade in, so the screenshot must show the end of the animation.
   const screenshot = (await box.screenshot({ animations: 'disabled' })).toString('base64');
   const share = await page.evaluate(`(async () => {

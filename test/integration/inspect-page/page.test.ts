@@ -59,17 +59,18 @@ describe('the live node', () => {
     const page = await open();
     await pauseTimers(page);
     nodeAt(0).becomeHealthy();
-    const arrow = page.locator('.edge.taken[data-to="member.active.etcd.up"]');
+    const member = page.locator('figure[data-picture="member"]');
+    const arrow = member.locator('.edge.taken[data-to="member.active.etcd.up"]');
     await arrow.waitFor({ state: 'attached' });
     // The chart passes through `started` without resting there, so both arrows light up.
     expect(await arrow.getAttribute('data-from')).toBe('member.active.etcd.started');
-    const first = page.locator('.edge.taken[data-to="member.active.etcd.started"]');
+    const first = member.locator('.edge.taken[data-to="member.active.etcd.started"]');
     expect(await first.getAttribute('data-from')).toBe('member.active.etcd.launching');
     const animations = await page.evaluate(
       'document.getAnimations().map(({ animationName }) => animationName)',
     );
     expect(animations).toEqual(expect.arrayContaining(['travel', 'settle']));
-    await page.locator('g.node.active[data-state="member.active.etcd.up.healthy"]').waitFor();
+    await member.locator('g.node.active[data-state="member.active.etcd.up.healthy"]').waitFor();
     await expect.poll(() => text('announcer')).toContain('member, etcd, up, healthy');
     expect(await text('members')).toMatch(/a\s+leader\s+healthy\s+0\s+900\s+4\.0 KiB/);
     expect(await text('peers')).toMatch(/b\s+alive\s+running/);

@@ -104,7 +104,7 @@ async function hasRecordedMembers(): Promise<void> {
 
 describe.skipIf(!hasKubernetes)('a running control plane', () => {
   test(
-    'K1, K2: gets a deleted namespace back with one command, and keeps it',
+    'gets a deleted namespace back with one command, and keeps it',
     () => recoverNamespace(plane),
     400_000,
   );

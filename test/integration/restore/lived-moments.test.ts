@@ -67,7 +67,7 @@ test('earlier points in time stay readable after a rollback, a lost disk and an 
   node.start();
   const third = await waitForNewLineage(cluster, second);
   await node.hasLogged(
-    /and the changes after it, up to revision \d+\. Later writes are not restored/,
+    /and the changes after it, up to revision \d+\. Any later writes are not restored/,
     5_000,
   );
   await store.shelf.hasSnapshot(1, { lineage: third, cluster });

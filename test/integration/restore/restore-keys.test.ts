@@ -131,7 +131,7 @@ test('keeps live leases, and reports expired ones, unknown names and its own key
   expect(await leases()).toEqual([alive, '0']);
 });
 
-test('K1: finds the start of a deletion that began several snapshots ago', async () => {
+test('finds the start of a deletion that began several snapshots ago', async () => {
   const [namespace, claim] = ['/registry/namespaces/shop', '/registry/things/shop/one'];
   await put(namespace, object('shop'));
   await put(claim, object('one'));

@@ -250,7 +250,7 @@ describe('with empty disks and no snapshot that can be restored automatically', 
     ]);
     const cluster = startCluster(shelf);
     await expectWaiting(cluster, 'S1');
-    // R17: the remedy must name the key, not the backup store.
+    // The remedy must name the key, not the backup store.
     await cluster.node(0).hasLogged(/Pass that key with --snapshot-decryption-key-file/, 10_000);
     await cluster.node(0).stop();
     cpSync(join(directory, 'right'), join(directory, 'wrong'));

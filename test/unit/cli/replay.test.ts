@@ -78,10 +78,12 @@ describe('the check', () => {
     const { exit, out } = await replay('doctored.jsonl');
     expect(exit).toBe(1);
     expect(out).toContain('diverges at entry 66, 2026-01-02T10:01:02.130Z');
-    expect(out).toContain('recorded state: active.running\n');
-    expect(out).toMatch(/replayed state: active.running.\(.*membership.removing\b/);
+    expect(out).toContain('recorded state: running\n');
+    expect(out).toMatch(/replayed state: member.*membership.removingMember\b/);
     expect(out).toContain('recorded: none');
-    expect(out).toContain('replayed: start remove (S11: all checks have shown member c as down');
+    expect(out).toContain(
+      'replayed: start removeMember (S11: all checks have shown member c as down',
+    );
     const json = await replay('--format', 'json', 'doctored.jsonl');
     expect(json.exit).toBe(1);
     expect(JSON.parse(json.out)).toMatchObject({
@@ -187,7 +189,9 @@ describe('--why', () => {
     expect(out).toContain('ownData = readable');
     expect(out).toContain('[removalIsDue] (S11)');
     expect(out).toContain('S11: A member is removed only on sustained, independent evidence');
-    expect(out).toContain('start remove (S11: all checks have shown member c as down for 1 m');
+    expect(out).toContain(
+      'start removeMember (S11: all checks have shown member c as down for 1 m',
+    );
     expect(out).toMatch(/ suspicions: .* → /);
     const json = JSON.parse((await replay('--why', '66', '--format=json', 'removal.jsonl')).out);
     expect(json).toMatchObject({ seq: 66, decision: { rule: 'S9' }, decidedAtSeq: 2 });
@@ -198,7 +202,7 @@ describe('--why', () => {
       entry.seq === 3 ? { ...entry, effects: [] } : entry,
     );
     const { exit, out, err } = await replay('--why', '66', 'early.jsonl');
-    expect([exit, out]).toEqual([1, expect.stringContaining('start remove (S11')]);
+    expect([exit, out]).toEqual([1, expect.stringContaining('start removeMember (S11')]);
     expect(err).toContain('diverges at entry 3');
     expect(out).toContain('transitions: unknown');
     expect(out).not.toContain('[removalIsDue]');
@@ -247,9 +251,9 @@ describe('--what-if', () => {
     const { exit, out } = await replay('--what-if', 'health-check-timeout=20s', 'removal.jsonl');
     expect(exit).toBe(0);
     expect(out).toMatch(/^a would have acted differently at entry 26, 2026-01-02T10:00:22.130Z/);
-    expect(out).toMatch(/State, as recorded\n.*membership.suspecting/);
-    expect(out).toMatch(/State, with --what-if\n.*membership.removing/);
-    expect(out).toMatch(/Effects, with --what-if\n {2}start remove \(S11: .*20 s/);
+    expect(out).toMatch(/State, as recorded\n.*membership.memberSuspected/);
+    expect(out).toMatch(/State, with --what-if\n.*membership.removingMember/);
+    expect(out).toMatch(/Effects, with --what-if\n {2}start removeMember \(S11: .*20 s/);
   });
 
   test('reports the number of entries if nothing differs', async () => {

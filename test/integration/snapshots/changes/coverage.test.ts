@@ -89,7 +89,7 @@ test('a lagging watch gets no idle record, and its revisions get a time span', a
   expect((await etcd.stored()).at(-1)?.seen.fromMs).toBeLessThanOrEqual(writtenMs);
 });
 
-test('R6: a new role is recorded, and keys are still followed', async () => {
+test('a new role is recorded, and keys are still followed', async () => {
   await etcd.newSnapshot('users');
   const node = await etcd.node();
   await etcd.put('/d', 'before');
@@ -109,7 +109,7 @@ test('R6: a new role is recorded, and keys are still followed', async () => {
 test.each([
   ['alone', []],
   ['with a put', [{ request_put: { key: Buffer.from('/e/kept'), value: Buffer.from('1') } }]],
-])('R15: a deletion %s at the compacted revision is stored, or is a gap', async (name, puts) => {
+])('a deletion %s at the compacted revision is stored, or is a gap', async (name, puts) => {
   await etcd.put('/e/deleted');
   await etcd.newSnapshot(`deletion-${puts.length}`);
   const success = [{ request_delete_range: { key: Buffer.from('/e/deleted') } }, ...puts];

@@ -104,7 +104,7 @@ async function startCluster(size: number) {
   return { kept, cluster, first: await kept.shelf.hasSnapshot(0, { cluster }) };
 }
 
-test('R6: a new role triggers a snapshot immediately, and no write is missed', async () => {
+test('a new role triggers a snapshot immediately, and no write is missed', async () => {
   const { kept, cluster, first } = await startCluster(1);
   const node = cluster.node(0);
   const writer = cluster.writer();
@@ -131,7 +131,7 @@ test('R6: a new role triggers a snapshot immediately, and no write is missed', a
   expect(metrics.out).toMatch(/^e2d_changes_behind_limit_seconds\S* 32$/m);
 });
 
-test('R16: no revision is left out when all nodes stop while none writes the change log', async () => {
+test('no revision is left out when all nodes stop while none writes the change log', async () => {
   const { kept, cluster, first } = await startCluster(3);
   const leader = await cluster.leader();
   const others = cluster.nodes.filter((node) => node !== leader);

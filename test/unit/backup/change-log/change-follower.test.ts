@@ -187,7 +187,7 @@ test.each([
   ['3.5.17', true],
   ['3.5.18', false],
   ['3.6.0-rc.1', false],
-])('R15: a watch of etcd %s can lose deletions: %s', (version, expected) => {
+])('a watch of etcd %s can lose deletions: %s', (version, expected) => {
   expect(losesDeletions(version)).toBe(expected);
 });
 

@@ -81,7 +81,7 @@ function node({ leaderId = 'ma', snapshots = continuous as SnapshotSettings } = 
   };
 }
 
-test('R7: retries on a full state disk do not reset the age', () => {
+test('retries on a full state disk do not reset the age', () => {
   const { at, follows, log } = node();
   follows({});
   expect([at(10, 900), at(11, 901)]).toEqual([0, 0]);
@@ -93,7 +93,7 @@ test('R7: retries on a full state disk do not reset the age', () => {
   expect(log).toEqual(['backup.behind']);
 });
 
-test('R7: a hanging upload and its recovery appear in the status and the log', () => {
+test('a hanging upload and its recovery appear in the status and the log', () => {
   const { run, at, follows, log, shown } = node();
   at(10, 905);
   follows({ revision: 905, waits: true });

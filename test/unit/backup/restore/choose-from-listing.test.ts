@@ -81,7 +81,7 @@ test('S5: locally seen revisions count, even if the backup store lacks them', as
   expect(await jumpsOf({ seeker })).toBe(3);
 });
 
-test('R2: a restore that keeps failing says so, and names a point that it has tried', async () => {
+test('a restore that keeps failing says so, and names a point that it has tried', async () => {
   const withLog = new BackupFixture();
   const only = withLog.snapshot(10);
   await withLog.log(only, 30);

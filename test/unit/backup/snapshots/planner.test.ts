@@ -77,7 +77,7 @@ describe('a plan', () => {
     expect(await planRevisions(store, time(33.5))).toEqual([10, 33]);
   });
 
-  test('R6: takes the users of the newest snapshot, and the keys of the older log', async () => {
+  test('takes the users of the newest snapshot, and the keys of the older log', async () => {
     const store = new BackupFixture();
     const older = store.snapshot(10, { usersMark: '1' });
     await store.log(older, 20);
@@ -152,7 +152,7 @@ describe('a plan', () => {
 });
 
 describe('S26: latest is refused', () => {
-  test('R5: after a gap, until a newer snapshot bridges it', async () => {
+  test('after a gap, until a newer snapshot bridges it', async () => {
     const store = new BackupFixture();
     const only = store.snapshot(10);
     await store.log(only, 40);
@@ -225,7 +225,7 @@ describe('S26: latest is refused', () => {
     );
   });
 
-  test('R17: with a remedy that names a missing key', async () => {
+  test('with a remedy that names a missing key', async () => {
     const store = new BackupFixture();
     store.snapshot(10, { encryptionKeyId: 'k1' });
     await expect(planRevisions(store, latest)).rejects.toMatchObject({
@@ -236,7 +236,7 @@ describe('S26: latest is refused', () => {
 });
 
 describe('S26: a time', () => {
-  test('R3: after the last record is refused, and an idle record covers it', async () => {
+  test('after the last record is refused, and an idle record covers it', async () => {
     const store = new BackupFixture();
     const only = store.snapshot(10);
     await store.log(only, 20);
@@ -269,7 +269,7 @@ describe('S26: a time', () => {
     await expect(planRevisions(store, time(20))).rejects.toThrow('only up to');
   });
 
-  test('R4: between a restore and its first snapshot is refused', async () => {
+  test('between a restore and its first snapshot is refused', async () => {
     const store = new BackupFixture();
     const first = store.snapshot(10);
     await store.log(first, 20);

@@ -17,30 +17,30 @@ describe('the rendered chart', () => {
 cluster c1 · leader a · quorum held for 1h
 etcd 3.6.14 healthy, pid 4343, member ma · e2d 0.1.0, pid 4242
 
-node                 ● active.running              1h
-│    effect expireMovedAside for 1h: data that was moved aside must not fill up the disk (rule S3)
-│    observers observePeers 1h, observeLoop 1h
-├─ member            ● etcd.up.healthy             1h
-│                    ● quorum.held                 1h
-│                    ● role.voter                  1h
-│                    ● hangCheck.responsive        1h
+node                 ● active.running                  1h
+│    effect deleteExpiredData for 1h: data that was moved aside must not fill up the disk (S3)
+│    observers observePeers 1h, detectE2dStalls 1h
+├─ member            ● etcd.up.healthy                 1h
+│                    ● quorum.held                     1h
+│                    ● role.voter                      1h
+│                    ● hangCheck.responsive            1h
 │                    ● splitBrainCheck.noOtherCluster  1h
-│    effect keepRecord for 1h: a client may delete or overwrite the cluster record (rule S22)
-│    effect rememberReach for 1h: the raft log position reveals an older copy of the disk (rule S2)
-│    effect publishCertificates for 1h: a CA rotation must not lock out any node (rule S18)
+│    effect keepClusterRecord for 1h: a client may delete or overwrite the cluster record (S22)
+│    effect saveRaftIndex for 1h: the raft log position reveals an older copy of the disk (S2)
+│    effect publishCertificateStatus for 1h: a CA rotation must not lock out any node (S18)
 │    observers watchEtcd 1h, observeEtcd 1h, observeMembers 1h
-├─ membership        ● memberSuspected             4s
-├─ backup            ● snapshots.idle              1h
-│                    ● restoreTests.idle           1h
-│                    ● changeLog.idle              1h
-├─ certificates      ● watching                    1h
+├─ membership        ● memberSuspected                 4s
+├─ backup            ● snapshots.idle                  1h
+│                    ● restoreTests.idle               1h
+│                    ● changeLog.idle                  1h
+├─ certificates      ● watching                        1h
 │    observers observeCertificates 1h
-├─ rolling-restart   ● watching                    1h
-├─ restore-requests  ● idle                        1h
-├─ defrag            ● idle                        1h
-├─ tls-migration     ● watching                    1h
-├─ k8s-endpoints     ● idle                        1h
-└─ control-store     ● idle                        1h
+├─ rolling-restart   ● watching                        1h
+├─ restore-requests  ● idle                            1h
+├─ defrag            ● idle                            1h
+├─ tls-migration     ● watching                        1h
+├─ k8s-endpoints     ● idle                            1h
+└─ control-store     ● idle                            1h
 
 Decision   act: this node has data, and restarts from it
            rule S9: Nodes that have data restart from it, without a bootstrap or a restore.
@@ -49,7 +49,7 @@ Decision   act: this node has data, and restarts from it
 Next       wait for c to return. If it is still down in 1m, a new node can replace it (rule S11)
 Recent     1h  → member.etcd.up.starting  launchEtcd finished
            1h  → member.etcd.up.healthy, member.quorum.held, member.role.voter, member.hangCheck.re…
-           1h  → member.splitBrainCheck.noOtherCluster  timer establishment expired
+           1h  → member.splitBrainCheck.noOtherCluster  timer stableQuorumWait expired
            4s  → membership.memberSuspected  2 of 3 members respond (unreachable: c); a is the lead…
 
 MEMBER  ROLE      HEALTH     LAG  REVISION  DB SIZE  ADDRESS
@@ -73,18 +73,20 @@ Warning: etcd 3.4 is past its end of life`);
   test('of a node that waits for an operator, on 40 columns', () => {
     expect(renderInspect(asking, plain(40)).join('\n')).toBe(`Node a, no startup path chosen yet
 cluster c1 · no known leader · quorum
-  unknown for 5s
+  unknown for 5s (etcd is not running on
+  this node)
 etcd 3.6.14 stopped, member ma · e2d
   0.1.0, pid 4242
 
 node
      ● …awaitingOperator.blocked  5s
-     effect expireMovedAside for 5s:
+     effect deleteExpiredData for 5s:
        data that was moved aside must
-       not fill up the disk (rule S3)
+       not fill up the disk (S3)
      observers observePeers 5s,
-       observeLoop 5s, surveyHost 5s,
-       surveyCluster 5s, observeStore 5s
+       detectE2dStalls 5s, checkDisks
+       5s, findRunningCluster 5s,
+       observeBackupStore 5s
 
 Decision
   ask (see "Waiting" below)
@@ -212,7 +214,7 @@ Warning: etcd 3.4 is past its end of
     const lines = renderInspect(report, plain(100));
     expect(lines).toContain('     timer restartBackoff fires in 300ms (active.deciding)');
     expect(lines).toContain(
-      '     effect promote (changeMembership) for 2s: it has caught up (rule S13)',
+      '     effect promoteLearner (changeMembership) for 2s: it has caught up (S13)',
     );
     expect(lines).toContain('Event log: not recording: the disk is full');
   });

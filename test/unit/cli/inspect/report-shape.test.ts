@@ -14,7 +14,7 @@ describe('the inspect report schema', () => {
 
   const report = suspectingRun().report();
   // Earlier versions do not send these.
-  const { membersAgeMs: _, pause: __, charts: ___, ...always } = report;
+  const { membersAgeMs: _, pause: __, charts: ___, verdicts: ____, ...always } = report;
   test.each(Object.keys(always))('rejects a wrong value of "%s"', (field) => {
     expect(isInspectReport({ ...report, [field]: Symbol.for('wrong') })).toBe(false);
     expect(isInspectReport({ ...report, [field]: undefined })).toBe(false);

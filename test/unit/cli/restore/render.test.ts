@@ -55,7 +55,7 @@ describe('the rollback preview', () => {
         'restore starts.',
     ]);
     expect(text).toContain('e2d first takes a new snapshot');
-    expect(text).toContain('does not serve clients during the rollback');
+    expect(text).toContain('serves while the backup is prepared, then stops to switch to it');
     expect(text).toContain(
       'moved aside: the current data on all 3 nodes.\nData that is moved aside is deleted after seven days',
     );

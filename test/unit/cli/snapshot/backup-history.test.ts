@@ -55,7 +55,7 @@ describe('a time refers to the cluster’s state at that time, even after a roll
     expect(err).toContain(`revision ${jump + 16} and revision ${2 * jump + 15}`);
   });
 
-  test('R4: and is refused after a total loss, until the first snapshot of the new lineage', async () => {
+  test('and is refused after a total loss, until the first snapshot of the new lineage', async () => {
     const parent = { lineage: 'oak', snapshotId: first.id, revision: 11 };
     const successor = taken(90, 'elm', jump + 12, { parent, trigger: 'after-restore' });
     const lost = await storeOf([first, { 11: putOf('a', 'of oak') }], [successor, {}]);

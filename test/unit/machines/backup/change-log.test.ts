@@ -130,7 +130,7 @@ describe('continuous backup', () => {
     for (const one of [run, ...others]) expect(one.state).toContain('stopping.handingOver');
   });
 
-  test('R16: uploads the last changes at shutdown even on a node that was not writing them', () => {
+  test('uploads the last changes at shutdown even on a node that was not writing them', () => {
     const run = withContinuousBackup().send(probed({ status: status('a', { leaderId: 'mb' }) }));
     run.send({ type: 'operator.stop.requested' }).done('takeSnapshot', taken, 'takeLastSnapshot');
     expect(run.input('storeChanges', 'storeLastChanges')).toMatchObject({
@@ -186,7 +186,7 @@ describe('continuous backup', () => {
     );
   });
 
-  test('R6: continues during a snapshot for changed users, and such snapshots back off', () => {
+  test('continues during a snapshot for changed users, and such snapshots back off', () => {
     const run = withContinuousBackup();
     const pausesMs = ['s1', 's2', 's3', 's4'].map((snapshotId, at) => {
       reportChanges(run, { snapshotId, usersChanged: true });

@@ -345,7 +345,7 @@ describe('S15: a second cluster with the same origin', () => {
     });
   });
 
-  test('C4: does not stop our etcd on gossip alone, or if its origin turns out to differ', () => {
+  test('does not stop our etcd on gossip alone, or if its origin turns out to differ', () => {
     const run = voterWithSuccessor();
     const other = { ...parent, lineage: 'l9', replaces: 'l9' };
     const unrelated = { ...rebuilt, record: { lineage: 'l2', requiredSize: 3, parent: other } };

@@ -284,10 +284,10 @@ describe('a full database', () => {
 
 test('a restored cluster logs the last revision that was restored', () => {
   const { snapshot } = settledVoter();
-  const logged = (revision: number) => {
+  const logged = (revision: number, more: object = {}) => {
     const id = '2026-11-21T10:00:00Z-000000000012-a1b2c3';
     const plan = { plan: { snapshot: { id, revision, sha256: '' } } };
-    const own = { ...snapshot.context.identity, plan };
+    const own = { ...snapshot.context.identity, plan, ...more };
     const context = { ...snapshot.context, identity: own };
     const event = { type: 'xstate.done.actor.installSnapshot' };
     const step = { atMs: 0, snapshot: { ...snapshot, context }, event, effects: [] };
@@ -295,12 +295,14 @@ test('a restored cluster logs the last revision that was restored', () => {
   };
   expect(logged(12)).toEqual([
     expect.stringContaining(
-      '(revision 12, taken at 2026-11-21T10:00:00Z). Later writes are not restored',
+      '(revision 12, taken at 2026-11-21T10:00:00Z). Any later writes are not restored',
     ),
   ]);
+  const afterCleanShutdown = logged(40, { takesOver: { lineage: 'l1', number: 1 } });
+  expect(afterCleanShutdown).toEqual([expect.stringMatching(/up to revision 40$/)]);
   expect(logged(40)).toEqual([
     expect.stringContaining(
-      ' and the changes after it, up to revision 40. Later writes are not restored',
+      ' and the changes after it, up to revision 40. Any later writes are not restored',
     ),
   ]);
 });
