@@ -362,8 +362,14 @@ export interface ChangesReport {
   readonly fault: string | null;
   /** Why the change log cannot continue until the next snapshot, as a clause. Null while it can. */
   readonly ended: string | null;
-  /** The start of the oldest change log that this node knows of. Older backups may exist. */
+  /** Every revision since this time can be restored. Older backups may exist. */
   readonly reachableFrom: string | null;
+  /** The revisions that the restore planner cannot reach. Absent until it has seen this log. */
+  readonly gaps?: {
+    readonly count: number;
+    readonly latest: { readonly from: number; readonly to: number } | null;
+    readonly checkedAgoMs: number;
+  };
   /** What this node would send to the backup store in a month, at the rate of the last hour. */
   readonly monthly: { readonly requests: number; readonly bytes: number };
 }

@@ -137,8 +137,6 @@ export interface PruneResult {
   readonly atMs: number;
   readonly kept: number;
   readonly removed: number;
-  /** The earliest point in time that can be restored from changes. Absent if none are stored. */
-  readonly reachableFrom?: string;
   /** Why nothing was pruned although pruning is due, or null. */
   readonly refusal: string | null;
 }

@@ -23,6 +23,11 @@ export interface SnapshotRecord {
   readonly parent: LineageParent | null;
   /** The etcd revision that the snapshot is certain to contain. */
   readonly revision: number;
+  /**
+   * The newest revision that its database can contain. Present only if clients wrote while the
+   * snapshot began. Earlier versions do not record it.
+   */
+  readonly revisionAtMost?: number;
   readonly raftTerm: number;
   readonly raftIndex: number;
   /**

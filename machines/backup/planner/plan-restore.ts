@@ -55,7 +55,7 @@ export function historiesOf(
 }
 
 /** Finds the history that the cluster was in at a point, even if it was rolled back later. */
-function historyAt(
+export function historyAt(
   point: Point,
   { entries }: StoreContents,
   requester: Requester,

@@ -1,6 +1,9 @@
+import { largest } from '../../largest.ts';
 import type { History } from '../histories.ts';
-import { takenAtMs } from '../snapshot-order.ts';
-import { replayPathFrom } from './runs.ts';
+import { type E2dEntry, takenAtMs } from '../snapshot-order.ts';
+import type { Gap } from './changes.ts';
+import { historyAt } from './plan-restore.ts';
+import { compactedIn, newestIn, type ReplayPath, replayPathFrom } from './runs.ts';
 import { lastRecorded } from './time.ts';
 import type { Requester, StoreContents } from './types.ts';
 import { viewOf } from './view.ts';
@@ -12,6 +15,16 @@ export interface RestorableRange {
   readonly toRevision: number;
   readonly fromMs: number;
   readonly toMs: number;
+  /** The snapshot that the range starts from. */
+  readonly snapshotId: string;
+  /**
+   * How to ask for a point of the range:
+   * - `revision`: by its revision alone.
+   * - `snapshotAndRevision`: together with the snapshot, because the number can mean another
+   *   history.
+   * - `snapshot`: as the snapshot only, because its exact revision is unknown.
+   */
+  readonly selectBy: 'revision' | 'snapshotAndRevision' | 'snapshot';
 }
 
 /** Returns the restorable ranges of a history whose logs have all been listed, oldest first. */
@@ -22,14 +35,69 @@ export function rangesOf(
 ): readonly RestorableRange[] {
   const view = viewOf(history, contents, requester);
   const lastRecordedAt = lastRecorded(view);
+  const selects = (revision: number, entry: E2dEntry) => {
+    const selected = historyAt({ kind: 'revision', revision }, contents, requester);
+    return !('kind' in selected) && selected.snapshots.includes(entry);
+  };
   const ranges: RestorableRange[] = [];
   for (const entry of view.bases.toReversed()) {
-    const fromRevision = entry.record.revision;
-    if (fromRevision <= (ranges.at(-1)?.toRevision ?? 0)) continue;
-    const toRevision = replayPathFrom(entry, view.runs).revision;
-    const fromMs = takenAtMs(entry);
-    const toMs = lastRecordedAt.get(toRevision) ?? fromMs;
-    ranges.push({ lineage: history.lineage, fromRevision, toRevision, fromMs, toMs });
+    const { lineage, revision, revisionAtMost: fromRevision = revision } = entry.record;
+    const last = ranges.at(-1);
+    if (last?.selectBy !== 'snapshot' && revision <= (last?.toRevision ?? 0)) continue;
+    const path = replayPathFrom(entry, view.runs);
+    const toRevision = path.revision;
+    const toMs = lastRecordedAt.get(toRevision) ?? takenAtMs(entry);
+    const range = { lineage, snapshotId: entry.id, toRevision, toMs };
+    if (fromRevision > toRevision) {
+      const fromMs = takenAtMs(entry);
+      ranges.push({ ...range, fromRevision: revision, fromMs, selectBy: 'snapshot' });
+      continue;
+    }
+    const fromMs = Math.min(reachedMs(fromRevision, path), Math.max(toMs, takenAtMs(entry)));
+    const isUnique = selects(fromRevision, entry) && selects(toRevision, entry);
+    const selectBy = isUnique ? 'revision' : 'snapshotAndRevision';
+    ranges.push({ ...range, fromRevision, fromMs, selectBy });
   }
   return ranges;
+}
+
+/** Returns a time by which a revision of the path had been written. Names have whole seconds. */
+function reachedMs(revision: number, { entry, ranges }: ReplayPath): number {
+  const range = ranges.find(({ first, last }) => first <= revision && revision <= last);
+  const segment = range?.chain.segments.find(({ last }) => last >= revision);
+  return segment === undefined ? takenAtMs(entry) : segment.seenMs + 1_000;
+}
+
+/** How far back a history can be restored from its change logs. */
+export interface Continuity {
+  /** The start of the range that reaches the newest known revision; null if none does. */
+  readonly unbrokenFromMs: number | null;
+  /** What cannot be restored since the oldest change log began, oldest first. */
+  readonly gaps: readonly Omit<Gap, 'kind'>[];
+}
+
+/** Summarizes `rangesOf`. Snapshots that are older than every change log are left out. */
+export function continuityOf(
+  history: History,
+  contents: StoreContents,
+  requester: Requester,
+): Continuity {
+  const { logs } = viewOf(history, contents, requester);
+  const oldestLog = logs.findLast((log) => newestIn(log) > 0);
+  const start = (oldestLog?.start ?? history.snapshots[0]?.record)?.revision ?? 0;
+  const written = logs.flatMap((log) => [newestIn(log), compactedIn(log)]);
+  const end = largest(written, history.snapshots[0]?.record.revision ?? 0);
+  const gaps: Omit<Gap, 'kind'>[] = [];
+  let unbrokenFromMs: number | null = null;
+  let reached: number | null = null;
+  for (const range of rangesOf(history, contents, requester)) {
+    if (range.toRevision < start) continue;
+    const isJoined = reached !== null && range.fromRevision <= reached + 1;
+    if (reached !== null && !isJoined) gaps.push({ from: reached + 1, to: range.fromRevision - 1 });
+    if (!isJoined) unbrokenFromMs = range.fromMs;
+    reached = range.toRevision;
+  }
+  if (reached !== null && reached >= end) return { unbrokenFromMs, gaps };
+  const from = reached === null ? start : reached + 1;
+  return { unbrokenFromMs: null, gaps: [...gaps, { from, to: end }] };
 }

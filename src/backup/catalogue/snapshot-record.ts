@@ -41,6 +41,7 @@ export const snapshotRecordSchema = z.object({
     })
     .nullable(),
   revision: count,
+  revisionAtMost: count.exactOptional(),
   raftTerm: count,
   raftIndex: count,
   ordinal: count.default(0),

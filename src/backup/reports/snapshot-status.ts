@@ -18,6 +18,7 @@ import { describeUnknown } from '../../../machines/verdict.ts';
 import type { Clock } from '../../clock/clock.ts';
 import { formatDuration } from '../../config/durations.ts';
 import type { StoreUsageReport } from '../change-log/continuous-backup.ts';
+import type { ContinuityReport } from '../snapshots/continuity-watch.ts';
 import { failedRestoreTestWarning } from '../snapshots/restore-test-status.ts';
 
 type AgeClock = Pick<Clock, 'nowMs' | 'wallTime'>;
@@ -34,6 +35,7 @@ export function snapshotState(snapshot: NodeSnapshot): SnapshotReport['state'] {
 export interface BackupInputs {
   /** The estimated monthly usage of the backup store. */
   readonly storing?: StoreUsageReport | undefined;
+  readonly continuity?: ContinuityReport | null;
   readonly backupHealth?: BackupHealthReport | undefined;
 }
 
@@ -90,9 +92,9 @@ export function snapshotReport(
 
 function changesReport(
   context: NodeContext,
-  { storing, backupHealth }: BackupInputs,
+  { storing, backupHealth, continuity }: BackupInputs,
 ): Pick<SnapshotReport, 'changes'> {
-  const { settings, changes, backup } = context;
+  const { settings, changes } = context;
   if (settings.snapshots?.backupDelayMs === undefined || storing === undefined) return {};
   const ended = whyChangeLogEnded(context);
   // Until the change log is being followed, there are only snapshots to report.
@@ -105,14 +107,15 @@ function changesReport(
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
       ended,
-      reachableFrom: backup.thinning?.reachableFrom ?? changeLogStartTime(context),
+      reachableFrom: changeLogStartTime(context),
+      ...continuity,
+      // Nothing after the end of a change log can be restored until the next snapshot.
+      ...(ended !== null && { reachableFrom: null }),
     },
   };
 }
 
-/**
- * Returns the start of the current change log. It is used until retention has seen a change log.
- */
+/** Returns the start of the current change log. It is used until the planner has seen that log. */
 function changeLogStartTime({ changes }: NodeContext): string | null {
   const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
   return takenAtMs === null ? null : utcSeconds(takenAtMs);

@@ -9,6 +9,7 @@ import type {
   Requester,
   RestorePlan,
   RestoreRequest,
+  SegmentRange,
   StoreContents,
   Unread,
 } from '../../../machines/backup/planner/types.ts';
@@ -67,7 +68,7 @@ export class BackupReader {
   readonly #listedFrom = new Map<string, string>();
   readonly #times = new Map<string, readonly WriteTimeRange[]>();
 
-  private constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
+  constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
     this.#store = store;
     this.#listing = listing;
     this.#signal = signal;
@@ -126,8 +127,14 @@ export class BackupReader {
   async #read(unread: Unread): Promise<void> {
     if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
     else if ('logsOf' in unread) for (const entry of unread.logsOf) await this.logOf(entry);
-    else
-      for (const { key, range } of unread.timesOf) this.#times.set(key, await this.#timesOf(range));
+    else await this.readTimes(unread.timesOf);
+  }
+
+  /** Reads when each revision of these segments was written. */
+  async readTimes(segments: readonly SegmentRange[]): Promise<void> {
+    for (const { key, range } of segments) {
+      if (!this.#times.has(key)) this.#times.set(key, await this.#timesOf(range));
+    }
   }
 
   /** Lists the change logs of a lineage, from a snapshot id on. */
@@ -139,6 +146,11 @@ export class BackupReader {
       signal: this.#signal,
       ...after,
     });
+    this.addLogs(lineage, found, from);
+  }
+
+  /** Adds what `listChangeLogs` found, from a snapshot id on. */
+  addLogs(lineage: string, found: ReadonlyMap<string, readonly StoredObject[]>, from = ''): void {
     const records = this.#listing.entries.filter(isE2dEntry).map(({ record }) => record);
     const bases = new Map<string, BaseSnapshot>();
     for (const id of found.keys()) {

@@ -26,6 +26,7 @@ import type { BackupInputs } from '../reports/snapshot-status.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import type { BackupHost } from './backup-host.ts';
 import { BackupReader, type RestoreRequester } from './backup-reader.ts';
+import { ContinuityWatch } from './continuity-watch.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
 import { candidatesIn, seenByRestore, toStoreReading } from './read-store.ts';
 import { pointInsteadOfLatest } from './restorable-points.ts';
@@ -51,6 +52,7 @@ export class StoreManager implements SnapshotManager {
   readonly #deps: ManagerDeps;
   readonly #watch: StoreWatch;
   readonly #continuousBackup: ContinuousBackup;
+  readonly #continuity: ContinuityWatch;
   readonly #taker: SnapshotTaker;
   #opening: Promise<OpenSnapshots> | null = null;
   #schedule: SnapshotSchedule | null = null;
@@ -66,7 +68,12 @@ export class StoreManager implements SnapshotManager {
     this.memory = memory;
     this.#continuousBackup = changes;
     this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, onTaken });
-    this.#watch = new StoreWatch(deps, { open, remember: (record) => memory.remember(record) });
+    this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId);
+    this.#watch = new StoreWatch(deps, {
+      open,
+      continuity: this.#continuity,
+      remember: (record) => memory.remember(record),
+    });
     this.health = new BackupHealth(deps.clock, this.#watch);
     void scheduleOf(deps).then((schedule) => {
       this.#schedule = schedule;
@@ -106,6 +113,7 @@ export class StoreManager implements SnapshotManager {
     const backupHealth = this.health.report(context);
     return {
       storeAges: this.#watch.ages(),
+      continuity: this.#continuity.report(),
       storing: this.#continuousBackup.report(),
       backupHealth,
     };
@@ -232,7 +240,6 @@ export class StoreManager implements SnapshotManager {
       kept: report.plan.verdicts.filter(({ keep }) => keep).length,
       removed: report.removed.length,
       refusal: report.plan.refusal,
-      ...(report.reachableFrom === undefined ? {} : { reachableFrom: report.reachableFrom }),
     };
   }
 

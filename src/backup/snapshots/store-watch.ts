@@ -18,6 +18,7 @@ import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
 import { ChangeLogTracker, type ChangesEnd } from './change-log-tracker.ts';
+import type { ContinuityWatch } from './continuity-watch.ts';
 import type { StoreView } from './open-snapshots.ts';
 import { failedRestoreTestWarning, restoreTestStatus } from './restore-test-status.ts';
 import { SnapshotArrivalWatch } from './snapshot-arrival-watch.ts';
@@ -90,6 +91,7 @@ interface StoreWatchDeps extends ClusterProbes {
 
 interface WatchedStore {
   readonly open: () => Promise<StoreView>;
+  readonly continuity?: ContinuityWatch;
   /** Records the newest snapshot on this machine. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
@@ -199,7 +201,7 @@ export class StoreWatch {
     await pause(pauseMs, clock, signal);
     await pollUntilAborted(
       async () => {
-        if (this.#isFastPolling || clock.nowMs() >= dueMs) {
+        if (this.#isFastPolling || this.#store.continuity?.isOutdated || clock.nowMs() >= dueMs) {
           const points = this.#points;
           const failure = await this.#check(signal).then(
             () => null,
@@ -231,8 +233,10 @@ export class StoreWatch {
     const { clock, config } = this.#deps;
     const startedMs = clock.nowMs();
     this.#isListingStale = false;
-    const { catalogue } = await this.#store.open();
-    const { entries, unknown } = await catalogue.list({ signal, isLatestEnough: true });
+    const store = await this.#store.open();
+    const { catalogue } = store;
+    const listing = await catalogue.list({ signal, isLatestEnough: true });
+    const { entries, unknown } = listing;
     const lineage = await this.#deps.lineage();
     if (lineage === null) return;
     const snapshots = snapshotsByLineage(entries).get(lineage) ?? [];
@@ -257,6 +261,7 @@ export class StoreWatch {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
       await this.#store.remember({ ...newest.record, revision });
     }
+    await this.#store.continuity?.refresh(store, listing, { lineage, signal });
   }
 }
 

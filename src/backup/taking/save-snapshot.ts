@@ -165,8 +165,11 @@ async function uploadAll(
   const { lineage } = options.describe;
   const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
   await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
-  const packed = await uploadData(upload, id, context);
-  const record = recordOf(facts, packed, options);
+  const { packed, revisionAtMost } = await uploadData(upload, id, context);
+  const record = {
+    ...recordOf(facts, packed, options),
+    ...(revisionAtMost > status.revision && { revisionAtMost }),
+  };
   await upload.create(recordKey(id), jsonBody(record), bounds);
   const voters = members.filter(({ learner }) => !learner).length;
   const meta = renderBackupMeta({
@@ -182,10 +185,12 @@ async function uploadData(
   upload: Upload,
   id: string,
   context: UploadContext,
-): Promise<PackSummary> {
+): Promise<{ readonly packed: PackSummary; readonly revisionAtMost: number }> {
   const { source, store, compression, key, onProgress, timers } = context.options;
   const { cancel, bounds } = context;
   const { totalBytes, chunks } = await source.stream(bounds);
+  // etcd has fixed the content by now. The snapshot is usable even if this query fails.
+  const laterStatus = source.status(bounds).catch(() => null);
   const { place } = store.objects;
   const guarded = withStallGuard(chunks, { source, place, cancel, timers, ...bounds });
   const content = withProgress(guarded, (doneBytes) =>
@@ -196,7 +201,7 @@ async function uploadData(
   const isVerified = await upload.create(dataKey(id), packed.stored, createOptions);
   const summary = packed.summary();
   if (!isVerified) await readBack(id, summary, context);
-  return summary;
+  return { packed: summary, revisionAtMost: (await laterStatus)?.revision ?? 0 };
 }
 
 /** Throws `E2D_SNAPSHOT_CORRUPT` if the stored data differs from what was written. */

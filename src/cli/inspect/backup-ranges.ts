@@ -11,7 +11,7 @@ import { withStore } from '../snapshot/session.ts';
 
 /**
  * Lists the restorable ranges of a node's cluster, including the lineages that it was restored
- * from. The status report is not enough, because it does not know about gaps.
+ * from. The status report has only a summary of them.
  */
 export async function readRanges(
   invocation: Invocation,

@@ -1,5 +1,5 @@
 import { historiesOfLineage } from '../../../machines/backup/histories.ts';
-import { rangesOf } from '../../../machines/backup/planner/ranges.ts';
+import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { isE2dEntry, snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
@@ -42,12 +42,16 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
     terminal.out(`${JSON.stringify({ place, ranges, problems }, null, 2)}\n`);
     return 0;
   }
-  const rows = ranges.map(({ from, to, fromRevision, toRevision, lineage }) => [
+  const rows = ranges.map(({ from, to, fromRevision, toRevision, lineage, selectBy }) => [
     from,
     to,
-    `${fromRevision} to ${toRevision}`,
+    selectBy === 'snapshot' ? 'snapshot only' : `${fromRevision} to ${toRevision}`,
     lineage,
   ]);
+  const notes = [
+    ...ranges.filter(({ selectBy }) => selectBy === 'snapshotAndRevision').map(ambiguityNote),
+    ...(ranges.some(({ selectBy }) => selectBy === 'snapshot') ? [snapshotOnlyNote] : []),
+  ];
   const lines =
     rows.length === 0
       ? [
@@ -55,7 +59,21 @@ export async function listRanges(session: StoreSession, invocation: Invocation):
             ? 'The backup store holds no snapshot taken by e2d.'
             : 'No range can be restored. If the backups are encrypted, pass their key.',
         ]
-      : table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []);
+      : [
+          ...table(['FROM', 'TO', 'REVISIONS', 'LINEAGE'], rows, []),
+          ...(notes.length > 0 ? ['', ...notes] : []),
+        ];
   terminal.out(sanitizeLines(`${lines.join('\n')}\n`));
   return 0;
+}
+
+const snapshotOnlyNote =
+  '"snapshot only" was taken during writes, so its exact revision is unknown. Restore it by its ' +
+  'ID from "e2d snapshot list".';
+
+function ambiguityNote(range: Omit<RestorableRange, 'fromMs' | 'toMs'>): string {
+  return (
+    `Revisions ${range.fromRevision} to ${range.toRevision} can also mean another history. To ` +
+    `restore one from this range, pass ${range.snapshotId}@REVISION.`
+  );
 }

@@ -1,3 +1,4 @@
+import { revisions } from '../../../machines/backup/planner/refusals.ts';
 import type {
   BackupHealthReport,
   ChangesReport,
@@ -62,8 +63,19 @@ function describeHealth(health: BackupHealthReport): string {
  * A node knows only the start of the oldest change log that it has seen. The backup store may have
  * older change logs and snapshots.
  */
-export function describeEarliestPoint(time: string | null): string | null {
-  return time === null ? null : `${time} onward (see "e2d snapshot list --ranges")`;
+export function describeEarliestPoint(
+  changes: Pick<ChangesReport, 'reachableFrom' | 'gaps'> | undefined,
+): string | null {
+  const { reachableFrom = null, gaps } = changes ?? {};
+  const checked = gaps === undefined ? '' : `checked ${formatAge(gaps.checkedAgoMs)} ago; `;
+  const note = `(${checked}see "e2d snapshot list --ranges")`;
+  if (!gaps?.latest) return reachableFrom === null ? null : `${reachableFrom} onward ${note}`;
+  const missing = revisions(gaps.latest.from, gaps.latest.to);
+  const gap =
+    gaps.count === 1 ? `a gap at ${missing}` : `${gaps.count} gaps, the last at ${missing}`;
+  return reachableFrom === null
+    ? `earlier ranges only, with ${gap} ${note}`
+    : `${reachableFrom}, after ${gap} ${note}`;
 }
 
 /**
@@ -99,11 +111,12 @@ export function describeSnapshots({ quorum, snapshots }: BackupStatus): readonly
 
 function describeChangeLog(changes: ChangesReport | undefined): readonly string[] {
   if (changes === undefined) return [];
-  const { ended, reachableFrom, monthly } = changes;
+  const { ended, monthly } = changes;
+  const earliest = describeEarliestPoint(changes);
   if (ended !== null) return [`the change log restarts from a new snapshot: ${ended}`];
   const cost = `${monthly.requests.toLocaleString('en')} requests and ${formatSize(monthly.bytes)}`;
   return [
-    ...(reachableFrom === null ? [] : [`restorable from ${describeEarliestPoint(reachableFrom)}`]),
+    ...(earliest === null ? [] : [`restorable from ${earliest}`]),
     `continuous backup needs ${cost} a month at the rate of the last hour`,
   ];
 }

@@ -76,7 +76,7 @@ function quorumWithLeader(report: StatusReport): string {
 
 function backupFacts(snapshots: SnapshotReport): Fact[] {
   return [
-    ['Restorable from', describeEarliestPoint(snapshots.changes?.reachableFrom ?? null)],
+    ['Restorable from', describeEarliestPoint(snapshots.changes)],
     ['Last snapshot', describeLastSnapshot(snapshots)],
     ['Last restore test', describeRestoreTest(snapshots)],
     ['Estimated restore time', describeRestoreTime(snapshots)],

@@ -330,7 +330,7 @@ function changesGauges({ changes }: SnapshotReport): readonly Gauge[] {
     ),
     gauge(
       'e2d_changes_reachable_from_seconds',
-      'Unix time of the earliest restore point in the change log.',
+      'Unix time since which every revision can be restored.',
       from,
     ),
     gauge(

@@ -161,7 +161,7 @@ test('reports the lag of the change log, and warns while changes are not uploade
     fullIntervalMs: day,
   };
   const run = settledVoter(settings('a', { snapshots })).elapse('snapshotPause');
-  run.done('takeSnapshot', taken).done('thinStore', { ...pruned, reachableFrom: provenAt });
+  run.done('takeSnapshot', taken).done('thinStore', pruned);
   const followed = (overrides: object) =>
     run.send({
       type: 'changes.followed',
@@ -175,7 +175,9 @@ test('reports the lag of the change log, and warns while changes are not uploade
     restorableRevision: 900,
     checkedAgoMs: 0,
   };
-  const report = () => snapshotReport(run.snapshot, clock(5_000), { storing, backupHealth });
+  const continuity = { reachableFrom: provenAt, gaps: { count: 0, latest: null, checkedAgoMs: 0 } };
+  const report = () =>
+    snapshotReport(run.snapshot, clock(5_000), { storing, backupHealth, continuity });
   followed({});
   expect(report()).toMatchObject({
     intervalMs: day,
@@ -190,7 +192,7 @@ test('reports the lag of the change log, and warns while changes are not uploade
   run.elapse('changesRetry').done('storeChanges', { snapshotId: 's-900', revision: 905, atMs: 1 });
   expect(report()?.changes).toMatchObject({ revision: 905, failures: 0 });
   followed({ ended: 'etcd had forgotten them' });
-  expect(report()?.intervalMs).toBe(60_000);
+  expect(report()).toMatchObject({ intervalMs: 60_000, changes: { reachableFrom: null } });
   expect(snapshotWarnings(report())).toEqual([
     'the change log restarts from a new snapshot: etcd had forgotten them',
   ]);

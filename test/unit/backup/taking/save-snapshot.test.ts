@@ -127,7 +127,7 @@ describe('saving a snapshot', () => {
   test('queries etcd’s status, members and hash before it streams the snapshot', async () => {
     const { source, calls } = scriptedSource();
     const saved = await saveSnapshot(optionsFor(new MemoryStore(), { source, withHashKv: true }));
-    expect(calls).toEqual(['status', 'members', 'hashKv', 'stream']);
+    expect(calls).toEqual(['status', 'members', 'hashKv', 'stream', 'status']);
     expect(saved.hashKv).toEqual({ revision: 12_345, compactRevision: -1, hash: 42 });
   });
 

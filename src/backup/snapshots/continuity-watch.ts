@@ -1,0 +1,92 @@
+import { continuityOf } from '../../../machines/backup/planner/ranges.ts';
+import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
+import {
+  type E2dEntry,
+  latestHistory,
+  snapshotsByLineage,
+} from '../../../machines/backup/snapshot-order.ts';
+import type { ChangesReport } from '../../../machines/status-report.ts';
+import type { Clock } from '../../clock/clock.ts';
+import type { Listing } from '../catalogue/read-catalogue.ts';
+import type { Bounds } from '../store/object-store.ts';
+import { anyEtcdVersion, BackupReader } from './backup-reader.ts';
+import type { StoreView } from './open-snapshots.ts';
+
+export type ContinuityReport = Required<Pick<ChangesReport, 'reachableFrom' | 'gaps'>>;
+
+/** One request lists this many names. Longer logs are listed less often, at the same cost. */
+const namesPerMinute = 1_000;
+const minuteMs = 60_000;
+const longestPauseMs = 60 * minuteMs;
+
+interface Reading {
+  readonly followedId: string;
+  /** Changes whenever a snapshot is added, removed or tested. */
+  readonly snapshotsKey: string;
+  readonly atMs: number;
+  readonly pauseMs: number;
+  readonly reachableFrom: string | null;
+  readonly gaps: readonly { readonly from: number; readonly to: number }[];
+}
+
+/** Asks the restore planner how far back the cluster can be restored, while this node backs up. */
+export class ContinuityWatch {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #followedId: () => string | null;
+  #reading: Reading | null = null;
+
+  constructor(clock: Pick<Clock, 'nowMs'>, followedId: () => string | null) {
+    this.#clock = clock;
+    this.#followedId = followedId;
+  }
+
+  /** True if this node writes a change log that the last reading does not know. */
+  get isOutdated(): boolean {
+    const followedId = this.#followedId();
+    return followedId !== null && followedId !== this.#reading?.followedId;
+  }
+
+  /** Returns null if outdated, because a new change log may have begun after a gap. */
+  report(): ContinuityReport | null {
+    if (this.#reading === null || this.isOutdated) return null;
+    const { reachableFrom, gaps, atMs } = this.#reading;
+    const checkedAgoMs = this.#clock.nowMs() - atMs;
+    return {
+      reachableFrom,
+      gaps: { count: gaps.length, latest: gaps.at(-1) ?? null, checkedAgoMs },
+    };
+  }
+
+  /** Lists the lineage's change logs again, if that is due. */
+  async refresh(
+    store: StoreView,
+    listing: Listing,
+    { lineage, signal }: Bounds & { readonly lineage: string },
+  ): Promise<void> {
+    const followedId = this.#followedId();
+    const snapshots = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
+    if (followedId === null || !snapshots.some(({ id }) => id === followedId)) return;
+    const [atMs, snapshotsKey, last] = [this.#clock.nowMs(), keyOf(snapshots), this.#reading];
+    const isCurrent = last?.snapshotsKey === snapshotsKey && atMs < last.atMs + last.pauseMs;
+    if (isCurrent && !this.isOutdated) return;
+    const backup = new BackupReader(store, listing, signal);
+    await backup.listLogs(lineage);
+    const requester = { lineages: [lineage], isLineageCertain: true, etcdVersion: anyEtcdVersion };
+    const { unbrokenFromMs, gaps } = continuityOf(
+      { lineage, snapshots },
+      backup.contents,
+      backup.requester(requester),
+    );
+    const names = [...backup.contents.logs.values()].reduce(
+      (sum, { listed, coverage }) => sum + listed.length + coverage.length,
+      0,
+    );
+    const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
+    const reachableFrom = unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs);
+    this.#reading = { followedId, snapshotsKey, atMs, pauseMs, reachableFrom, gaps };
+  }
+}
+
+function keyOf(snapshots: readonly E2dEntry[]): string {
+  return snapshots.map(({ id, proof }) => `${id} ${proof?.provenAt}`).join();
+}

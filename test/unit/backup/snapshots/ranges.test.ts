@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { historiesOfLineage } from '../../../../machines/backup/histories.ts';
+import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
+import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
+import { ContinuityWatch } from '../../../../src/backup/snapshots/continuity-watch.ts';
+import { describeEarliestPoint } from '../../../../src/cli/snapshot/status-lines.ts';
+import { BackupFixture, second } from '../../../support/built-backup.ts';
+
+const seeker = { lineages: [], etcdVersion: '3.6.14' };
+const { signal } = new AbortController();
+
+async function listRanges(store: BackupFixture) {
+  const backup = await store.reader();
+  await backup.listLogs('oak');
+  return historiesOfLineage(backup.listing.entries, 'oak').flatMap((history) =>
+    rangesOf(history, backup.contents, backup.requester(seeker)),
+  );
+}
+
+test('S26: a range leaves out the revisions that its snapshot may already have passed', async () => {
+  const store = new BackupFixture();
+  await store.log(store.snapshot(10, { revisionAtMost: 13 }), 30);
+  store.snapshot(40, { revisionAtMost: 42 });
+  expect(await listRanges(store)).toMatchObject([
+    { fromRevision: 13, toRevision: 30, fromMs: second(16), selectBy: 'revision' },
+    { fromRevision: 40, selectBy: 'snapshot' },
+  ]);
+});
+
+test('S26: a range names its snapshot if the revision alone means another history', async () => {
+  const store = new BackupFixture();
+  const abandoned = store.snapshot(10);
+  await store.log(abandoned, 40);
+  await store.log(store.snapshot(20, { ordinal: 1, takenAtMs: second(50) }), 25);
+  expect(await listRanges(store)).toMatchObject([
+    { toRevision: 25, selectBy: 'revision' },
+    { toRevision: 40, selectBy: 'snapshotAndRevision', snapshotId: abandoned.id },
+  ]);
+  const backup = await store.reader();
+  const point = { kind: 'revision', revision: 35 } as const;
+  expect(await backup.plan(point, seeker)).toMatchObject({ kind: 'refusal' });
+  expect(await backup.plan({ ...point, from: abandoned.id }, seeker)).toMatchObject({
+    revision: 35,
+  });
+});
+
+test('S24: status names a gap, and promises only what follows it', async () => {
+  const store = new BackupFixture();
+  // The change log of this snapshot has expired, which is not a gap.
+  store.snapshot(2);
+  let [followed, nowMs] = [store.snapshot(10), 0];
+  await store.log(followed, 23);
+  const watch = new ContinuityWatch({ nowMs: () => nowMs }, () => followed.id);
+  const line = async () => {
+    const { view } = store;
+    await watch.refresh(view, await view.catalogue.list({ signal }), { lineage: 'oak', signal });
+    return describeEarliestPoint(watch.report() ?? undefined);
+  };
+  expect(await line()).toContain(`${utcSeconds(second(10))} onward (checked `);
+
+  followed = store.snapshot(100);
+  await store.log(followed, 115);
+  expect(watch.report()).toBeNull();
+  expect(await line()).toContain(`${utcSeconds(second(100))}, after a gap at revisions 24 to 99`);
+
+  await store.lose(store.segmentKey(followed, 106));
+  nowMs += 60_000;
+  expect(await line()).toContain(
+    'earlier ranges only, with 2 gaps, the last at revisions 106 to 115',
+  );
+  expect(watch.report()?.reachableFrom).toBeNull();
+});
