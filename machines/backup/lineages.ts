@@ -1,6 +1,12 @@
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { snapshotIdSuffix } from './snapshot-id.ts';
-import { areInSameHistory, byTime, type E2dEntry, snapshotsByLineage } from './snapshot-order.ts';
+import {
+  areInSameHistory,
+  byTime,
+  type E2dEntry,
+  snapshotsByLineage,
+  takenAtMs,
+} from './snapshot-order.ts';
 
 /** A snapshot, with a message that says why it may or may not be restored. */
 export interface RankedSnapshot {
@@ -97,6 +103,30 @@ export function lineagesSince(entries: readonly SnapshotEntry[], known: string):
     for (const { name } of successors) if (!found.includes(name)) found.push(name);
   }
   return found;
+}
+
+/**
+ * Returns the lineages that a cluster was restored from and that have ended, newest first. A copy
+ * of a cluster, such as a drill, has none, because the original may still need its backups.
+ */
+export function endedAncestorsOf(
+  entries: readonly SnapshotEntry[],
+  name: string,
+): readonly string[] {
+  const lineages = lineagesOf(entries);
+  const lived = new Set([name]);
+  for (const later of lived) {
+    const child = lineages.get(later);
+    const before = lineages.get(child?.parent?.replaces ?? child?.parent?.lineage ?? '');
+    const [first, last] = [child?.entries.at(-1), before?.entries[0]];
+    if (!child?.parent || !before || !first || !last || child.parent.isByHand) break;
+    const isReplaced = child.parent.replaces !== undefined || continuesLineage(child, before);
+    // A lineage that an operator replaced may still run, for example behind a partition.
+    if (isReplaced && takenAtMs(last) <= takenAtMs(first)) lived.add(before.name);
+  }
+  const ancestors = pathOf(lineages, name).slice(1);
+  const foreign = ancestors.findIndex((one) => !lived.has(one));
+  return foreign < 0 ? ancestors : ancestors.slice(0, foreign);
 }
 
 type Parent = NonNullable<Lineage['parent']>;

@@ -1,14 +1,17 @@
 import { formatExactDuration } from '../durations.ts';
-import { defectOf } from './defects.ts';
+import { defectOf, reportedTestOutcome } from './defects.ts';
+import { currentLineage, endedAncestorsOf } from './lineages.ts';
+import type { SegmentRange, StoreContents } from './planner/types.ts';
+import { type WindowNeeds, windowNeeds } from './restore-window.ts';
 import { rollBacksIn } from './rollbacks.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { utcSeconds } from './snapshot-id.ts';
-import { byHistory, type E2dEntry, isE2dEntry, takenAtMs } from './snapshot-order.ts';
+import { type E2dEntry, isE2dEntry, snapshotsByLineage, takenAtMs } from './snapshot-order.ts';
 import type { RetentionPolicy } from './snapshot-record.ts';
 
-export interface RetentionRequest {
+export interface RetentionRequest extends Partial<Pick<StoreContents, 'logs' | 'times'>> {
   readonly entries: readonly SnapshotEntry[];
-  /** Only snapshots of this lineage are ever pruned (S6). */
+  /** Only this lineage is pruned, and its ancestors if the policy asks for that (S6). */
   readonly lineage: string;
   readonly policy: RetentionPolicy;
   readonly nowMs: number;
@@ -29,7 +32,7 @@ export interface Verdict {
 }
 
 export interface RetentionPlan {
-  /** One for each snapshot that e2d took of the lineage, newest first. */
+  /** One for each snapshot that e2d took of the pruned lineages, newest first. */
   readonly verdicts: readonly Verdict[];
   /**
    * The snapshots whose whole change log is deleted, because it expired or the snapshot is pruned.
@@ -39,8 +42,8 @@ export interface RetentionPlan {
   readonly refusal: string | null;
 }
 
-/** The facts that do not depend on a policy. The entries are from one lineage, newest first. */
-interface LineageFacts {
+/** The facts that do not depend on a policy. The entries are newest first. */
+interface LineageFacts extends Pick<StoreContents, 'logs' | 'times'> {
   readonly entries: readonly E2dEntry[];
   readonly nowMs: number;
   readonly agesMs: ReadonlyMap<E2dEntry, number>;
@@ -67,16 +70,22 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
   const { policy, lineage, force = false } = request;
   const facts = factsOf(request);
   const { entries } = facts;
-  const kept = keptUnder(policy, facts);
+  const window = windowUnder(policy, facts);
+  const kept = withDescent(keptUnder(policy, facts, window), facts, request);
   const verdicts = entries.map((entry): Verdict => {
     const reason = kept.get(entry);
     return reason === undefined
-      ? { id: entry.id, keep: false, reason: pruneReason(entry, policy, facts) }
+      ? { id: entry.id, keep: false, reason: pruneReason(entry, policy, facts, window) }
       : { id: entry.id, keep: true, reason };
   });
   const prunedEarly = countPrunedEarly(facts, kept);
   if (force || prunedEarly < MASS_PRUNE_THRESHOLD || prunedEarly * 2 <= entries.length) {
-    const keepsLog = (entry: E2dEntry) => kept.has(entry) && keepsChanges(entry, policy, facts);
+    // The newest change log may still be growing, even if other snapshots were taken since.
+    const growing = entries.find(
+      ({ id, record }) => record.lineage === lineage && facts.chained.has(id),
+    );
+    const keepsLog = (entry: E2dEntry) =>
+      kept.has(entry) && (entry === growing || window.withLog.has(entry));
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
@@ -87,15 +96,39 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
   return { verdicts: verdicts.map(keepAfterRefusal), unchained: [], refusal };
 }
 
+/** Returns the segments whose times `planRetention` needs before it prunes some snapshots. */
+export function segmentsToRead(request: RetentionRequest): readonly SegmentRange[] {
+  return windowUnder(request.policy, factsOf(request)).unread;
+}
+
+/**
+ * S6: returns the ancestors that are pruned with a lineage, newest first. They are its only
+ * fallback until it has passed a restore test.
+ */
+export function prunedAncestors({
+  entries,
+  lineage,
+  policy,
+}: Pick<RetentionRequest, 'entries' | 'lineage' | 'policy'>): readonly string[] {
+  if (policy.prunesAncestors !== true) return [];
+  const isTested = (snapshotsByLineage(entries).get(lineage) ?? []).some(
+    (entry) =>
+      entry.proof !== null &&
+      reportedTestOutcome(entry.proof) === 'proven' &&
+      defectOf(entry) === null,
+  );
+  return isTested ? endedAncestorsOf(entries, lineage) : [];
+}
+
 function factsOf(request: RetentionRequest): LineageFacts {
   const { entries, lineage, nowMs, newestVerifiedId, chained = new Set() } = request;
-  const lineageEntries = entries
-    .filter(isE2dEntry)
-    .filter(({ record }) => record.lineage === lineage)
-    .sort(byHistory);
-  const intact = lineageEntries.filter((entry) => defectOf(entry) === null);
+  const { logs = new Map(), times = new Map() } = request;
+  const byLineage = snapshotsByLineage(entries);
+  const lineageEntries = byLineage.get(lineage) ?? [];
+  const all = [lineage, ...prunedAncestors(request)].flatMap((name) => byLineage.get(name) ?? []);
+  const intact = lineageEntries.filter(isIntact);
   const firstPerPeriod = (unitMs: number) =>
-    new Set([...firstOfEach(unitMs, lineageEntries), ...firstOfEach(unitMs, intact)]);
+    new Set([...firstOfEach(unitMs, all), ...firstOfEach(unitMs, all.filter(isIntact))]);
   const always = new Map<E2dEntry, string>();
   const keepAlways = (entry: E2dEntry | undefined, reason: string) => {
     if (entry !== undefined && !always.has(entry)) always.set(entry, reason);
@@ -115,15 +148,19 @@ function factsOf(request: RetentionRequest): LineageFacts {
     keepAlways(since, 'First snapshot after a rollback.');
   }
   return {
-    entries: lineageEntries,
+    entries: all,
+    logs,
+    times,
     nowMs,
-    agesMs: agesOf(lineageEntries, nowMs),
+    agesMs: agesOf(all, nowMs),
     always,
     chained,
     firstOfHour: firstPerPeriod(HOUR_MS),
     firstOfDay: firstPerPeriod(DAY_MS),
   };
 }
+
+const isIntact = (entry: E2dEntry): boolean => defectOf(entry) === null;
 
 /**
  * Returns the minimum age of each snapshot, in a way that tolerates wrong clocks. The age is the
@@ -163,26 +200,83 @@ function firstOfEach(unitMs: number, newestFirst: readonly E2dEntry[]): Iterable
   return firsts.values();
 }
 
-function keptUnder(policy: RetentionPolicy, facts: LineageFacts): ReadonlyMap<E2dEntry, string> {
+/** Point-in-time restores reach back as far as the hourly snapshots. */
+function windowUnder(policy: RetentionPolicy, facts: LineageFacts): WindowNeeds {
+  return windowNeeds({
+    ...facts,
+    entries: policy.hourlyMs > 0 ? facts.entries : [],
+    isInWindow: (entry) => isYounger(entry, policy.hourlyMs, facts),
+    isKept: (entry) => facts.always.has(entry) || keepReasonByTier(entry, policy, facts) !== null,
+  });
+}
+
+function keptUnder(
+  policy: RetentionPolicy,
+  facts: LineageFacts,
+  window = windowUnder(policy, facts),
+): ReadonlyMap<E2dEntry, string> {
   const kept = new Map<E2dEntry, string>();
   const maxCount = policy.count ?? Number.POSITIVE_INFINITY;
   for (const entry of facts.entries) {
     const always = facts.always.get(entry);
-    const reason = always ?? (kept.size < maxCount ? keepReasonByAge(entry, policy, facts) : null);
+    const reason =
+      always ?? (kept.size < maxCount ? keepReasonByAge(entry, policy, facts, window) : null);
     if (reason !== null) kept.set(entry, reason);
   }
   return kept;
+}
+
+/**
+ * Adds the snapshots that show how the remaining lineages descend from each other. Without them,
+ * new machines could not tell which lineage is the latest, and would not restore automatically.
+ */
+function withDescent(
+  kept: ReadonlyMap<E2dEntry, string>,
+  { entries }: LineageFacts,
+  { entries: stored, lineage }: RetentionRequest,
+): ReadonlyMap<E2dEntry, string> {
+  const byLineage = snapshotsByLineage(entries);
+  const names = [...new Set(entries.map(({ record }) => record.lineage))];
+  const origins = new Set(entries.map(({ record }) => record.parent?.snapshotId));
+  const withLinksOf = (linked: readonly string[]) => {
+    const links = linked
+      .filter((name) => name !== lineage)
+      .map((name) => byLineage.get(name) ?? [])
+      .flatMap((snapshots) => [
+        ...snapshots.filter(({ id }, index) => index === 0 || origins.has(id)),
+        ...rollBacksIn(snapshots).flatMap(({ abandoned, since }) => [abandoned, since]),
+      ]);
+    const reason = 'It links the older lineages in the backup store to the current one.';
+    return new Map([...links.map((entry) => [entry, reason] as const), ...kept]);
+  };
+  if (names.length < 2) return kept;
+  const oldest = entries.findLast((entry) => kept.has(entry))?.record.lineage ?? lineage;
+  const fewest = withLinksOf(names.slice(0, names.indexOf(oldest) + 1));
+  const remaining = stored.filter(
+    (entry) => !isE2dEntry(entry) || !byLineage.has(entry.record.lineage) || fewest.has(entry),
+  );
+  const isClear = (all: readonly SnapshotEntry[]) => currentLineage(all, null).kind === 'one';
+  return isClear(remaining) || !isClear(stored) ? fewest : withLinksOf(names);
 }
 
 function keepReasonByAge(
   entry: E2dEntry,
   policy: RetentionPolicy,
   facts: LineageFacts,
+  { withLog, alone }: WindowNeeds,
+): string | null {
+  const period = formatExactDuration(policy.hourlyMs);
+  if (withLog.has(entry)) return `Its change log is kept for ${period}.`;
+  if (alone.has(entry)) return `A restore point of the last ${period} may need it.`;
+  return keepReasonByTier(entry, policy, facts);
+}
+
+function keepReasonByTier(
+  entry: E2dEntry,
+  policy: RetentionPolicy,
+  facts: LineageFacts,
 ): string | null {
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);
-  if (facts.chained.has(entry.id) && keepsChanges(entry, policy, facts)) {
-    return `Its change log is kept for ${formatExactDuration(policy.hourlyMs)}.`;
-  }
   if (isWithin(policy.allMs)) {
     return facts.nowMs - takenAtMs(entry) <= policy.allMs
       ? `All snapshots of the last ${formatExactDuration(policy.allMs)} are kept.`
@@ -198,24 +292,18 @@ function keepReasonByAge(
   return null;
 }
 
-/**
- * A change log is kept, whole or not at all, for as long as the hourly snapshots. It ends where the
- * next snapshot begins, so it has that snapshot's age.
- */
-function keepsChanges(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): boolean {
-  const next = facts.entries[facts.entries.indexOf(entry) - 1];
-  if (next === undefined || isYounger(next, policy.hourlyMs, facts)) return true;
-  // The newest change log may still be growing, even if other snapshots were taken since.
-  return entry === facts.entries.find(({ id }) => facts.chained.has(id));
-}
-
 /** A retention period of zero keeps nothing. */
 function isYounger(entry: E2dEntry, tierMs: number, { agesMs }: LineageFacts): boolean {
   return tierMs > 0 && (agesMs.get(entry) ?? 0) <= tierMs;
 }
 
-function pruneReason(entry: E2dEntry, policy: RetentionPolicy, facts: LineageFacts): string {
-  if (keepReasonByAge(entry, policy, facts) !== null) {
+function pruneReason(
+  entry: E2dEntry,
+  policy: RetentionPolicy,
+  facts: LineageFacts,
+  window: WindowNeeds,
+): string {
+  if (keepReasonByAge(entry, policy, facts, window) !== null) {
     return `Only the newest ${policy.count} snapshots are kept.`;
   }
   const isWithin = (tierMs: number) => isYounger(entry, tierMs, facts);

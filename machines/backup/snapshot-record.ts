@@ -9,6 +9,8 @@ export interface RetentionPolicy {
   readonly dailyMs: number;
   /** The maximum number of snapshots per lineage. The newest are kept. Null means no limit. */
   readonly count: number | null;
+  /** The lineages that the cluster was restored from count as part of its own (S6). */
+  readonly prunesAncestors?: boolean;
 }
 
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */

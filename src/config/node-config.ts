@@ -225,4 +225,6 @@ export interface SnapshotRetention {
   readonly dailyMs: number;
   /** The maximum number of snapshots to keep, regardless of age. Null means no limit. */
   readonly count: number | null;
+  /** Also prunes the lineages that the cluster was restored from. */
+  readonly prunesAncestors?: boolean;
 }

@@ -56,6 +56,7 @@ export function decideSnapshots(
       hourlyMs: values['snapshot-keep-hourly'],
       dailyMs: values['snapshot-keep-daily'],
       count: values['snapshot-keep-count'] ?? null,
+      ...(values['snapshot-prune-ancestors'] && { prunesAncestors: true }),
     },
     verifyIntervalMs: values['snapshot-verify-interval'] || null,
     restorePolicy: values['restore-policy'],

@@ -114,6 +114,13 @@ export const snapshotOptions = {
     help: 'maximum number of snapshots to keep, regardless of age',
     defaultNote: 'no limit',
   }),
+  'snapshot-prune-ancestors': option(kinds.toggle, {
+    group: 'Retention',
+    help:
+      'also prune the lineages that this cluster was restored from, once it has passed a restore ' +
+      'test',
+    default: 'false',
+  }),
   'snapshot-verify-interval': option(kinds.durationOrOff(1000, kinds.offOrZero), {
     group: 'Backup',
     help: 'interval between restore tests, which restore a snapshot into a temporary etcd, or off',

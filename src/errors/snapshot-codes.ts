@@ -12,6 +12,11 @@ export const snapshotCodes: Readonly<Record<string, CodeMeaning>> = {
     sentence: 'The snapshot contains no database.',
     remedy: 'Run "e2d snapshot list" and choose another snapshot.',
   },
+  E2D_SNAPSHOT_FORMAT: {
+    exit: 2,
+    sentence: 'The snapshot is inside an archive or another format that e2d cannot unpack.',
+    remedy: 'Unpack it with the command in the message, and pass the result.',
+  },
   E2D_SNAPSHOT_KEPT: {
     exit: 1,
     sentence:

@@ -15,6 +15,12 @@ export function findEntry(
   text: string,
   lineage: string | null = null,
 ): SnapshotEntry {
+  if (/^\.{0,2}\//.test(text) && !entries.some(({ id }) => id.startsWith(text))) {
+    throw unknownSnapshotError(
+      `"${text}" is a path, but this command needs a snapshot ID from the backup store.`,
+      'To restore a file or a data directory, stop the node and pass it to "e2d snapshot restore".',
+    );
+  }
   if (entries.length === 0) {
     throw unknownSnapshotError(
       'The backup store has no snapshots.',

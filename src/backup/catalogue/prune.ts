@@ -1,15 +1,20 @@
+import { endedAncestorsOf } from '../../../machines/backup/lineages.ts';
 import {
   agesOf,
   planRetention,
+  prunedAncestors,
   type RetentionPlan,
   type RetentionRequest,
+  segmentsToRead,
   type Verdict,
 } from '../../../machines/backup/retention.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { listChangeLogs, removeChangeLog } from '../chain/list-change-logs.ts';
+import { listChangeLogs, removeChangeLog, withLaterChanges } from '../chain/list-change-logs.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import { BackupReader } from '../snapshots/backup-reader.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { inParallel } from './in-parallel.ts';
 import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from './layout.ts';
@@ -17,6 +22,10 @@ import { ObjectReader } from './object-reader.ts';
 import type { Catalogue, Listing } from './read-catalogue.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
+  /** Without its key, a change log cannot replace any snapshot, so more are kept. */
+  readonly keys?: readonly SnapshotKey[];
+  /** Overrides this part of the policy. */
+  readonly prunesAncestors?: boolean;
   /** Uses the retention policy recorded in the latest snapshot, if there is one. */
   readonly asLatest?: boolean;
   /** Reports what would be removed, without removing anything. */
@@ -58,27 +67,29 @@ export async function pruneStore(
   catalogue: Catalogue,
   request: PruneRequest,
 ): Promise<PruneReport> {
-  const { signal, lineage, asLatest = false, dryRun = false } = request;
+  const { signal, lineage, dryRun = false } = request;
   const { objects } = catalogue.store;
   // List the change logs first. Otherwise the log of a snapshot uploaded between the two listings
   // would look orphaned.
-  const changeLogs = await listChangeLogs(objects, lineage, { signal });
-  const { entries, names, problems, unfinished } = await catalogue.list({ signal });
-  const policy = asLatest ? snapshotsByLineage(entries).get(lineage)?.[0]?.record.retention : null;
-  const chained = new Set(changeLogs.keys());
-  const plan = planRetention({ ...request, policy: policy ?? request.policy, entries, chained });
+  const ownLogs = await listChangeLogs(objects, lineage, { signal });
+  const listing = await catalogue.list({ signal });
+  const { entries, names } = listing;
+  const { plan, changeLogs, ancestors, problems } = await planPruning(
+    catalogue,
+    { listing, ownLogs },
+    request,
+  );
   const toRemove = [
     ...plan.verdicts.filter(({ keep }) => !keep),
-    ...(await findAbandonedUploads({ entries, unfinished }, objects, request)),
-  ];
-  const oldest = earliestRestorePoint(plan, entries, chained);
-  if (dryRun)
-    return { plan, removed: toRemove.map(removalOf), failed: [], locked: [], problems, ...oldest };
+    ...(await findAbandonedUploads(listing, objects, request)),
+  ].map(removalOf);
+  const oldest = earliestRestorePoint(plan, entries, new Set(changeLogs.keys()));
+  if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...oldest };
   const removed: Removal[] = [];
   const failed: Removal[] = [];
   const locked: Removal[] = [];
   if (plan.refusal === null) {
-    const orphans = [...chained].filter((id) => !names.includes(id));
+    const orphans = [...ownLogs.keys()].filter((id) => !names.includes(id));
     for (const id of [...plan.unchained, ...orphans]) {
       await removeChangeLog(objects, changeLogs.get(id) ?? [], { signal }).catch((error) => {
         if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_LOCKED') throw error;
@@ -87,7 +98,7 @@ export async function pruneStore(
     }
   }
   // A change log is younger than its snapshot, so it is locked for longer. It needs the snapshot.
-  const unlocked = toRemove.filter(({ id }) => !locked.some((one) => one.id === id));
+  const isUnlocked = ({ id }: Removal) => !locked.some((one) => one.id === id);
   let unreachable = false;
   const remove = async ({ id, reason }: Removal, workerSignal: AbortSignal): Promise<void> => {
     if (unreachable) return;
@@ -101,10 +112,85 @@ export async function pruneStore(
       target.push({ id, reason: textOf(error) });
     }
   };
-  const oldestFirst = unlocked.map(removalOf).sort((a, b) => (a.id < b.id ? -1 : 1));
+  const oldestFirst = toRemove.toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const links = descentLinks(entries, ancestors, oldestFirst);
+  const others = oldestFirst.filter((one) => !links.includes(one));
   catalogue.invalidateListing();
-  await inParallel(oldestFirst, remove, { atMost: REMOVAL_CONCURRENCY, signal });
+  await inParallel(others.filter(isUnlocked), remove, { atMost: REMOVAL_CONCURRENCY, signal });
+  // An interruption must not cut an older lineage off from its descendants.
+  const lineages = snapshotsByLineage(entries);
+  const ofAncestors = new Set(
+    ancestors.flatMap((name) => lineages.get(name)?.map(({ id }) => id) ?? []),
+  );
+  for (const link of links) {
+    const blocker = [...failed, ...locked].find(({ id }) => ofAncestors.has(id));
+    if (blocker === undefined) await remove(link, signal);
+    else if (isUnlocked(link)) {
+      const reason = `It is kept until ${blocker.id} can be removed.`;
+      (locked.includes(blocker) ? locked : failed).push({ id: link.id, reason });
+    }
+  }
   return { plan, removed, failed, locked, problems, ...oldest };
+}
+
+/** Reads what the restore planner needs to see, and plans the retention. */
+async function planPruning(
+  catalogue: Catalogue,
+  { listing, ownLogs }: { listing: Listing; ownLogs: ReadonlyMap<string, readonly StoredObject[]> },
+  request: PruneRequest,
+) {
+  const { signal, lineage, keys = [] } = request;
+  const { objects } = catalogue.store;
+  const latest = snapshotsByLineage(listing.entries).get(lineage)?.[0]?.record.retention;
+  const given = (request.asLatest && latest) || request.policy;
+  const isWanted = request.prunesAncestors ?? given.prunesAncestors ?? false;
+  // S1: a snapshot that cannot be read now may show that an ancestor is still running.
+  const policy = {
+    ...given,
+    prunesAncestors: isWanted && listing.unknown.every(({ isBroken }) => isBroken),
+  };
+  const entries = isWanted
+    ? await withLaterChanges(objects, listing.entries, { signal })
+    : listing.entries;
+  const ancestors = prunedAncestors({ entries, lineage, policy });
+  const backup = new BackupReader({ catalogue, keys }, { ...listing, entries }, signal);
+  const changeLogs = new Map(ownLogs);
+  backup.addLogs(lineage, ownLogs);
+  for (const ancestor of ancestors) {
+    const found = await listChangeLogs(objects, ancestor, { signal });
+    backup.addLogs(ancestor, found);
+    for (const [id, segments] of found) changeLogs.set(id, segments);
+  }
+  const retention = { ...request, ...backup.contents, policy, chained: new Set(changeLogs.keys()) };
+  await backup.readTimes(segmentsToRead(retention));
+  const plan = planRetention({ ...retention, times: backup.contents.times });
+  const isWaiting =
+    isWanted && ancestors.length === 0 && endedAncestorsOf(entries, lineage).length > 0;
+  const waiting = `Earlier lineages are kept until lineage ${lineage} has passed a restore test, and all snapshots can be read (S6).`;
+  return {
+    plan,
+    changeLogs,
+    ancestors,
+    problems: [...listing.problems, ...(isWaiting ? [waiting] : [])],
+  };
+}
+
+/** Selects the removals that connect an ancestor to its child, in the order to carry them out. */
+function descentLinks(
+  entries: readonly SnapshotEntry[],
+  ancestors: readonly string[],
+  removals: readonly Removal[],
+): readonly Removal[] {
+  const lineages = snapshotsByLineage(entries);
+  const origins = new Set(
+    [...lineages.values()].map(([newest]) => newest?.record.parent?.snapshotId),
+  );
+  return ancestors
+    .flatMap((name) =>
+      (lineages.get(name) ?? []).filter(({ id }, at) => at === 0 || origins.has(id)),
+    )
+    .flatMap((entry) => removals.find(({ id }) => id === entry.id) ?? [])
+    .reverse();
 }
 
 /** Returns the time of the oldest snapshot whose change log is kept. */

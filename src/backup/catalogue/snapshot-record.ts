@@ -22,6 +22,7 @@ const retentionSchema = z.object({
   hourlyMs: count,
   dailyMs: count,
   count: z.int().positive().nullable(),
+  prunesAncestors: z.boolean().exactOptional(),
 });
 
 export const snapshotRecordSchema = z.object({

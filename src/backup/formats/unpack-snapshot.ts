@@ -1,3 +1,4 @@
+import { withoutArchive } from './archives.ts';
 import { expectedDatabaseBytes, hasBoltHeader } from './bolt.ts';
 import { ByteCounter } from './byte-counter.ts';
 import { ChunkReader } from './chunk-reader.ts';
@@ -19,6 +20,8 @@ export interface UnpackOptions extends Omit<LayersOptions, 'fits' | 'isHashed'> 
   /** The output path. An existing file is replaced only by a complete database. */
   readonly to: string;
   readonly expected?: ExpectedSnapshot;
+  /** The path of the stored file, if it has one. It appears in the command that unpacks it. */
+  readonly from?: string;
   readonly signal: AbortSignal;
   /** Called with the number of stored bytes read so far. */
   readonly onProgress?: (storedBytes: number) => void;
@@ -43,8 +46,9 @@ export interface UnpackedSnapshot extends ContentSummary {
  * private temporary file, which is renamed to `to` once it is authenticated, checked and synced. A
  * scratch file is not synced. On failure, `to` is unchanged and the temporary file is removed.
  *
- * Rejects with `E2D_SNAPSHOT_EMPTY`, `E2D_SNAPSHOT_KEY`, `E2D_SNAPSHOT_CORRUPT`, `E2D_OUTPUT_FILE`
- * (the file cannot be written), the signal's reason, or any error from `source`.
+ * Rejects with `E2D_SNAPSHOT_EMPTY`, `E2D_SNAPSHOT_KEY`, `E2D_SNAPSHOT_CORRUPT`,
+ * `E2D_SNAPSHOT_FORMAT`, `E2D_OUTPUT_FILE` (the file cannot be written), the signal's reason, or
+ * any error from `source`.
  */
 export async function unpackSnapshot(
   source: AsyncIterable<Uint8Array>,
@@ -87,7 +91,9 @@ async function unpackInto(
     isHashed: expected !== undefined,
   });
   const check = new ContentCheck();
-  for await (const chunk of layers.open(reader)) {
+  // Only a snapshot without a record can come from another tool.
+  const content = layers.open(reader);
+  for await (const chunk of expected ? content : withoutArchive(content, context.from)) {
     check.add(chunk);
     if (check.bytes > layers.maxContentBytes) throw tooLargeError(layers.maxContentBytes);
     await file.write(chunk);

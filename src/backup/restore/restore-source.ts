@@ -1,10 +1,13 @@
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PinnedSnapshot } from '../../../machines/facts.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
+import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { unpackSnapshot } from '../formats/unpack-snapshot.ts';
 import type { BackupReader } from '../snapshots/backup-reader.ts';
@@ -27,8 +30,13 @@ export type ManualRestoreSource =
       readonly query: Query;
       readonly plan: RestorePlan;
     }
-  /** A file in any format: plain, gzip, encrypted, or the original e2d's. */
-  | { readonly kind: 'file'; readonly path: string; readonly keys: readonly SnapshotKey[] };
+  /** A file in any format that e2d reads. With `isMember`, it is a member's directory instead. */
+  | {
+      readonly kind: 'file';
+      readonly path: string;
+      readonly keys: readonly SnapshotKey[];
+      readonly isMember?: boolean;
+    };
 
 interface FetchSourceRequest
   extends RestoreProgressCallbacks,
@@ -49,9 +57,11 @@ export async function restoreSpaceBytes(source: ManualRestoreSource): Promise<nu
   if (source.kind === 'store') {
     return restoreSpaceForEntry(source.plan.entry, { withChanges: source.plan.ranges.length > 0 });
   }
-  const { size } = await stat(source.path).catch((cause) => {
-    throw unreadableFileError(source.path, textOf(cause), cause);
-  });
+  const { size } = await stat(source.isMember ? databaseOf(source.path) : source.path).catch(
+    (cause) => {
+      throw unreadableFileError(source.path, textOf(cause), cause);
+    },
+  );
   return 2 * size;
 }
 
@@ -61,9 +71,18 @@ export async function fetchRestoreSource(
   request: FetchSourceRequest,
 ): Promise<FetchedSource> {
   const scratch = { ...request, isScratch: true };
+  if (source.kind === 'file' && source.isMember) {
+    const sha256 = await fetchMember(source.path, request);
+    return { source, sha256, changesUpTo: null, warnings: [] };
+  }
   if (source.kind === 'file') {
     // The original e2d overwrote longer snapshots with shorter ones without truncating the file.
-    const options = { ...scratch, keys: source.keys, trailing: 'ignore' as const };
+    const options = {
+      ...scratch,
+      from: source.path,
+      keys: source.keys,
+      trailing: 'ignore' as const,
+    };
     const content = createReadStream(source.path, { highWaterMark: 2 ** 20 });
     const { contentSha256: sha256 } = await unpackSnapshot(content, options);
     return { source, sha256, changesUpTo: null, warnings: [] };
@@ -81,6 +100,19 @@ export async function fetchRestoreSource(
       warnings,
     };
   });
+}
+
+export const databaseOf = (member: string): string => join(member, 'snap', 'db');
+
+/** Builds a database from a member's files, and returns a hash that is the same on every node. */
+async function fetchMember(member: string, request: FetchSourceRequest): Promise<string> {
+  const { to: file, signal } = request;
+  const { collectSurvivingData } = await import('./offline/surviving-data.ts');
+  await collectSurvivingData({ ...request, member, file });
+  // Applying the WAL gives the same keys on every node, but not the same bytes.
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(databaseOf(member), { signal })) hash.update(chunk);
+  return hash.update(` ${(await readDatabaseEnd(file)).revision}`).digest('hex');
 }
 
 /** Returns the members listed in the snapshot's record, or null if it has no record. */

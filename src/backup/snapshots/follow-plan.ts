@@ -67,6 +67,7 @@ export async function requirePlan(backup: BackupReader, query: Query): Promise<R
 const unusableCodes = new Set([
   'E2D_SNAPSHOT_CORRUPT',
   'E2D_SNAPSHOT_EMPTY',
+  'E2D_SNAPSHOT_FORMAT',
   'E2D_SNAPSHOT_KEY',
   'E2D_SNAPSHOT_NEWER',
 ]);

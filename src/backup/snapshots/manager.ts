@@ -224,11 +224,11 @@ export class StoreManager implements SnapshotManager {
   }
 
   async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
-    const { catalogue, config } = await this.open();
+    const { catalogue, config, keys } = await this.open();
     const { clock, onProblem } = this.#deps;
     const nowMs = clock.wallTime().getTime();
     const policy = config.retention;
-    const report = await pruneStore(catalogue, { lineage, policy, nowMs, signal });
+    const report = await pruneStore(catalogue, { lineage, policy, keys, nowMs, signal });
     await catalogue.store.cleanUp?.(nowMs, { signal }).catch((error: unknown) => {
       signal.throwIfAborted();
       onProblem(textOf(error));
@@ -253,7 +253,18 @@ export class StoreManager implements SnapshotManager {
   }
 
   async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
-    return this.#deps.runRestoreTest(snapshotId, await this.open(), signal);
+    const { config, onProblem } = this.#deps;
+    const result = await this.#deps.runRestoreTest(snapshotId, await this.open(), signal);
+    if (result.outcome !== 'proven' || !config.retention.prunesAncestors) return result;
+    // Pruning normally follows a snapshot, but a cluster that stops every night may take no other.
+    try {
+      const lineage = await this.#deps.lineage();
+      if (lineage !== null) await this.prune(lineage, signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      onProblem(textOf(error));
+    }
+    return result;
   }
 }
 

@@ -1,10 +1,11 @@
-import { resolve } from 'node:path';
-import type { ManualRestoreSource } from '../../backup/restore/restore-source.ts';
+import { stat } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { databaseOf, type ManualRestoreSource } from '../../backup/restore/restore-source.ts';
 import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
 import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import { laterChangesWarnings, pointsGivenUp } from '../../recovery/restore-point.ts';
 import type { Invocation } from '../command.ts';
@@ -16,9 +17,9 @@ import { printWarnings, withStore } from '../snapshot/session.ts';
 import { givenUpLines, requestOf } from './restore-point.ts';
 
 /**
- * Runs `work` with the source that the argument names: a file if that path exists, or else a
- * snapshot in the backup store. `latest`, `--to-time` and `--to-revision` also include the changes
- * after the snapshot.
+ * Runs `work` with the source that the argument names: a file or etcd's data at that path, or else
+ * a snapshot in the backup store. `latest`, `--to-time` and `--to-revision` also include the
+ * changes after the snapshot.
  */
 export async function withSource<T>(
   invocation: Invocation,
@@ -32,16 +33,17 @@ export async function withSource<T>(
     throw usageError('Specify a snapshot, a file or a point in time.', invocation);
   }
   const path = resolve(environment.cwd, argument ?? '');
-  if (argument !== undefined && (await isFile(path))) {
+  const local = argument === undefined ? null : await localSourceAt(path);
+  if (local !== null) {
     if (pointInTime !== null)
       throw usageError(
         '--to-time and --to-revision cannot be used with a file, which has no change log.',
         invocation,
       );
     const keys = await readKeys(snapshotKeyFilesOf(values, environment));
-    return work({ kind: 'file', path, keys });
+    return work({ kind: 'file', ...local, keys });
   }
-  if (argument?.startsWith('/') || argument?.startsWith('.')) throw fileNotFoundError(path);
+  if (argument?.startsWith('/') || argument?.startsWith('.')) throw await unusablePathError(path);
   return withStore(session, invocation, async (opened) => {
     const backup = await readBackup(opened, invocation);
     const query = {
@@ -55,9 +57,29 @@ export async function withSource<T>(
   });
 }
 
-function fileNotFoundError(path: string): E2dError {
-  return new E2dError(`The file ${path} was not found.`, {
+async function localSourceAt(path: string) {
+  if (await isFile(path)) return { path };
+  for (const member of [path, join(path, 'member')]) {
+    if (await isFile(databaseOf(member))) return { path: member, isMember: true };
+  }
+  return null;
+}
+
+async function unusablePathError(path: string): Promise<E2dError> {
+  const message = await stat(path).then(
+    (found) =>
+      found.isDirectory()
+        ? `The directory ${path} has no etcd database that this user can read (snap/db or member/snap/db).`
+        : `${path} is not a regular file. Save its content to a file first.`,
+    (error: NodeJS.ErrnoException) =>
+      error.code === 'ENOENT'
+        ? `The file ${path} was not found.`
+        : `Cannot read ${path}: ${textOf(error)}.`,
+  );
+  return new E2dError(message, {
     code: 'E2D_SNAPSHOT_UNKNOWN',
-    remedy: 'Pass a snapshot file, or an ID from "e2d snapshot list".',
+    remedy:
+      'Pass a snapshot file, a data directory, or an ID from "e2d snapshot list". For a backup ' +
+      'store, use --snapshot-backup-url.',
   });
 }

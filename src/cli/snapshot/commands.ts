@@ -21,6 +21,7 @@ const retention = pick(
   'snapshot-keep-hourly',
   'snapshot-keep-daily',
   'snapshot-keep-count',
+  'snapshot-prune-ancestors',
 );
 const { 'etcd-releases-url': _, ...localEtcd } = etcdBinaries;
 

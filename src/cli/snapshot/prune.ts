@@ -11,7 +11,7 @@ import type { Session } from '../session.ts';
 import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
-  return inStore(invocation, async ({ snapshots: { catalogue, config }, ...session }) => {
+  return inStore(invocation, async ({ snapshots: { catalogue, config, keys }, ...session }) => {
     const lineage = await selectedLineage(invocation, session);
     const dryRun = isOn('dry-run', invocation);
     // If the backup store comes from the local e2d, prune with the nodes' retention policy.
@@ -19,9 +19,14 @@ export async function run(invocation: Invocation): Promise<number> {
     const hasRetentionFlags = invocation.flags.given.some(({ option }) =>
       option.startsWith('snapshot-keep'),
     );
+    const hasAncestorsFlag = invocation.flags.given.some(
+      ({ option }) => option === 'snapshot-prune-ancestors',
+    );
     const report = await pruneStore(catalogue, {
       lineage,
       policy: config.retention,
+      keys,
+      ...(hasAncestorsFlag && { prunesAncestors: config.retention.prunesAncestors === true }),
       asLatest: usesNodeStore && !hasRetentionFlags,
       nowMs: systemClock.wallTime().getTime(),
       dryRun,

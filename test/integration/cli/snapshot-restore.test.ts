@@ -120,17 +120,28 @@ describe('a manual restore of one node', () => {
     expect(readValue(node, '/app')).toBe('later');
   });
 
-  test('accepts a snapshot file and a data directory that does not exist', async () => {
+  test('accepts a snapshot in an archive, a moved-aside directory and a new data directory', async () => {
     const file = join(cluster.directory, 'plain.db');
     const nodeFlags = ['--host', node.host, '--output', file];
     expect((await callE2d('snapshot', 'save', ...nodeFlags)).exit).toBe(0);
     await node.stop();
     await node.loseDisk();
-    const receipt = await callE2dJson('snapshot', 'restore', file, ...flags, '--yes');
-    expect(receipt).toMatchObject({ from: file, movedTo: null, replacedIdentity: null });
+    const archive = `${file}.tar.gz`;
+    expect(spawnSync('tar', ['-czf', archive, '-C', cluster.directory, 'plain.db']).status).toBe(0);
+    const receipt = await callE2dJson('snapshot', 'restore', archive, ...flags, '--yes');
+    expect(receipt).toMatchObject({ from: archive, movedTo: null, replacedIdentity: null });
     node.start();
     await cluster.isHealthy();
+    await node.isSettled();
     expect(readValue(node, '/app')).toBe('later');
+
+    etcdctl(node, 'put', '/app', 'moved aside');
+    await node.killBoth();
+    const { movedTo } = await callE2dJson('snapshot', 'restore', file, ...flags, '--yes');
+    await callE2dJson('snapshot', 'restore', String(movedTo), ...flags, '--yes');
+    node.start();
+    await cluster.isHealthy();
+    expect(readValue(node, '/app')).toBe('moved aside');
   });
 
   test('is completed by the next start if it was interrupted after its plan was pinned', async () => {

@@ -312,6 +312,36 @@ async function checkQueries({ model, checker, random }: Run): Promise<void> {
   expect(await checker.restoredKeys()).toEqual(point.state?.keys);
 }
 
+/** A change log was once pruned as soon as the first requested snapshot after its start was old. */
+async function requestSnapshotsThenPrune(run: Run): Promise<void> {
+  const { checker, node, store } = run;
+  const call = async (...args: readonly string[]) => {
+    const { exit, err } = await checker.call('snapshot', ...args, '--host', node.host);
+    expect(exit, err).toBe(0);
+  };
+  for (let count = 0; count < 8; count += 1) {
+    await run.write(k, `requested ${count}`);
+    await call('save');
+    await pause(marginMs);
+  }
+  const startMs = Date.now();
+  const points = [await run.write(k, 'recent'), await run.write(k, 'more recent')];
+  await run.isStored();
+  const [{ usersMark } = {}] = await store.shelf.snapshots();
+  await run.post('auth/role/add', { name: 'last' });
+  await run.until('a snapshot holds the role', async () =>
+    (await store.shelf.snapshots()).some(
+      (one) => one.revision >= run.model.current.revision && one.usersMark !== usersMark,
+    ),
+  );
+  await run.write(k, 'in the next log');
+  await run.isStored();
+  const window = `${Math.ceil((Date.now() - startMs) / 1_000) + 1}s`;
+  const tiers = ['all', 'hourly', 'daily'].flatMap((tier) => [`--snapshot-keep-${tier}`, window]);
+  await call('prune', '--force', ...tiers);
+  for (const point of points) await checker.check('get-key', point, k);
+}
+
 const steps = [
   changeRolesThenRestoreAndUndo,
   loseStoreTemporarily,
@@ -335,4 +365,5 @@ test.each(seeds)('every answer equals the model or is a refusal (seed %i)', asyn
     await run.checker.check(run.random.pick(quickCommands), run.model.latest(true));
   }
   await checkQueries(run);
+  await requestSnapshotsThenPrune(run);
 });

@@ -193,6 +193,7 @@ const wrong: Readonly<Record<OptionName, readonly (readonly [string, RegExp])[]>
     ['0', /a whole number from 1/],
     ['many', /a whole number from 1/],
   ],
+  'snapshot-prune-ancestors': [['7d', /true or false/]],
   'backup-delay': [['now', /a duration from 1s to 576h, .*, or off/]],
   'backup-full-interval': [['off', /a duration from 1s/]],
   'restore-time-target': [['fast', /a duration from 1s to 576h, .*, or off/]],

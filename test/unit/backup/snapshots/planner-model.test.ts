@@ -1,8 +1,13 @@
 import { expect, test } from 'vitest';
+import { historiesOfLineage } from '../../../../machines/backup/histories.ts';
+import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import type { RestorePlan, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { restoreTestKey } from '../../../../src/backup/catalogue/layout.ts';
+import { pruneStore } from '../../../../src/backup/catalogue/prune.ts';
 import { BackupFixture, second, type Write } from '../../../support/built-backup.ts';
 import { randomRuns } from '../../../support/samples.ts';
+import { buildRestoreTest } from '../catalogue/build-entries.ts';
 
 /** A revision that the cluster reached, and every write that it held then. */
 interface State {
@@ -74,7 +79,12 @@ class World {
     if (usersChanged) this.#users += 1;
     const takenAtMs = second(this.seconds);
     const facts = { lineage, parent: this.#parent, takenAtMs, raftIndex: this.seconds };
-    const record = this.store.snapshot(revision, { ...facts, usersMark: `${this.#users}` });
+    const trigger = startsLog ? 'interval' : 'request';
+    const record = this.store.snapshot(revision, {
+      ...facts,
+      trigger,
+      usersMark: `${this.#users}`,
+    });
     this.snapshots.push(record);
     this.noted.push({ revision, atMs: takenAtMs });
     if (startsLog) [this.#followed, this.#spool] = [record, []];
@@ -147,14 +157,14 @@ class World {
   }
 }
 
-async function randomWorld(seed: number): Promise<World> {
+async function randomWorld(seed: number, requests = 4): Promise<World> {
   const world = new World(seed);
   const events: readonly (readonly [number, () => unknown])[] = [
     [40, () => world.write()],
     [4, () => world.write({ isSeenLate: true })],
     [30, () => world.upload()],
     [4, () => world.snapshot()],
-    [4, () => world.snapshot({ startsLog: false })],
+    [requests, () => world.snapshot({ startsLog: false })],
     [3, () => world.snapshot({ startsLog: world.below(2) === 0, usersChanged: true })],
     [2, () => world.crash()],
     [3, () => world.loseSegment()],
@@ -211,6 +221,17 @@ test.each(seeds)(
     for (const { revision } of [...world.states, { revision: world.now.revision + 1 }]) {
       await check({ kind: 'revision', revision }, world.stateOf(revision), world.covers(revision));
     }
+    const histories = historiesOfLineage(backup.listing.entries, world.now.lineage);
+    for (const { lineage } of histories) await backup.listLogs(lineage);
+    const ranges = histories.flatMap((one) =>
+      rangesOf(one, backup.contents, backup.requester(seeker)),
+    );
+    const listed = ranges.flatMap(({ fromRevision, toRevision }) =>
+      Array.from({ length: toRevision - fromRevision + 1 }, (_, index) => fromRevision + index),
+    );
+    expect(listed.sort((a, b) => a - b)).toEqual(
+      world.states.map(({ revision }) => revision).filter((revision) => world.covers(revision)),
+    );
     for (let query = 0; query < 50; query += 1) {
       const timeMs = second(-2) + world.below((world.seconds + 10) * 1_000);
       const state = world.states.findLast(({ sinceMs }) => sinceMs <= timeMs);
@@ -219,6 +240,52 @@ test.each(seeds)(
         state,
         state !== undefined && world.coversTime(timeMs, state),
       );
+    }
+  },
+);
+
+test.each(seeds.slice(0, randomRuns(60)))(
+  'S30: seed %i: pruning changes no answer inside the window',
+  async (seed) => {
+    const world = await randomWorld(seed, 20);
+    const { store, snapshots, states, now } = world;
+    const [nowMs, windowMs] = [second(world.seconds), (20 + world.below(200)) * 1_000];
+    const first = Math.max(
+      0,
+      states.findLastIndex(({ sinceMs }) => sinceMs <= nowMs - windowMs),
+    );
+    const requests: RestoreRequest[] = [
+      { kind: 'latest' },
+      ...states.slice(first + 1).map(({ revision }) => ({ kind: 'revision', revision }) as const),
+      ...Array.from(
+        { length: 40 },
+        () => ({ kind: 'time', timeMs: nowMs - world.below(windowMs) }) as const,
+      ),
+    ];
+    const answers = async () => {
+      const backup = await store.reader();
+      const found: (string | null)[] = [];
+      for (const request of requests) {
+        const plan = await backup.plan(request, { lineages: [], etcdVersion: '3.6.14' });
+        const isPlan = plan.kind === 'plan' && plan.entry.kind === 'e2d';
+        found.push(isPlan ? `${plan.revision}, warnings: ${plan.warnings.length}` : null);
+      }
+      return found;
+    };
+    const before = await answers();
+    const prunesAncestors = seed % 2 === 0;
+    const testKey = restoreTestKey(snapshots[snapshots.length - 1].id, nowMs);
+    store.objects.put(testKey, JSON.stringify(buildRestoreTest('proven')));
+    const policy = { allMs: 0, hourlyMs: windowMs, dailyMs: 0, count: null, prunesAncestors };
+    const lineages = prunesAncestors ? [now.lineage] : new Set(states.map((one) => one.lineage));
+    const { signal } = new AbortController();
+    // The second round sees what the first one left.
+    for (const lineage of [...lineages, ...lineages]) {
+      await pruneStore(store.view.catalogue, { lineage, policy, nowMs, force: true, signal });
+    }
+    const after = await answers();
+    for (const [index, answer] of before.entries()) {
+      if (answer !== null) expect(after[index], JSON.stringify(requests[index])).toBe(answer);
     }
   },
 );

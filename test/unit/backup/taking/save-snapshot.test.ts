@@ -131,6 +131,16 @@ describe('saving a snapshot', () => {
     expect(saved.hashKv).toEqual({ revision: 12_345, compactRevision: -1, hash: 42 });
   });
 
+  test('records how far clients wrote before etcd fixed the content', async () => {
+    const { source, calls } = scriptedSource();
+    const status: SnapshotSource['status'] = async (bounds) => ({
+      ...(await source.status(bounds)),
+      revision: calls.includes('stream') ? 12_350 : 12_345,
+    });
+    const options = optionsFor(new MemoryStore(), { source: { ...source, status } });
+    expect(await saveSnapshot(options)).toMatchObject({ revision: 12_345, revisionAtMost: 12_350 });
+  });
+
   test('continues without the hash if etcd times out, and reports that (S19)', async () => {
     const late = new Error('etcd did not answer within 300 s');
     const source = { ...scriptedSource().source, hashKv: () => Promise.reject(late) };

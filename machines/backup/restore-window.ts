@@ -1,0 +1,111 @@
+import { defectOf } from './defects.ts';
+import { newestIn, runsOf } from './planner/runs.ts';
+import { boundsAt } from './planner/time.ts';
+import type { ChangeLog, SegmentRange, StoreContents } from './planner/types.ts';
+import { haveSameUsers, planFor, type View } from './planner/view.ts';
+import { type E2dEntry, latestHistory, takenAtMs } from './snapshot-order.ts';
+
+export interface WindowRequest extends Pick<StoreContents, 'logs' | 'times'> {
+  /** Newest first. */
+  readonly entries: readonly E2dEntry[];
+  /** The ids of the snapshots that have a change log. */
+  readonly chained: ReadonlySet<string>;
+  readonly isInWindow: (entry: E2dEntry) => boolean;
+  /** Tells whether a snapshot is kept for another reason than the window. */
+  readonly isKept: (entry: E2dEntry) => boolean;
+}
+
+/** What the restore points inside the window depend on. */
+export interface WindowNeeds {
+  /** The snapshots that are needed with their whole change log. */
+  readonly withLog: ReadonlySet<E2dEntry>;
+  /** The snapshots without a change log that nothing else can replace. */
+  readonly alone: ReadonlySet<E2dEntry>;
+  /** Once the times in these segments are read, fewer snapshots may be needed. */
+  readonly unread: readonly SegmentRange[];
+}
+
+/**
+ * S30: finds what must stay so that every point in the window stays restorable. The window is
+ * widened to the last intact snapshot before it, so that no clock decides which revisions it holds.
+ */
+export function windowNeeds(request: WindowRequest): WindowNeeds {
+  const { entries, chained, logs, isInWindow, isKept } = request;
+  const start = entries.find((entry) => !isInWindow(entry) && defectOf(entry) === null);
+  const inside = entries.slice(0, start && entries.indexOf(start) + 1);
+  const withLog = new Set(inside.filter(({ id }) => chained.has(id)));
+  if (start !== undefined) {
+    for (const entry of latestHistory(entries.slice(inside.length - 1))) {
+      const log = logs.get(entry.id);
+      if (log !== undefined && continuesAfter(log, start)) withLog.add(entry);
+    }
+  }
+  const alone = new Set<E2dEntry>();
+  const unread: SegmentRange[] = [];
+  const candidates = new Set(inside);
+  for (let rest = entries; rest.length > 0; ) {
+    const snapshots = latestHistory(rest).toReversed();
+    rest = rest.slice(snapshots.length);
+    const keptLogs = snapshots.flatMap((one) => (withLog.has(one) && logs.get(one.id)) || []);
+    let previous: E2dEntry | undefined;
+    let isContinuous = false;
+    for (const entry of snapshots) {
+      // A node records the users only with continuous backup, even while its change log is down.
+      if (entry.record.trigger !== 'request') isContinuous = entry.record.usersMark !== undefined;
+      if (!withLog.has(entry) && !isKept(entry)) {
+        if (!candidates.has(entry) || defectOf(entry) !== null) continue;
+        const around = keptLogs.filter((log) => spans(log, entry));
+        // Without continuous backup, the only restore points are snapshots, so the tiers decide.
+        if (!isContinuous && around.length === 0) continue;
+        const answer = previous && isReplaceable(entry, previous, { ...request, around });
+        if (answer === true) continue;
+        if (answer) unread.push(...answer);
+        alone.add(entry);
+      }
+      previous = entry;
+    }
+  }
+  return { withLog, alone, unread };
+}
+
+/** A change log does not end at the next snapshot. Requested snapshots are taken alongside it. */
+function continuesAfter(log: ChangeLog, snapshot: E2dEntry): boolean {
+  const { revision } = snapshot.record;
+  const isLater = ({ atMs }: { readonly atMs: number }) => atMs > takenAtMs(snapshot);
+  return newestIn(log) > revision || (newestIn(log) === revision && log.coverage.some(isLater));
+}
+
+function spans(log: ChangeLog, { record: { revision } }: E2dEntry): boolean {
+  return log.start.revision <= revision && revision <= newestIn(log);
+}
+
+/**
+ * Asks the planner whether the previous snapshot and the change logs give the same keys, users and
+ * times as a snapshot. Returns the segments to read if it cannot tell yet.
+ */
+function isReplaceable(
+  entry: E2dEntry,
+  previous: E2dEntry,
+  { around, logs, times }: WindowRequest & { readonly around: readonly ChangeLog[] },
+): boolean | readonly SegmentRange[] {
+  const { lineage, revision, encryptionKeyId } = entry.record;
+  // An operator who has rotated the key may discard the previous one.
+  if (previous.record.encryptionKeyId !== encryptionKeyId) return false;
+  if (defectOf(previous) !== null || !haveSameUsers(previous, entry)) return false;
+  const view: View = {
+    history: { lineage, snapshots: [previous] },
+    bases: [previous],
+    logs: around,
+    runs: around.flatMap((log) => runsOf(log)),
+  };
+  const plan = planFor({ revision, previous, preferred: undefined, isPinned: true }, view);
+  if (plan === null || plan.warnings.length > 0) return false;
+  const contents = { entries: [], unknown: [], listedFrom: new Map(), logs, times };
+  // A snapshot shows that its revision was not passed at its time, and was reached a second later.
+  const held = boundsAt(takenAtMs(entry), view, contents);
+  const reached = boundsAt(takenAtMs(entry) + 1_000, view, contents);
+  if (held.kind === 'bounds' && reached.kind === 'bounds') {
+    return held.highest <= revision && reached.lowest >= revision;
+  }
+  return [held, reached].flatMap((bounds) => ('timesOf' in bounds ? bounds.timesOf : []));
+}
