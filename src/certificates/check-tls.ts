@@ -218,5 +218,8 @@ function describeProblems(problems: readonly CertificateProblem[]): string {
 }
 
 function remedies(problems: readonly CertificateProblem[]): string {
-  return [...new Set(problems.map(({ remedy }) => remedy))].join(' ');
+  // An expired CA renews nothing, and its own remedy has the steps in the right order.
+  const hasBadCa = problems.some(({ code }) => code === 'expired-authority');
+  const relevant = problems.filter(({ code }) => !hasBadCa || code !== 'expired');
+  return [...new Set(relevant.map(({ remedy }) => remedy))].join(' ');
 }

@@ -20,7 +20,7 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
     return certificates.some((one) => expiryOf([one], now)?.stage === null)
       ? 'the file also has a CA that is valid for longer. Remove the old CA once no ' +
           'certificate needs it'
-      : newCaAdvice(expiring, certificates, now);
+      : caAdvice(expiring, expiring, now);
   }
   if (renewedFrom !== null && !certificates.some((one) => hasExpired(one, now))) {
     return `it will be renewed automatically from ${formatUtcSeconds(renewedFrom)}`;
@@ -30,10 +30,7 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
     ({ notAfter }) => leaf === undefined || notAfter > leaf.notAfter,
   );
   if (!canExtend) {
-    return (
-      'renewal cannot extend it beyond its CA, so ' +
-      `${newCaAdvice(expiring, signedBy.certificates, now)}`
-    );
+    return `renewal cannot extend it beyond its CA, so ${caAdvice(expiring, signedBy, now)}`;
   }
   const command = `e2d pki renew ${shellQuote(path)} --ca-cert ${shellQuote(signedBy.path)} --ca-key`;
   return renewedFrom !== null && caKeyFile !== null
@@ -43,21 +40,19 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
 
 /**
  * Explains how to replace the CAs. Once all have expired, etcd accepts no client that could run a
- * rotation, so the files must be replaced manually.
+ * rotation, so the CA is renewed with its key, which backups may need (S31).
  */
-function newCaAdvice(
+function caAdvice(
   { caKeyFile }: Pick<ExpiringFile, 'caKeyFile'>,
-  currentCas: readonly Certificate[],
+  { path, certificates: currentCas }: Pick<ExpiringFile, 'path' | 'certificates'>,
   now: Date,
 ): string {
   const files = '--ca-cert new.crt --ca-key new.key';
   const createStep = `create a new CA with "e2d pki init --name ${unusedCaName(currentCas)} ${files}"`;
   if (currentCas.every((one) => hasExpired(one, now))) {
-    return (
-      `${createStep}, issue certificates for each node with ` +
-      `"e2d pki gencerts ${files} --output-dir NODE --hosts HOST", and install them and ` +
-      'new.crt on all nodes'
-    );
+    const command = `e2d pki renew --ca --ca-cert ${shellQuote(path)} --ca-key ${shellQuote(caKeyFile ?? 'ca.key')}`;
+    const key = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
+    return `renew the CA with "${command}"${key}. Then follow docs/runbooks/expired-ca.md`;
   }
   const rotate = 'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key';
   const rotateStep = `${createStep}, and rotate to it with "${rotate}`;

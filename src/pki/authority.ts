@@ -1,5 +1,6 @@
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { Certificate } from 'pkijs';
+import { E2dError } from '../errors/e2d-error.ts';
 import { lifetimeOf, signedCertificate, type Validity, validityFrom } from './certificate.ts';
 import { distinguishedName, type Subject, subjectIn } from './distinguished-names.ts';
 import { chainsTo } from './examine.ts';
@@ -7,6 +8,7 @@ import {
   caExtensions,
   leafExtensions,
   type RenewedExtensions,
+  renewedCaExtensions,
   renewedExtensions,
 } from './extensions.ts';
 import { pkiError } from './failure.ts';
@@ -114,6 +116,39 @@ export async function createCa(options: NewCaOptions): Promise<KeyPair> {
     signingKey: key,
   });
   return { certificate, key: privateKeyPem(key) };
+}
+
+/**
+ * Renews a self-signed CA, even an expired one, with its name, extensions and key. What it has
+ * signed or encrypted therefore stays usable (S31). Returns the CA file with that certificate
+ * replaced. Throws `E2D_PKI_AUTHORITY`.
+ */
+export function renewCa(
+  { certificate: file, key }: KeyPair,
+  { now, lifetimeMs }: Omit<RenewOptions, 'key'>,
+): SignedCertificate {
+  const signer = openSigner(file, key);
+  const { certificate: old, x509, commonName } = signer;
+  if (!x509.verify(x509.publicKey)) {
+    throw new E2dError(`The CA ${JSON.stringify(commonName)} was issued by another CA.`, {
+      code: 'E2D_PKI_AUTHORITY',
+      remedy: 'Have that CA renew it for the same key.',
+    });
+  }
+  const validity = validityFrom(now, lifetimeMs ?? lifetimeOf(signer));
+  const renewed = signedCertificate({
+    subject: old.subject,
+    issuer: old.subject,
+    validity,
+    publicKey: x509.publicKey,
+    extensions: renewedCaExtensions(old),
+    signingKey: signer.key,
+  });
+  const certificate = file.replaceAll(
+    /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g,
+    (block) => (pemBlocks(block)[0]?.der.equals(x509.raw) ? renewed.trim() : block),
+  );
+  return { certificate, notAfter: validity.notAfter, isCutShort: false };
 }
 
 /**
@@ -232,7 +267,7 @@ function readLeaf(pem: string): Certificate {
   const { commonName } = subjectIn(leaf.subject);
   throw pkiError(
     'E2D_PKI_FILE',
-    `${JSON.stringify(commonName)} is a CA certificate. A CA must be rotated, not renewed.`,
+    `${JSON.stringify(commonName)} is a CA certificate. A CA must be rotated, or renewed with --ca.`,
   );
 }
 

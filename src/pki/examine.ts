@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { shellQuote } from '../../machines/shell-quote.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { binaryFormatOf } from '../files/pem-file.ts';
+import { expiredCaRemedy } from './failure.ts';
 import { type Certificate, readCertificates } from './read-certificates.ts';
 
 /** A file's path as the user gave it, and its content. */
@@ -245,7 +246,7 @@ function chainProblems(
         sentence:
           `The certificate ${certificate.path} was signed by the CA "${expired.subject}" in ` +
           `${authorities.path}, which is only valid ${formatValidity(expired)}.`,
-        remedy: 'Create a new CA and reissue all certificates.',
+        remedy: now > expired.notAfter ? expiredCaRemedy : 'Correct the clock.',
       }),
     ];
   }

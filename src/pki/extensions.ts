@@ -35,6 +35,11 @@ export function caExtensions(publicKey: KeyObject): Extension[] {
   ];
 }
 
+/** Drops the authority key identifier, which may name the old certificate's serial number. */
+export function renewedCaExtensions({ extensions = [] }: Certificate): Extension[] {
+  return extensions.filter(({ extnID }) => extnID !== extensionOids.authorityKeyIdentifier);
+}
+
 export interface LeafExtensions {
   readonly profile: Profile;
   /** As returned by `distinctHosts`. */

@@ -9,3 +9,8 @@ export type PkiCode = keyof typeof pkiCodes;
 export function pkiError(code: PkiCode, message: string, cause?: unknown): E2dError {
   return new E2dError(message, { code, cause });
 }
+
+/** S31: a new CA would come with a new key, which cannot read backups encrypted with the old one. */
+export const expiredCaRemedy =
+  'Renew the CA with "e2d pki renew --ca", which keeps its key. Then run "e2d pki renew" for ' +
+  'the certificates. See docs/runbooks/expired-ca.md.';

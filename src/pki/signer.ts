@@ -1,9 +1,9 @@
 import { type KeyObject, X509Certificate } from 'node:crypto';
 import { Certificate, type Extension, type RelativeDistinguishedNames } from 'pkijs';
-import type { E2dError } from '../errors/e2d-error.ts';
+import { E2dError } from '../errors/e2d-error.ts';
 import { signedCertificate, type Validity, validityFrom } from './certificate.ts';
 import { subjectIn } from './distinguished-names.ts';
-import { pkiError } from './failure.ts';
+import { expiredCaRemedy, pkiError } from './failure.ts';
 import { keyProblem, readPrivateKey } from './keys.ts';
 import { maxCertificatesPerFile, pemBlocks } from './pem.ts';
 
@@ -86,7 +86,12 @@ export function hasSigned({ x509: ca }: Signer, pem: string): boolean {
 
 function refuseInvalidCa({ commonName, notBefore, notAfter }: Signer, now: Date): void {
   const ca = `The CA ${JSON.stringify(commonName)}`;
-  if (now >= notAfter) throw caError(`${ca} expired at ${notAfter.toISOString()}.`);
+  if (now >= notAfter) {
+    throw new E2dError(`${ca} expired at ${notAfter.toISOString()}.`, {
+      code: 'E2D_PKI_AUTHORITY',
+      remedy: expiredCaRemedy,
+    });
+  }
   if (now >= notBefore) return;
   throw caError(
     `${ca} is not valid before ${notBefore.toISOString()}, and this machine's clock ` +

@@ -29,6 +29,19 @@ export const gateGuards: readonly Guard[] = [
     },
   },
   {
+    id: 'S31-replaced-key',
+    rule: 'S31',
+    guard: 'a replaced CA key is kept under a dated name',
+    prevents: 'Backups that were encrypted with the CA key can never be read again.',
+    file: 'src/pki/replaced-keys.ts',
+    find: 'if (keys.length === 0) return [];',
+    without: 'if (keys.length >= 0) return [];',
+    caughtBy: {
+      file: 'test/unit/cli/pki.test.ts',
+      test: 'every replaced CA key is kept under a dated name',
+    },
+  },
+  {
     id: 'S22-proven-users',
     rule: 'S22',
     guard: 'a claim to be a member’s e2d must be signed with that member’s server key',

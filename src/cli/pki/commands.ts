@@ -12,7 +12,7 @@ import { option } from '../../config/option.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
 import { profiles } from '../../pki/profiles.ts';
 import type { Command } from '../command.ts';
-import { etcdAsE2d, json, nodeSelectionFlags } from '../common-flags.ts';
+import { etcdAsE2d, json, nodeSelectionFlags, store } from '../common-flags.ts';
 
 const minLifetimeMs = 10_000;
 
@@ -52,7 +52,9 @@ const lifetime = option(lifetimeKind, {
 });
 const hosts = option(hostsKind, { help: 'IP addresses and DNS names of the node' });
 const outputDir = option(directory, { help: 'output directory; created if missing', default: '.' });
-const force = option(toggle, { help: 'overwrite existing files' });
+const force = option(toggle, {
+  help: 'overwrite existing files; a CA key is kept under a dated name',
+});
 const dir = option(directory, {
   help: 'directory of the certificates, if no FILE is given',
   defaultNote: "the local node's certificates, or else the current directory",
@@ -88,6 +90,9 @@ export const pkiCommands: readonly Command[] = [
       name: option(nameKind, { help: 'common name of the CA', default: 'e2d-ca' }),
       force,
       json,
+      // With --force, these find the backups that need the old key.
+      ...nodeSelectionFlags,
+      ...store,
     },
     examples: [
       { does: 'Write ca.crt and ca.key to the current directory', line: 'e2d pki init' },
@@ -157,6 +162,7 @@ export const pkiCommands: readonly Command[] = [
     words: ['pki', 'renew'],
     summary: 'renew certificates and their keys, keeping the names and usages',
     flags: {
+      ca: option(toggle, { help: 'renew the CA certificate instead, and keep its key' }),
       dir,
       ...existingCaFlags,
       lifetime: option(lifetimeKind, {
@@ -177,6 +183,7 @@ export const pkiCommands: readonly Command[] = [
         does: 'Renew one certificate, whose key is in the same directory',
         line: 'e2d pki renew alice.crt',
       },
+      { does: 'Renew an expired CA', line: 'e2d pki renew --ca --lifetime 5y' },
     ],
     load: () => import('./renew.ts'),
   },

@@ -1,9 +1,11 @@
 import { createCa, openCa } from '../../pki/authority.ts';
-import { checkOutputPaths, filesOf, writeFiles } from '../../pki/certificate-files.ts';
+import { checkOutputPaths, filesOf } from '../../pki/certificate-files.ts';
 import type { KeyAlgorithm } from '../../pki/keys.ts';
+import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, refuseBadFlags } from '../own-flags.ts';
+import { reportKeptKeys } from './kept-keys.ts';
 import { caFiles, reportWrittenCertificates, textFlag } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
@@ -19,9 +21,10 @@ export async function run(invocation: Invocation): Promise<number> {
     lifetimeMs: Number(commandFlag('lifetime', invocation)),
     now: new Date(),
   });
-  await writeFiles(filesOf(pair, { certFile, keyFile }));
+  const kept = await replaceKeepingKeys(filesOf(pair, { certFile, keyFile }), new Date());
   const { notAfter } = openCa(pair);
-  reportWrittenCertificates([{ certFile, keyFile, notAfter, isCutShort: false }], invocation);
+  reportWrittenCertificates([{ certFile, keyFile, notAfter, isCutShort: false }], invocation, kept);
+  await reportKeptKeys(kept, invocation);
   if (isOn('json', invocation)) return 0;
   invocation.terminal.out(
     'Anyone with the CA key can issue any certificate for the cluster. Keep it only on ' +

@@ -2,13 +2,20 @@ import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
-import type { Authority, IssuedPair, RenewOptions } from '../../pki/authority.ts';
+import {
+  type Authority,
+  type IssuedPair,
+  type RenewOptions,
+  renewCa,
+} from '../../pki/authority.ts';
 import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
 import { pkiError } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
+import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
-import { commandFlag } from '../own-flags.ts';
+import { commandFlag, isOn, usageError } from '../own-flags.ts';
+import { reportKeptKeys } from './kept-keys.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import {
   findKeyFileFor,
@@ -30,13 +37,14 @@ interface Signable extends SignedFiles {
 /** Issues all certificates before writing any, so that nothing changes if one of them fails. */
 export async function run(invocation: Invocation): Promise<number> {
   const selected = await selectCertificates(invocation);
-  const files = await filesToRenew(invocation, selected);
-  const signable = await withCas(files, selected.caKeyFile, invocation);
   const lifetime = commandFlag('lifetime', invocation);
   const options = {
     now: new Date(),
     ...(typeof lifetime === 'number' && { lifetimeMs: lifetime }),
   };
+  if (isOn('ca', invocation)) return renewCaFile(selected, options, invocation);
+  const files = await filesToRenew(invocation, selected);
+  const signable = await withCas(files, selected.caKeyFile, invocation);
   const shared = await sharedKeyFiles(files);
   const renewed: (PairFiles & IssuedPair)[] = [];
   for (const { ca, ...pair } of signable) {
@@ -45,8 +53,35 @@ export async function run(invocation: Invocation): Promise<number> {
     const key = shared.has(keyFile) ? await readPemFile(keyFile) : undefined;
     renewed.push({ ...pair, ...(await renew(ca, old, { ...options, path, key })) });
   }
-  await writeFiles(renewed.flatMap((one) => filesOf(one, one)));
-  reportWrittenCertificates(renewed, invocation);
+  const kept = await replaceKeepingKeys(
+    renewed.flatMap((one) => filesOf(one, one)),
+    options.now,
+  );
+  reportWrittenCertificates(renewed, invocation, kept);
+  await reportKeptKeys(kept, invocation);
+  return 0;
+}
+
+async function renewCaFile(
+  { caCertFile: certFile, caKeyFile: keyFile }: SelectedCertificates,
+  options: RenewOptions,
+  invocation: Invocation,
+): Promise<number> {
+  if (invocation.args.length > 0) {
+    throw usageError('--ca takes no FILE. Name the CA with --ca-cert and --ca-key.', invocation);
+  }
+  const pair = { certificate: await readPemFile(certFile), key: await readPemFile(keyFile) };
+  const { certificate: content, ...renewed } = renewCa(pair, options);
+  await writeFiles([{ path: certFile, content, kind: 'certificate' }]);
+  if (isOn('json', invocation)) {
+    reportWrittenCertificates([{ certFile, keyFile, ...renewed }], invocation);
+    return 0;
+  }
+  invocation.terminal.out(
+    `Renewed the CA ${certFile} until ${renewed.notAfter.toISOString()}. Its key is unchanged.\n` +
+      'Next, run "e2d pki renew" for each node\'s certificates, and copy them and the CA ' +
+      'certificate to the nodes. Clients need the CA certificate too.\n',
+  );
   return 0;
 }
 
@@ -89,9 +124,9 @@ async function renew(
 ): Promise<IssuedPair> {
   return ca.renew(old, options).catch((error: unknown) => {
     if (!(error instanceof E2dError)) throw error;
-    const { code, message } = error;
+    const { code, message, remedy } = error;
     const errorMessage = `Cannot renew ${path}, so nothing was written. ${message}`;
-    throw new E2dError(errorMessage, { code, cause: error });
+    throw new E2dError(errorMessage, { code, cause: error, ...(remedy && { remedy }) });
   });
 }
 

@@ -3,17 +3,14 @@ import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { isFile } from '../../files/is-file.ts';
 import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
 import { type Authority, type IssueOptions, openCa } from '../../pki/authority.ts';
-import {
-  checkOutputPaths,
-  filesOf,
-  type PairFiles,
-  writeFiles,
-} from '../../pki/certificate-files.ts';
+import { checkOutputPaths, filesOf, type PairFiles } from '../../pki/certificate-files.ts';
 import { pkiError } from '../../pki/failure.ts';
 import { keyAlgorithms } from '../../pki/keys.ts';
+import { type KeptFile, replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
+import { reportKeptKeys } from './kept-keys.ts';
 
 const expiryWarningMs = 365 * 86_400_000;
 
@@ -86,8 +83,12 @@ export async function issueAndWrite(
       ...(await ca.issue({ ...request, ...common })),
     })),
   );
-  await writeFiles(issued.flatMap((one) => filesOf(one, one)));
-  reportWrittenCertificates(issued, invocation);
+  const kept = await replaceKeepingKeys(
+    issued.flatMap((one) => filesOf(one, one)),
+    common.now,
+  );
+  reportWrittenCertificates(issued, invocation, kept);
+  await reportKeptKeys(kept, invocation);
 }
 
 export function hostsFlag(invocation: Invocation): readonly string[] {
@@ -109,6 +110,7 @@ export interface WrittenCertificate extends PairFiles {
 export function reportWrittenCertificates(
   all: readonly WrittenCertificate[],
   invocation: Invocation,
+  kept: readonly KeptFile[] = [],
 ) {
   const { terminal, flags } = invocation;
   const isLifetimeGiven = flags.given.some(({ option }) => option === 'lifetime');
@@ -126,7 +128,9 @@ export function reportWrittenCertificates(
       notAfter: until,
       isCutShort,
     }));
-    terminal.out(`${JSON.stringify({ certificates }, null, 2)}\n`);
+    terminal.out(
+      `${JSON.stringify({ certificates, ...(kept.length > 0 && { kept }) }, null, 2)}\n`,
+    );
     return;
   }
   const lines = all.map(

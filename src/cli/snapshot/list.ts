@@ -2,26 +2,35 @@ import { systemClock } from '../../clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { listRanges } from './ranges.ts';
-import { renderSnapshots } from './render-list.ts';
+import { missingKeysOf, renderSnapshots } from './render-list.ts';
 import { inStore, printWarnings } from './session.ts';
 
 export async function run(invocation: Invocation): Promise<number> {
   return inStore(invocation, async (session) => {
     if (isOn('ranges', invocation)) return listRanges(session, invocation);
     const {
-      snapshots: { catalogue },
+      snapshots: { catalogue, keys },
       signal,
     } = session;
     const { place } = catalogue.store.objects;
     const listing = await catalogue.list({ signal });
+    const missingKeys = missingKeysOf(listing.entries, keys);
     const { terminal } = invocation;
     if (isOn('json', invocation)) {
       const { entries, problems, unfinished } = listing;
-      const output = { place, entries, problems, unfinished: unfinished.map(({ id }) => id) };
+      const output = {
+        place,
+        entries,
+        problems,
+        unfinished: unfinished.map(({ id }) => id),
+        ...(missingKeys.length > 0 && { missingKeys }),
+      };
       terminal.out(`${JSON.stringify(output, null, 2)}\n`);
       return 0;
     }
-    terminal.out(renderSnapshots(listing, { place, nowMs: systemClock.wallTime().getTime() }));
+    terminal.out(
+      renderSnapshots(listing, { place, missingKeys, nowMs: systemClock.wallTime().getTime() }),
+    );
     printWarnings(listing.problems, invocation);
     return 0;
   });

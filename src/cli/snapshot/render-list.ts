@@ -22,11 +22,37 @@ const header = [
 /** Columns to drop on a narrow terminal. TAKEN goes first, because the ID includes the time. */
 const droppableColumns = ['TAKEN', 'TRIGGER', 'ENCRYPTED', 'ETCD', 'LINEAGE', 'REVISION'];
 
+/** An encryption key that the command lacks, and the snapshots that need it. */
+interface MissingKey {
+  readonly keyId: string;
+  readonly snapshots: readonly string[];
+}
+
+interface ListContext {
+  readonly place: string;
+  readonly nowMs: number;
+  readonly missingKeys?: readonly MissingKey[];
+}
+
+export function missingKeysOf(
+  entries: readonly SnapshotEntry[],
+  keys: readonly { readonly id: string }[],
+): readonly MissingKey[] {
+  const byKey = new Map<string, string[]>();
+  for (const entry of entries) {
+    const keyId = entry.kind === 'e2d' ? entry.record.encryptionKeyId : null;
+    if (keyId === null || keys.some(({ id }) => id === keyId)) continue;
+    byKey.set(keyId, [...(byKey.get(keyId) ?? []), entry.id]);
+  }
+  return [...byKey].map(([keyId, snapshots]) => ({ keyId, snapshots }));
+}
+
 /** Renders the snapshots as a table. `place` names the backup store if there are none. */
 export function renderSnapshots(
   { entries, unknown, unfinished }: Pick<Listing, 'entries' | 'unknown' | 'unfinished'>,
-  { place, nowMs }: { readonly place: string; readonly nowMs: number },
+  { place, nowMs, missingKeys = [] }: ListContext,
 ): string {
+  const unreadable = new Set(missingKeys.flatMap(({ snapshots }) => snapshots));
   const lines =
     entries.length === 0
       ? [
@@ -36,9 +62,17 @@ export function renderSnapshots(
         ]
       : table(
           header,
-          entries.map((entry) => row(entry, nowMs)),
+          entries.map((entry) => row(entry, nowMs, unreadable.has(entry.id))),
           droppableColumns,
         );
+  for (const { keyId, snapshots } of missingKeys) {
+    const counted = snapshots.length === 1 ? 'One snapshot' : `${snapshots.length} snapshots`;
+    lines.push(
+      '',
+      `${counted} cannot be restored without the missing key ${keyId}.`,
+      'Pass it with --snapshot-decryption-key-file.',
+    );
+  }
   if (unfinished.length > 0) {
     const counted = unfinished.length === 1 ? 'One upload is' : `${unfinished.length} uploads are`;
     lines.push('', `${counted} not finished: ${unfinished.map(({ id }) => id).join(', ')}.`);
@@ -46,13 +80,16 @@ export function renderSnapshots(
   return sanitizeLines(`${lines.join('\n')}\n`);
 }
 
-function row(entry: SnapshotEntry, nowMs: number): readonly string[] {
+function row(entry: SnapshotEntry, nowMs: number, lacksKey: boolean): readonly string[] {
   const { id, takenAt, storedBytes } = entry;
   const common = [id, takenAt, formatAge(nowMs - Date.parse(takenAt))];
   const size = formatSize(storedBytes);
   if (entry.kind === 'e2d') {
     const { revision, lineage, etcdVersion, encryptionKeyId, trigger } = entry.record;
-    const restoreTest = describeRestoreTest(entry.proof, nowMs);
+    // A passed restore test would suggest that the snapshot can still be restored.
+    const hasFailed = entry.proof !== null && reportedTestOutcome(entry.proof) === 'failed';
+    const restoreTest =
+      lacksKey && !hasFailed ? 'KEY MISSING' : describeRestoreTest(entry.proof, nowMs);
     const encrypted = encryptionKeyId === null ? 'no' : 'yes';
     return [...common, `${revision}`, size, lineage, etcdVersion, restoreTest, encrypted, trigger];
   }

@@ -339,6 +339,56 @@ describe.skipIf(partitionBlocker() !== null)(
       );
     });
 
+    test('S31: the runbooks renew an expired CA, and keep the backups readable', async () => {
+      const config = [
+        'data-dir: /var/lib/data$1',
+        'host: 10.0.0.$(($1 + 3))',
+        'required-cluster-size: 3',
+        'bootstrap-addrs: 10.0.0.4,10.0.0.5,10.0.0.6',
+        'snapshot-backup-url: file:///var/lib/snapshots',
+        'snapshot-encryption: true',
+        ...['ca-cert: /var/lib/ca.crt', 'ca-key: /var/lib/ca.key'],
+        ...['server', 'peer', 'client'].flatMap((name) => [
+          `${name}-cert: /var/lib/db$1/${name}.crt`,
+          `${name}-key: /var/lib/db$1/${name}.key`,
+        ]),
+      ].join('\n');
+      const output = await run([
+        'cd /var/lib; mkdir snapshots; e2d pki init',
+        `prepare() {\ncat > n$1.yaml <<YAML\n${config}\nYAML`,
+        'e2d pki gencerts --hosts 10.0.0.$(($1 + 3)) --output-dir db$1; }',
+        'prepare 1; prepare 2; prepare 3; cp n1.yaml /etc/e2d.yaml',
+        'up() { pids=; node "$main" run 2>> "$folder/1.log" & pids=$!; for n in 2 3; do',
+        'ip netns exec m$((n + 3)) node "$main" run --config n$n.yaml 2>> "$folder/$n.log" &',
+        'pids="$pids $!"; done; }',
+        'up; e2d status --wait',
+        'ask() { "$E2D_ETCD_BIN_DIR/etcdctl" --endpoints https://10.0.0.4:2379 --cacert ca.crt \\',
+        '--cert db1/client.crt --key db1/client.key --command-timeout 30s "$@"; }',
+        'ask put key kept; e2d snapshot save',
+        'kill $pids; wait',
+        // Shortening the lifetimes now keeps the test independent of how fast the cluster starts.
+        'for n in 1 2 3; do e2d pki renew --dir db$n --lifetime 10s; done',
+        'e2d pki renew --ca --lifetime 10s; sleep 11',
+        'node "$main" run 2> "$folder/expired.log" &',
+        'until grep "e2d pki renew --ca" "$folder/expired.log"; do sleep 0.5; done',
+        'kill $!; wait',
+        printed('docs/runbooks/expired-ca.md: Renew the CA'),
+        printed('docs/runbooks/expired-ca.md: Renew the CA, 2'),
+        'up',
+        printed('docs/runbooks/expired-ca.md: Renew the CA, 3'),
+        'ask get key; kill $pids; wait',
+        'echo REPLACED; e2d pki init --force; e2d snapshot list',
+        'e2d snapshot get-key key --snapshot-decryption-key-file ca.key.2*',
+      ]);
+      const [renewed = '', replaced = ''] = output.split('REPLACED');
+      expect(renewed).toMatch(/^key\nkept$/m);
+      expect(renewed).not.toContain('KEY MISSING');
+      const [, keyId] =
+        /change logs are encrypted with the old key \(ID (\w+)/.exec(replaced) ?? [];
+      expect(replaced).toContain(`cannot be restored without the missing key ${keyId}.`);
+      expect(replaced).toMatch(/kept\n?$/);
+    });
+
     test('the runbooks reset a lost root password without TLS', async () => {
       // The service runs as root here, and the password cannot be typed interactively.
       const reset = printed('docs/runbooks/the-root-password-is-lost.md: The root password is lost')

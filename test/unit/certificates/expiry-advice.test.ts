@@ -56,10 +56,13 @@ test.each([[[]], [['--name', 'e2d-ca-2']]])(
   },
 );
 
-test('after the CA has expired, the advice reissues all certificates', async () => {
-  const { lines, run, text } = await adviceFor(0);
+test('after the CA has expired, the advice renews it with its key', async () => {
+  const { present, lines, run, text } = await adviceFor(0);
+  await run('e2d pki gencerts --ca-cert ca.crt --ca-key ca.key --output-dir NODE --hosts HOST');
   for (const line of lines) await run(line);
-  expect(chainsTo(await text('NODE/peer.crt'), await text('new.crt'))).toBe(true);
+  expect(await text('ca.key')).toBe(present.key);
+  expect(await text('ca.crt')).not.toBe(present.certificate);
+  expect(chainsTo(await text('NODE/peer.crt'), await text('ca.crt'))).toBe(true);
 });
 
 test('does not suggest a new CA if the file already has a longer-lived one', async () => {

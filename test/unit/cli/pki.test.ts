@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { createCa } from '../../../src/pki/authority.ts';
 import { type Certificate, readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -436,5 +437,52 @@ describe('e2d pki status', () => {
     expect(exit).toBe(0);
     expect(err).toContain('issuers are not verified');
     expect((await pki('status', '--dir', at('nowhere'))).err).toContain('Cannot read');
+  });
+});
+
+describe('S31', () => {
+  const keptKeys = async () => (await readdir(dir)).filter((name) => /\.key\.\d/.test(name));
+  const contentOf = (name: string) => readFile(at(name), 'latin1');
+
+  test('every replaced CA key is kept under a dated name', async () => {
+    const keys: string[] = [];
+    const issueAsCa = ['issue', '--profile', 'client', '--name', 'ca', '--output-dir', dir];
+    await init();
+    for (const command of [['init'], ['init'], issueAsCa]) {
+      keys.push(await contentOf('ca.key'));
+      const out = await runOk(...command, ...caFlags(), '--force');
+      expect(out).toContain(`Kept the old ${at('ca.crt')} as ${at('ca.crt')}.2`);
+      expect(out).toContain(`--snapshot-decryption-key-file ${at('ca.key')}.2`);
+    }
+    const kept = await keptKeys();
+    expect((await Promise.all(kept.map(contentOf))).sort()).toEqual(keys.sort());
+    for (const name of kept) expect((await stat(at(name))).mode & 0o777).toBe(0o600);
+  });
+
+  test('a backup key at the path of a certificate is kept, and leaf keys are not', async () => {
+    await init();
+    await gencerts('--hosts', '10.0.0.5');
+    await gencerts('--hosts', '10.0.0.5', '--force');
+    await runOk('renew', '--dir', dir);
+    expect(await keptKeys()).toEqual([]);
+    await writeFile(at('backup.key'), 'k'.repeat(32));
+    await runOk('init', '--ca-cert', at('backup.key'), '--ca-key', at('other.key'), '--force');
+    expect(await Promise.all((await keptKeys()).map(contentOf))).toEqual(['k'.repeat(32)]);
+  });
+
+  test('an expired CA is renewed with its key, and the rest of its file stays', async () => {
+    const now = new Date(Date.now() - 86_400_000);
+    const options = { algorithm: 'ecdsa-p256', lifetimeMs: 3_600_000, now } as const;
+    const expired = await createCa({ ...options, commonName: 'old' });
+    const other = await createCa({ ...options, commonName: 'other' });
+    await writeFile(at('ca.crt'), other.certificate + expired.certificate);
+    await writeFile(at('ca.key'), expired.key);
+    const refused = await pki('gencerts', ...caFlags(), '--hosts', 'a', '--output-dir', dir);
+    expect(refused.err).toContain('"e2d pki renew --ca"');
+    await runOk('renew', '--ca', '--dir', dir, '--lifetime', '5y');
+    await gencerts('--hosts', 'a');
+    expect(await contentOf('ca.key')).toBe(expired.key);
+    expect(await contentOf('ca.crt')).toContain(other.certificate);
+    expect(readCertificates(await contentOf('ca.crt'))).toHaveLength(2);
   });
 });

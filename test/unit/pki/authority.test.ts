@@ -346,7 +346,10 @@ describe('a certificate reissued under another CA', () => {
       refusal('E2D_PKI_AUTHORITY', /has an RSA key of 1024 bits/),
     );
     expect(() => ca.reissue(old.certificate, options)).toThrow(
-      refusal('E2D_PKI_FILE', /"old" is a CA certificate\. A CA must be rotated, not renewed/),
+      refusal(
+        'E2D_PKI_FILE',
+        /"old" is a CA certificate\. A CA must be rotated, or renewed with --ca/,
+      ),
     );
     await expect(ca.renew(pair.certificate, { now })).rejects.toEqual(
       refusal('E2D_PKI_FILE', /"e2d-ca" is a CA certificate/),

@@ -1,0 +1,102 @@
+import { createPrivateKey } from 'node:crypto';
+import { constants, copyFile, link, readFile, realpath } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { textOf } from '../errors/e2d-error.ts';
+import { nullIfMissing } from '../files/missing.ts';
+import { decodePem } from '../files/pem-file.ts';
+import { syncDirectory, syncFile } from '../files/sync-directory.ts';
+import { type NewFile, writeFiles } from './certificate-files.ts';
+import { pkiError } from './failure.ts';
+import { type Certificate, readCertificates } from './read-certificates.ts';
+
+/** A file that was replaced, and the dated name under which its old content is kept. */
+export interface KeptFile {
+  readonly path: string;
+  readonly keptAs: string;
+  readonly kind: NewFile['kind'];
+}
+
+/**
+ * Like `writeFiles`, but first keeps every file that may be a CA, backup or gossip key under a
+ * dated name (S31), with the CA certificates that are replaced along with it. Only the key of a
+ * replaced leaf certificate is dropped, because nothing else depends on it.
+ */
+export async function replaceKeepingKeys(
+  files: readonly NewFile[],
+  now: Date,
+): Promise<readonly KeptFile[]> {
+  const kept: KeptFile[] = [];
+  try {
+    for (const { path, kind } of await filesToKeep(files)) {
+      kept.push({ path, kind, keptAs: await keep(await realpath(path), now) });
+    }
+  } catch (cause) {
+    const message = `Nothing was replaced, because the old key cannot be kept (S31): ${textOf(cause)}.`;
+    throw pkiError('E2D_PKI_FILE', message, cause);
+  }
+  await writeFiles(files);
+  return kept;
+}
+
+async function filesToKeep(
+  files: readonly NewFile[],
+): Promise<readonly Omit<KeptFile, 'keptAs'>[]> {
+  const old: { path: string; bytes: Buffer; certificates: readonly Certificate[] }[] = [];
+  for (const { path, content } of files) {
+    const bytes = await readFile(path).catch(nullIfNoFile);
+    if (bytes === null || bytes.length === 0 || bytes.toString() === content) continue;
+    old.push({ path, bytes, certificates: certificatesIn(bytes) });
+  }
+  const leaves = old.flatMap(({ certificates }) => certificates).filter(({ usages }) => !usages.ca);
+  const keys = old.filter(
+    ({ bytes, certificates }) =>
+      (certificates.length === 0 || decodePem(bytes).includes('PRIVATE KEY-----')) &&
+      !isKeyOfAny(leaves, bytes),
+  );
+  if (keys.length === 0) return [];
+  const cas = old.filter((one) => !keys.includes(one) && one.certificates[0]?.usages.ca);
+  return [
+    ...keys.map(({ path }) => ({ path, kind: 'key' }) as const),
+    ...cas.map(({ path }) => ({ path, kind: 'certificate' }) as const),
+  ];
+}
+
+/** `writeFiles` reports a path that cannot be a file. */
+function nullIfNoFile(error: NodeJS.ErrnoException): null {
+  return error.code === 'ENOTDIR' || error.code === 'EISDIR' ? null : nullIfMissing(error);
+}
+
+function certificatesIn(bytes: Buffer): readonly Certificate[] {
+  try {
+    return readCertificates(decodePem(bytes));
+  } catch {
+    return [];
+  }
+}
+
+function isKeyOfAny(certificates: readonly Certificate[], bytes: Buffer): boolean {
+  try {
+    const key = createPrivateKey(decodePem(bytes));
+    return certificates.some(({ x509 }) => x509.checkPrivateKey(key));
+  } catch {
+    return false;
+  }
+}
+
+/** Gives a file a second, dated name that is not in use yet, and makes that name durable. */
+async function keep(path: string, now: Date): Promise<string> {
+  const dated = `${path}.${now.toISOString().replaceAll(/[-:]|\.\d+/g, '')}`;
+  for (let count = 1; ; count += 1) {
+    const keptAs = count === 1 ? dated : `${dated}-${count}`;
+    try {
+      // A link keeps the owner, so e2d can still read the key. Some file systems have no links.
+      await link(path, keptAs).catch(() => copyFile(path, keptAs, constants.COPYFILE_EXCL));
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EEXIST') continue;
+      throw error;
+    }
+    await syncFile(keptAs);
+    await syncDirectory(dirname(path));
+    return keptAs;
+  }
+}
