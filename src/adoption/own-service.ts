@@ -8,8 +8,8 @@ import type { CommandLine } from '../config/load-config.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import { createFindings } from '../config/raw-values.ts';
 import { fromVariables } from '../config/variables.ts';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import type { Credentials } from '../etcd/process/proc.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 import { refused } from './errors.ts';
 import { hasSystemd, propertyOf, systemctl, unitPathWord } from './systemd.ts';
 

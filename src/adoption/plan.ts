@@ -16,7 +16,7 @@ import {
   readCredentials,
   readProcessLink,
 } from '../etcd/process/proc.ts';
-import { pathExists } from '../files/is-file.ts';
+import { pathExists } from '../files/exists.ts';
 import { nullIfMissing } from '../files/missing.ts';
 import { readText } from '../files/text.ts';
 import { outdatedFlags } from '../tls-migration/outdated-flags.ts';

@@ -1,6 +1,6 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { FindPeers } from './find-peers.ts';
 
 /**

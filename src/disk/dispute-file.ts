@@ -1,8 +1,8 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { DisputeStore } from './host.ts';
 
 const disputeSchema = z.object({ copies: z.array(z.string()) });

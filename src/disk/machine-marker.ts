@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
 import type { DataOwner, LogHighWaterMark } from '../../machines/disk-facts.ts';
@@ -8,11 +8,12 @@ import type { NodeConfig } from '../config/node-config.ts';
 import { isDiskUnwritable } from '../errors/disk-errors.ts';
 import { E2dError } from '../errors/e2d-error.ts';
 import { jsonOrNull } from '../errors/json-or-null.ts';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { isEtcdOn } from '../etcd/process/adopt.ts';
 import { respondsAt } from '../etcd/process/process-condition.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { exists } from '../files/exists.ts';
 import { directoriesToWrite, markerDirectories } from './marker-directories.ts';
 import { realPathOf } from './mounts.ts';
 
@@ -399,15 +400,4 @@ function namesFor(dataDir: string, peerUrl: string | undefined): string[] {
 function portOf(url: string): string {
   const { port, protocol } = new URL(url);
   return port || (protocol === 'https:' ? '443' : '80');
-}
-
-async function exists(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return false;
-    throw error;
-  }
 }

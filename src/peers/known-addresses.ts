@@ -2,8 +2,8 @@ import { join } from 'node:path';
 import { concatMap, type Observable, type Subscription } from 'rxjs';
 import { z } from 'zod';
 import { textOf } from '../errors/e2d-error.ts';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { Log } from '../log/create-log.ts';
 
 /** More than any cluster has, even with the dead nodes that it still remembers. */

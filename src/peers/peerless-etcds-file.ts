@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { z } from 'zod';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { UngossipedEtcdStore } from './host.ts';
 
 const etcdsSchema = z.array(

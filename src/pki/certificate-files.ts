@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { chown, lstat, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { chown, mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
+import { isTaken } from '../files/exists.ts';
 import { readPemText } from '../files/pem-file.ts';
 import { syncDirectory } from '../files/sync-directory.ts';
 import type { KeyPair } from './authority.ts';
@@ -43,7 +44,7 @@ export async function checkOutputPaths(
     throw pkiError('E2D_PKI_FILE', `Two outputs have the same path, ${duplicate}.`);
   }
   if (force) return;
-  const found = await Promise.all(paths.map(pathExists));
+  const found = await Promise.all(paths.map((path) => isTaken(path).catch(() => false)));
   const existing = paths.filter((_, at) => found[at] === true);
   if (existing.length === 0) return;
   const verb = existing.length === 1 ? 'exists' : 'exist';
@@ -143,12 +144,4 @@ async function keepOwner(path: string, previous: { uid: number; gid: number }): 
     await rm(path, { force: true });
     throw error;
   });
-}
-
-/** Checks whether anything exists at the path, even a dangling link. */
-async function pathExists(path: string): Promise<boolean> {
-  return lstat(path).then(
-    () => true,
-    () => false,
-  );
 }

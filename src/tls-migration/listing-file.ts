@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { TlsListing } from '../../machines/tls-migration/listing.ts';
-import { writeFileAtomically } from '../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../etcd/data-dir/small-file.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 
 const listingSchema = z.object({
   /** This member's peer URLs in the member list. */

@@ -45,7 +45,7 @@ export const etcdGuards: readonly Guard[] = [
     guard: 'data is never moved onto existing data',
     prevents: 'A newer copy overwrites an older one.',
     file: 'src/etcd/data-dir/move-aside.ts',
-    find: 'if (await exists(to))',
+    find: 'if (await isTaken(to))',
     without: 'if (false)',
     caughtBy: inData('overwrites nothing, not even an empty directory'),
   },

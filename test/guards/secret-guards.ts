@@ -45,9 +45,9 @@ export const secretGuards: readonly Guard[] = [
     rule: 'S20',
     guard: 'only the owner can read files in the state directory',
     prevents: 'Every user on the machine can read the node’s identity.',
-    file: 'src/etcd/data-dir/atomic-file.ts',
-    find: 'mode: 0o600',
-    without: 'mode: 0o644',
+    file: 'src/files/atomic-file.ts',
+    find: "'wx+', 0o600",
+    without: "'wx+', 0o644",
     caughtBy: {
       file: 'test/unit/etcd/data-dir/identity-file.test.ts',
       test: 'the file is private and nothing temporary is left',

@@ -1,28 +1,24 @@
-import { randomBytes } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import type { FileHandle } from 'node:fs/promises';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { syncDirectory } from '../../files/sync-directory.ts';
+import { PendingFile } from '../../files/atomic-file.ts';
 import type { OpenFile } from '../store/limited-files.ts';
 
-const ownerOnlyMode = 0o600;
 const bufferBytes = 1024 * 1024;
 
-/** A file that only its owner can read. It has a temporary name until it is complete. */
+/** A `PendingFile` with buffered writes, for large content. */
 export class PrivateFile {
   readonly handle: FileHandle;
-  readonly #temporaryPath: string;
+  readonly #file: PendingFile;
   readonly #finalPath: string;
-  #isOpen = true;
   #filling = Buffer.allocUnsafe(bufferBytes);
   #spare = Buffer.allocUnsafe(bufferBytes);
   #filled = 0;
   /** The write in progress. It continues while the next buffer is filled. */
   #writing: Promise<void> = Promise.resolve();
 
-  private constructor(handle: FileHandle, path: string, to: string) {
-    this.handle = handle;
-    this.#temporaryPath = path;
+  private constructor(file: PendingFile, to: string) {
+    this.handle = file.handle;
+    this.#file = file;
     this.#finalPath = to;
   }
 
@@ -31,10 +27,8 @@ export class PrivateFile {
    * `E2D_OUTPUT_FILE`.
    */
   static async create(to: string): Promise<PrivateFile> {
-    const name = `.${basename(to)}.${randomBytes(4).toString('hex')}.part`;
-    const path = join(dirname(to), name);
-    const handle = await wrapWriteError(to, open(path, 'wx+', ownerOnlyMode));
-    return new PrivateFile(handle, path, to);
+    const file = await wrapWriteError(to, PendingFile.create(to, { isHidden: true }));
+    return new PrivateFile(file, to);
   }
 
   async write(bytes: Uint8Array): Promise<void> {
@@ -56,9 +50,7 @@ export class PrivateFile {
   /** Makes the file durable, and gives it its final name. */
   async publish(): Promise<void> {
     await this.flush();
-    await wrapWriteError(this.#finalPath, this.handle.sync());
-    await this.#closeAndRename();
-    await wrapWriteError(this.#finalPath, syncDirectory(dirname(this.#finalPath)));
+    await wrapWriteError(this.#finalPath, this.#file.publish());
   }
 
   /**
@@ -67,19 +59,13 @@ export class PrivateFile {
    */
   async publishWithoutSync(): Promise<void> {
     await this.flush();
-    await this.#closeAndRename();
+    await wrapWriteError(this.#finalPath, this.#file.publish({ isDurable: false }));
   }
 
   /** Removes the file, unless it has been published. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.#writing]);
-    await this.#close();
-    await rm(this.#temporaryPath, { force: true });
-  }
-
-  async #closeAndRename(): Promise<void> {
-    await wrapWriteError(this.#finalPath, this.#close());
-    await wrapWriteError(this.#finalPath, rename(this.#temporaryPath, this.#finalPath));
+    await this.#file.discard();
   }
 
   async #swap(): Promise<void> {
@@ -89,12 +75,6 @@ export class PrivateFile {
     this.#writing = wrapWriteError(this.#finalPath, writeAll(this.handle, full));
     // Avoids an unhandled rejection. The next swap awaits the promise.
     this.#writing.catch(() => undefined);
-  }
-
-  async #close(): Promise<void> {
-    if (!this.#isOpen) return;
-    this.#isOpen = false;
-    await this.handle.close();
   }
 }
 

@@ -1,4 +1,3 @@
-import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { WriteTimeRange } from '../../../machines/backup/change-log-segments.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
@@ -17,6 +16,7 @@ import { readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.t
 import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
 import { adoptEtcd } from '../../etcd/process/adopt.ts';
+import { pathExists } from '../../files/exists.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
@@ -292,11 +292,4 @@ export class ManualRestore {
   #discard(): Promise<void> {
     return this.#staging.discard(this.present.identity?.plan?.plan ?? null);
   }
-}
-
-async function pathExists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  );
 }

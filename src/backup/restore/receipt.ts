@@ -2,7 +2,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import type { BootstrapPlan, Identity } from '../../../machines/facts.ts';
-import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 
 const text = z.string().nullable();
 const count = z.number().nullable();

@@ -7,7 +7,7 @@ import type { Clock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
 import { moveAside, movedAsideAt } from '../../etcd/data-dir/move-aside.ts';
-import { nullIfMissing } from '../../files/missing.ts';
+import { exists } from '../../files/exists.ts';
 import { syncDirectory } from '../../files/sync-directory.ts';
 import { requireDiskSpace } from './disk-space.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
@@ -255,8 +255,4 @@ export class RestoreStaging {
   #stagedPath({ id }: BootstrapPlan): string {
     return join(this.directory, id);
   }
-}
-
-async function exists(path: string): Promise<boolean> {
-  return (await stat(path).catch(nullIfMissing)) !== null;
 }

@@ -1,12 +1,10 @@
-import { randomBytes } from 'node:crypto';
-import { createWriteStream } from 'node:fs';
-import { link, lstat, rename, rm, stat } from 'node:fs/promises';
+import { type FileHandle, lstat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { e2dVersion } from '../../config/e2d-version.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { syncDirectory } from '../../files/sync-directory.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import {
   type BundleHeader,
   type BundleNode,
@@ -73,28 +71,24 @@ export async function writeBundle(
   chunks: readonly Uint8Array[],
   { isForced, signal }: { readonly isForced: boolean; readonly signal: AbortSignal },
 ): Promise<number> {
-  const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
+  let size = 0;
+  const write = async (handle: FileHandle) => {
+    const save = (compressed: AsyncIterable<Buffer>) => writeFile(handle, compressed);
+    await pipeline(chunks, createGzip(), save, { signal });
+    ({ size } = await handle.stat());
+  };
   try {
-    const file = createWriteStream(temporary, { flags: 'wx', mode: 0o600, flush: true });
-    await pipeline(chunks, createGzip(), file, { signal });
-    const { size } = await stat(temporary);
-    // Unlike a rename, a link cannot replace a file that appeared in the meantime. Some file
-    // systems have no links, and there the check comes right before the rename.
-    await link(temporary, path).catch(async () => {
-      await refuseExistingPath(path, isForced);
-      await rename(temporary, path);
-    });
-    await syncDirectory(dirname(path));
+    const beforeReplacing = () => refuseExistingPath(path, isForced);
+    await writeFileAtomically(path, write, { beforeReplacing });
     return size;
   } catch (cause) {
     if (cause instanceof E2dError) throw cause;
+    // The temporary name means nothing to the user.
+    const temporary = (cause as NodeJS.ErrnoException).path ?? path;
     const reason = describeSystemError(cause).replace(temporary, dirname(path));
     throw new E2dError(`Cannot write the bundle ${path}: ${reason}.`, {
       code: 'E2D_OUTPUT_FILE',
       cause,
     });
-  } finally {
-    // If the directory is unusable, the error above already says so.
-    await rm(temporary, { force: true }).catch(() => undefined);
   }
 }

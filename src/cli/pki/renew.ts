@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/is-file.ts';
+import { isFile } from '../../files/exists.ts';
 import {
   type Authority,
   type IssuedPair,

@@ -1,6 +1,6 @@
 import { join, resolve } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/is-file.ts';
+import { isFile } from '../../files/exists.ts';
 import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
 import { type Authority, type IssueOptions, openCa } from '../../pki/authority.ts';
 import { checkOutputPaths, filesOf, type PairFiles } from '../../pki/certificate-files.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { textOf } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/is-file.ts';
+import { isFile } from '../../files/exists.ts';
 import type { PemFile } from '../../pki/examine.ts';
 import { pkiError } from '../../pki/failure.ts';
 import type { Invocation } from '../command.ts';

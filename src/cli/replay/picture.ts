@@ -1,7 +1,7 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { statesActiveIn } from '../../../machines/state-names.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import type { Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
 import { type Subject, subjectsOf } from '../../visualize/views.ts';

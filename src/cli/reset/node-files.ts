@@ -1,4 +1,4 @@
-import { lstat, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { OwnData } from '../../../machines/disk-facts.ts';
 import type { NodeRecords } from '../../../machines/lifecycle/reset.ts';
@@ -13,6 +13,7 @@ import { readDataEnd } from '../../etcd/data-dir/data-end.ts';
 import { readDatabaseMembers } from '../../etcd/data-dir/database-members.ts';
 import { identityPath, readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { readOwner } from '../../etcd/data-dir/wal-owner.ts';
+import { isTaken } from '../../files/exists.ts';
 import { syncDirectory } from '../../files/sync-directory.ts';
 
 /**
@@ -104,14 +105,6 @@ export async function removeFiles(paths: readonly string[]): Promise<void> {
 
 /** Returns the paths that exist. A path that cannot be checked is an error, not a missing file. */
 export async function existing(paths: readonly string[]): Promise<readonly string[]> {
-  const found = paths.map((path) =>
-    lstat(path).then(
-      () => [path],
-      (error: NodeJS.ErrnoException) => {
-        if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return [];
-        throw error;
-      },
-    ),
-  );
-  return (await Promise.all(found)).flat();
+  const found = await Promise.all(paths.map(isTaken));
+  return paths.filter((_, at) => found[at]);
 }

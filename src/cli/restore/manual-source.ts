@@ -6,7 +6,7 @@ import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
 import { snapshotKeyFilesOf } from '../../config/snapshot-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/is-file.ts';
+import { isFile } from '../../files/exists.ts';
 import { laterChangesWarnings, pointsGivenUp } from '../../recovery/restore-point.ts';
 import type { Invocation } from '../command.ts';
 import { usageError } from '../own-flags.ts';

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { shellQuote, shellWords } from '../../../machines/shell-quote.ts';
 import { readOnlyRemedy } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { isTaken } from '../../files/exists.ts';
 
 /**
  * Creates a directory with mode 0700, or changes an existing one to that mode, because etcd warns
@@ -62,10 +63,7 @@ async function nearestVisible(directory: string): Promise<string | null> {
 
 /** Returns the directories that must be created for this path, outermost first. */
 async function missingDirectories(directory: string): Promise<readonly string[]> {
-  const exists = await lstat(directory).then(
-    () => true,
-    () => false,
-  );
+  const exists = await isTaken(directory).catch(() => false);
   if (exists || dirname(directory) === directory) return [];
   return [...(await missingDirectories(dirname(directory))), directory];
 }

@@ -1,8 +1,8 @@
 import { lstat, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import { freeShareIn } from '../../preflight/free-space.ts';
-import { writeFileAtomically } from './atomic-file.ts';
 import { movedAsideAt } from './move-aside.ts';
 
 export interface ExpiryPolicy {

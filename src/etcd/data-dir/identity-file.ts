@@ -4,8 +4,8 @@ import type { Identity } from '../../../machines/facts.ts';
 import { explainDiskError } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { unknownStoredFields } from '../../errors/unknown-stored-fields.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import { settingsSchema } from '../membership/cluster-record.ts';
-import { writeFileAtomically } from './atomic-file.ts';
 import { ensureDataDir } from './ensure-data-dir.ts';
 import { readSmallFile } from './small-file.ts';
 

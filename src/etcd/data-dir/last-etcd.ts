@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import { nullIfMissing } from '../../files/missing.ts';
 import { readPidFile } from '../process/pid-file.ts';
-import { writeFileAtomically } from './atomic-file.ts';
 import { dataFingerprintOf } from './data-fingerprint.ts';
 import { readSmallFile } from './small-file.ts';
 

@@ -1,7 +1,7 @@
-import { lstat, rename } from 'node:fs/promises';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { nullIfMissing } from '../../files/missing.ts';
+import { isTaken } from '../../files/exists.ts';
 import { syncDirectory } from '../../files/sync-directory.ts';
 
 const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
@@ -23,7 +23,7 @@ export async function moveAside(
     .replaceAll(/[^a-z0-9]+/g, '-')
     .replaceAll(/^-|-$/g, '');
   const to = join(dataDir, `member.${time}.${slug === '' ? 'unknown' : slug}`);
-  if (await exists(to)) throw moveAsideError(from, `${to} already exists`);
+  if (await isTaken(to)) throw moveAsideError(from, `${to} already exists`);
   try {
     await rename(from, to);
   } catch (error) {
@@ -41,10 +41,6 @@ export function movedAsideAt(name: string): Date | null {
   const [year, month, day, hour, minute, second] = parts;
   const at = new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
   return Number.isNaN(at.getTime()) ? null : at;
-}
-
-async function exists(path: string): Promise<boolean> {
-  return (await lstat(path).catch(nullIfMissing)) !== null;
 }
 
 function moveAsideError(from: string, problem: string, cause?: unknown): E2dError {

@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 import { nullIfMissing } from '../../files/missing.ts';
-import { writeFileAtomically } from '../data-dir/atomic-file.ts';
 import { readSmallFile } from '../data-dir/small-file.ts';
 
 const pidFileSchema = z.object({

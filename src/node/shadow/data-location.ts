@@ -4,8 +4,8 @@ import { z } from 'zod';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { diskOf, findMissingDiskByMarkers, type MissingDisk } from '../../disk/missing-disk.ts';
 import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { writeFileAtomically } from '../../etcd/data-dir/atomic-file.ts';
 import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
+import { writeFileAtomically } from '../../files/atomic-file.ts';
 
 const locationSchema = z.object({
   dataDir: z.string(),

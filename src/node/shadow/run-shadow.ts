@@ -8,7 +8,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { createReadOnlyPool } from '../../etcd/client/read-only-endpoint.ts';
-import { pathExists } from '../../files/is-file.ts';
+import { pathExists } from '../../files/exists.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/local-dial-overrides.ts';

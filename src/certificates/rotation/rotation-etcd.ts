@@ -1,10 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { issuerOf } from '../../certificates/rotation/read-progress.ts';
-import {
-  type RotationState,
-  readRotationState,
-} from '../../certificates/rotation/rotation-operations.ts';
-import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { TlsFiles } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -14,6 +8,9 @@ import { createEndpointPool, type EndpointPool } from '../../etcd/client/endpoin
 import { EtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Rotation } from '../../etcd/pki/rotation.ts';
 import type { Authority } from '../../pki/authority.ts';
+import { endpointTls } from '../tls.ts';
+import { issuerOf } from './read-progress.ts';
+import { type RotationState, readRotationState } from './rotation-operations.ts';
 
 /** The state of the CA rotation, with the connection through which it was read. */
 export interface RotationRead {
