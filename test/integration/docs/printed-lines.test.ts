@@ -367,7 +367,7 @@ describe.skipIf(partitionBlocker() !== null)(
         'ask put key kept; e2d snapshot save',
         'kill $pids; wait',
         // Shortening the lifetimes now keeps the test independent of how fast the cluster starts.
-        'for n in 1 2 3; do e2d pki renew --dir db$n --lifetime 10s; done',
+        'e2d pki renew db?/*.crt --lifetime 10s',
         'e2d pki renew --ca --lifetime 10s; sleep 11',
         'node "$main" run 2> "$folder/expired.log" &',
         'until grep "e2d pki renew --ca" "$folder/expired.log"; do sleep 0.5; done',
