@@ -1,7 +1,7 @@
 const { inlinedDependencies } = require('./package.json');
 
 /** Imports point downwards only: cli -> node -> subjects -> adapters -> pure core. */
-const adapters = ['gossip', 'etcd', 'control', 'journal', 'visualize', 'inspect-page', 'pki'];
+const adapters = ['gossip', 'etcd', 'control', 'journal', 'visualize', 'pki'];
 
 /** One more adapter: the code that reads and writes the backup store. */
 const backupStorage =
@@ -9,6 +9,7 @@ const backupStorage =
 
 /** Each subject has its effects, observers and reports in one directory. `src/node` wires them. */
 const subjects = [
+  'adoption',
   'backup',
   'certificates',
   'control-store',
@@ -18,6 +19,7 @@ const subjects = [
   'member',
   'membership',
   'peers',
+  'recovery',
   'rolling-restart',
   'shutdown',
   'tls-migration',
@@ -50,6 +52,12 @@ module.exports = {
       severity: 'error',
       from: { path: `^src/(${adapters.join('|')})/` },
       to: { path: `^src/(?!$1/|${leaves})`, pathNot: sharedWithDaemon },
+    },
+    {
+      name: 'web-page-knows-only-the-event-log',
+      severity: 'error',
+      from: { path: '^src/inspect-page/' },
+      to: { path: `^src/(?!inspect-page/|journal/|${leaves})` },
     },
     {
       name: 'backup-storage-is-an-adapter',
@@ -89,15 +97,8 @@ module.exports = {
       name: 'node-does-not-know-its-users',
       comment: 'cli, simulation and playground run nodes; nodes know nothing of them.',
       severity: 'error',
-      from: { path: '^src/(node|simulation|playground)/', pathNot: '^src/simulation/operator/' },
+      from: { path: '^src/(node|simulation|playground)/' },
       to: { path: '^src/(cli|playground|simulation)/', pathNot: '^src/$1/' },
-    },
-    {
-      name: 'simulated-operator-runs-only-restore-commands',
-      comment: 'It uses the real decisions of "e2d restore" and "e2d recover".',
-      severity: 'error',
-      from: { path: '^src/simulation/operator/' },
-      to: { path: '^src/(cli|playground)/', pathNot: '^src/cli/(restore/|command[.]ts$)' },
     },
     {
       name: 'shadows-have-nothing-to-act-with',
