@@ -38,6 +38,14 @@ const stateNames: readonly (readonly [publicName: string, state: string])[] = [
   ['stopping', 'shutdown.active'],
 ];
 
+/**
+ * These run alongside any state of the supervisor. The public state has no place for them, so they
+ * go by their own ids.
+ */
+const unreportedStates = ['backup.duringOperation'];
+
+const isUnreported = (id: string): boolean => unreportedStates.some((state) => isWithin(id, state));
+
 /** Public names that only earlier releases report, each with the name of its successor. */
 export const retiredNames: ReadonlyMap<string, string> = new Map([
   ['active.running.etcd.takenBack', 'active.running.etcd.takingBack'],
@@ -80,6 +88,7 @@ export function chartState(chart: ChartName, value: StateValue): StateValue {
 export function publicNameOf(stateId: string): string | null {
   const id = releasedId(stateId);
   if (id.startsWith('node.')) return id.slice('node.'.length);
+  if (isUnreported(id)) return id;
   const row = rows.find(({ state }) => isWithin(id, state));
   return row === undefined ? null : row.publicName + id.slice(row.state.length);
 }
@@ -87,6 +96,7 @@ export function publicNameOf(stateId: string): string | null {
 /** Returns the ids of the states that have this public name, the supervisor's first. */
 export function statesNamed(requestedName: string): readonly string[] {
   const name = retiredNames.get(requestedName) ?? requestedName;
+  if (isUnreported(name)) return [name].filter(exists);
   const childStates = rows
     .filter(({ publicName }) => isWithin(name, publicName))
     .map(({ publicName, state }) => state + name.slice(publicName.length));

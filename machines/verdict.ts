@@ -36,7 +36,7 @@ export interface Verdicts {
   readonly certificates: Verdict<'valid' | 'expired'> | null;
 }
 
-/** `behind` is within the allowed lag, and `unhealthy` is not. `empty` awaits its first snapshot. */
+/** `behind` is within the allowed lag, and `unhealthy` is not. `empty` has no snapshot yet. */
 export type BackupVerdict = Verdict<'up-to-date' | 'behind' | 'unhealthy' | 'empty'>;
 
 /** etcd is checked every 2 seconds, so an older check means that e2d itself was stalled. */

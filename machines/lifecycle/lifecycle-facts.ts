@@ -172,7 +172,7 @@ export function namesOf(peers: readonly Peer[]): string {
   return peers.map((peer) => peer.name).join(', ');
 }
 
-/** S28: the arguments that restore as much as possible. `latest` is refused if writes are missing. */
+/** S28: the arguments that restore the most data. `latest` is refused if writes are missing. */
 export function restoreArgs({ storePoint }: LifecycleFacts): readonly string[] {
   return ['restore', storePoint?.name ?? 'latest'];
 }

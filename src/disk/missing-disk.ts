@@ -41,8 +41,8 @@ export async function findMissingDisk(
 
 /**
  * Like `findMissingDisk`, for a caller that knows only the state dir. It uses the markers of all
- * nodes on this machine. A state dir that has files is not missing, even if a marker from an earlier
- * version names a mount that existed only for the service.
+ * nodes on this machine. A state dir that has files is not missing, even if a marker from an
+ * earlier version names a mount that existed only for the service.
  */
 export async function findMissingStateDisk(
   stateDir: string,

@@ -28,8 +28,8 @@ export function parseMountinfo(mountinfo: string): readonly string[] {
 }
 
 /**
- * Like `parseMountinfo`, but without directories that are mounted onto themselves. systemd does that
- * for a service's writable paths. Such a mount is no disk, and no other process sees it.
+ * Like `parseMountinfo`, but without directories that are mounted onto themselves. systemd does
+ * that for a service's writable paths. Such a mount is no disk, and no other process sees it.
  */
 export function parseDisks(mountinfo: string): readonly string[] {
   const mounts = fieldsOf(mountinfo).flatMap(([id, parentId, device, root, point]) =>

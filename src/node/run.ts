@@ -163,10 +163,8 @@ async function runChart(
     progress.note(entry);
     metrics.note(entry.snapshot.context);
   };
-  const reach = owned.add(
-    await openConnections(config, { log, snapshot: () => node.driver.snapshot }),
-    (one) => one.stop(),
-  );
+  const snapshot = () => node.driver.snapshot;
+  const reach = owned.add(await openConnections(config, { log, snapshot }), (one) => one.stop());
   const host = openHost(config, { clock: systemClock, log, ...reach }, owned);
   const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), stopWatch);
   const gossipKeys = await openGossipKeys(config, log);

@@ -20,6 +20,7 @@ const slowest = [
   'kubernetes/control-plane',
   'restore/waiting',
   'recovery/refusals',
+  'lifecycle/verdicts',
   'packaging/npm-package',
   'compatibility/stored-data',
   'lifecycle/five-paths',

@@ -1,5 +1,6 @@
 import { changeLogIsEnabled } from '../../../machines/backup/change-log.ts';
 import type { NodeContext } from '../../../machines/context.ts';
+import { largest } from '../../../machines/largest.ts';
 import { ownStatus, peersReportingQuorum, quorumIsHeld } from '../../../machines/member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -154,7 +155,7 @@ export class BackupHealth {
       isNewProbe && seesOwnRevision(context) ? this.#clock.nowMs() : null,
       membersShowRevision(context) ? context.observedAtMs : null,
     ].filter((atMs) => atMs !== null);
-    this.#revisionSeenAtMs = times.length === 0 ? null : Math.max(...times);
+    this.#revisionSeenAtMs = times.length === 0 ? null : largest(times, Number.NEGATIVE_INFINITY);
   }
 
   /** Compares the revisions that this node has seen with those that it knows to be stored. */

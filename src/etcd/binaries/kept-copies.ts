@@ -148,7 +148,6 @@ export class KeptCopies {
     files: { readonly version: string; readonly etcd: string; readonly tools: readonly string[] },
     signal: AbortSignal,
   ): Promise<string> {
-    const { keepCopy } = await import('./kept-copies.ts');
     const errors: string[] = [];
     for (const target of targets) {
       const temporary = join(dirname(target), this.#temporaryName);
@@ -196,7 +195,7 @@ export interface CopyRequest {
 }
 
 /** Copies etcd and its tools. Rejects if the disk is too full or the copy does not run there. */
-export async function keepCopy(request: CopyRequest, signal: AbortSignal): Promise<void> {
+async function keepCopy(request: CopyRequest, signal: AbortSignal): Promise<void> {
   const { version, etcd, tools, target, temporary } = request;
   await ensureDataDir(dirname(target));
   await rm(temporary, { recursive: true, force: true });
