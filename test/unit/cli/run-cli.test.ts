@@ -175,7 +175,6 @@ test('every node command selects the node with the same flags', () => {
     'explain',
     'gossip-key generate',
     'pki gencerts',
-    'pki init',
     'pki issue',
     'playground',
     'simulate',
