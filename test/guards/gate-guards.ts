@@ -24,8 +24,8 @@ export const gateGuards: readonly Guard[] = [
     find: 'if (found !== expected) throw',
     without: 'if (found === undefined) throw',
     caughtBy: {
-      file: 'test/integration/lifecycle/foreign-etcd.test.ts',
-      test: 'S22: no client sends a write to another cluster',
+      file: 'test/unit/etcd/client/cluster-check.test.ts',
+      test: 'S22: a write is sent only to the expected cluster',
     },
   },
   {

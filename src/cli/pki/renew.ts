@@ -11,11 +11,9 @@ import {
 import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
 import { pkiError } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
-import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
-import { reportKeptKeys } from './kept-keys.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import {
   findKeyFileFor,
@@ -45,7 +43,8 @@ export async function run(invocation: Invocation): Promise<number> {
   if (isOn('ca', invocation)) return renewCaFile(selected, options, invocation);
   const files = await filesToRenew(invocation, selected);
   const signable = await withCas(files, selected.caKeyFile, invocation);
-  const shared = await sharedKeyFiles(files);
+  // S31: a certificate may use the CA's own key, which must never be replaced.
+  const shared = await sharedKeyFiles([...files.map(({ keyFile }) => keyFile), selected.caKeyFile]);
   const renewed: (PairFiles & IssuedPair)[] = [];
   for (const { ca, ...pair } of signable) {
     const { certFile: path, keyFile } = pair;
@@ -53,12 +52,8 @@ export async function run(invocation: Invocation): Promise<number> {
     const key = shared.has(keyFile) ? await readPemFile(keyFile) : undefined;
     renewed.push({ ...pair, ...(await renew(ca, old, { ...options, path, key })) });
   }
-  const kept = await replaceKeepingKeys(
-    renewed.flatMap((one) => filesOf(one, one)),
-    options.now,
-  );
-  reportWrittenCertificates(renewed, invocation, kept);
-  await reportKeptKeys(kept, invocation);
+  await writeFiles(renewed.flatMap((one) => filesOf(one, one)));
+  reportWrittenCertificates(renewed, invocation);
   return 0;
 }
 
@@ -134,8 +129,7 @@ async function renew(
  * Returns the key files that several certificates share, even through symlinks. Such a key is kept,
  * because a new one would match only the certificate that is written last.
  */
-async function sharedKeyFiles(pairs: readonly PairFiles[]): Promise<ReadonlySet<string>> {
-  const paths = pairs.map(({ keyFile }) => keyFile);
+async function sharedKeyFiles(paths: readonly string[]): Promise<ReadonlySet<string>> {
   const real = await Promise.all(paths.map((path) => realpath(path).catch(() => path)));
   return new Set(paths.filter((_, at) => real.filter((one) => one === real[at]).length > 1));
 }
