@@ -59,7 +59,7 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
         if (!isContinuous && around.length === 0) continue;
         const answer = previous && isReplaceable(entry, previous, { ...request, around });
         if (answer === true) continue;
-        if (answer) unread.push(...answer);
+        for (const one of answer || []) unread.push(one);
         alone.add(entry);
       }
       previous = entry;
