@@ -55,6 +55,12 @@ interface LookalikeOptions {
   readonly peerUrl?: string;
 }
 
+/** Node.js emits `spawn` during the exec, before the kernel shows the new arguments. */
+async function argumentsAreVisible(child: ChildProcess): Promise<void> {
+  await once(child, 'spawn');
+  await expect.poll(() => readFileSync(`/proc/${child.pid}/cmdline`, 'utf8')).toMatch(/^etcd\0/);
+}
+
 /** Starts a process that looks like etcd from the outside. */
 async function startLookalike(stranger: LookalikeOptions = {}): Promise<number> {
   const log = openSync(stranger.log ?? join(stateDir, 'etcd.log'), 'a');
@@ -70,7 +76,7 @@ async function startLookalike(stranger: LookalikeOptions = {}): Promise<number> 
     { argv0: 'etcd', stdio: ['ignore', log, log] },
   );
   children.push(child);
-  await once(child, 'spawn');
+  await argumentsAreVisible(child);
   closeSync(log);
   return child.pid ?? 0;
 }
@@ -171,7 +177,7 @@ test('an etcd started without --data-dir is found on etcd’s default directory'
   mkdirSync(defaultDataDir);
   const child = spawn(process.execPath, idle, { argv0: 'etcd', cwd: directory, stdio: 'ignore' });
   children.push(child);
-  await once(child, 'spawn');
+  await argumentsAreVisible(child);
   expect(await pidOfEtcdOn(defaultDataDir)).toBe(child.pid);
 });
 
