@@ -1,8 +1,8 @@
 import { checkDeletion } from '../../backup/catalogue/deletion.ts';
 import { findEntry } from '../../backup/catalogue/find.ts';
-import { removeSnapshot } from '../../backup/catalogue/prune.ts';
 import { lineageDirectory } from '../../backup/chain/change-log-layout.ts';
 import { removeChangeLog } from '../../backup/chain/list-change-logs.ts';
+import { removeSnapshot } from '../../backup/snapshots/prune.ts';
 import { systemClock } from '../../clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';

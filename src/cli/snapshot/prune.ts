@@ -1,4 +1,4 @@
-import { type PruneReport, pruneStore } from '../../backup/catalogue/prune.ts';
+import { type PruneReport, pruneStore } from '../../backup/snapshots/prune.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { removeSnapshot } from '../../../../src/backup/catalogue/prune.ts';
+import { removeSnapshot } from '../../../../src/backup/snapshots/prune.ts';
 import { CertificateAuthority } from '../../../support/certificates.ts';
 import { startS3Server } from '../../../support/s3-server/s3-server.ts';
 import { bodyOf, bounds, KEY, mebibytes, openStore, start, startServer } from './s3-fixture.ts';

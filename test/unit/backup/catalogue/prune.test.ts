@@ -8,12 +8,12 @@ import {
   restoreTestKey,
   uploadMarkerKey,
 } from '../../../../src/backup/catalogue/layout.ts';
+import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import {
   type PruneRequest,
   pruneStore,
   removeSnapshot,
-} from '../../../../src/backup/catalogue/prune.ts';
-import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
+} from '../../../../src/backup/snapshots/prune.ts';
 import { MemoryStore } from '../../../support/memory-store.ts';
 import { buildRecord, DAY_MS, defaultPolicy, HOUR_MS, NOW_MS, objectsOf } from './build-entries.ts';
 

@@ -4,7 +4,7 @@ import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import type { RestorePlan, RestoreRequest } from '../../../../machines/backup/planner/types.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { restoreTestKey } from '../../../../src/backup/catalogue/layout.ts';
-import { pruneStore } from '../../../../src/backup/catalogue/prune.ts';
+import { pruneStore } from '../../../../src/backup/snapshots/prune.ts';
 import { BackupFixture, second, type Write } from '../../../support/built-backup.ts';
 import { randomRuns } from '../../../support/samples.ts';
 import { buildRestoreTest } from '../catalogue/build-entries.ts';

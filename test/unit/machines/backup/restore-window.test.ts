@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../../machines/backup/lineages.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import { restoreTestKey } from '../../../../src/backup/catalogue/layout.ts';
-import { pruneStore } from '../../../../src/backup/catalogue/prune.ts';
+import { pruneStore } from '../../../../src/backup/snapshots/prune.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
 import { buildRestoreTest } from '../../backup/catalogue/build-entries.ts';
 

@@ -12,14 +12,14 @@ import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { inParallel } from '../catalogue/in-parallel.ts';
+import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from '../catalogue/layout.ts';
+import { ObjectReader } from '../catalogue/object-reader.ts';
+import type { Catalogue, Listing } from '../catalogue/read-catalogue.ts';
 import { listChangeLogs, removeChangeLog, withLaterChanges } from '../chain/list-change-logs.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
-import { BackupReader } from '../snapshots/backup-reader.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
-import { inParallel } from './in-parallel.ts';
-import { metaKey, recordKey, UPLOAD_MARKER_FILE, uploadMarkerSchema } from './layout.ts';
-import { ObjectReader } from './object-reader.ts';
-import type { Catalogue, Listing } from './read-catalogue.ts';
+import { BackupReader } from './backup-reader.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
   /** Without its key, a change log cannot replace any snapshot, so more are kept. */
