@@ -88,7 +88,9 @@ test('a renewed certificate is used after the next check, and logged once', asyn
 test('each expiry stage is logged once and appears in the warnings', async () => {
   const { files } = await createTlsFiles();
   const { clock, said, watch, refresh } = await start(files);
-  const linesAbout = (path: string) => said.filter((line) => line.includes(path));
+  // The remedy for the node's certificate names the CA's file too.
+  const linesAbout = (path: string) =>
+    said.filter((line) => line.includes(path) && !line.includes(files.peer.certFile));
   expect(linesAbout(files.caCertFile)).toHaveLength(1);
   expect(linesAbout(files.caCertFile)[0]).toContain('in less than a day');
   await refresh();
