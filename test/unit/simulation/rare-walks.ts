@@ -1,6 +1,6 @@
 import { settingsHash } from '../../../machines/rolling-restart/next-settings.ts';
 import { peersGossip } from '../../support/bound-to-go-back.ts';
-import { identity, member, settings, statuses } from '../../support/builders.ts';
+import { evidence, identity, member, peer, settings, statuses } from '../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../support/chart-run.ts';
 
 const members = [member('a'), member('b'), member('c')];
@@ -24,6 +24,23 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
         .send({ type: 'cluster.surveyed', atMs: 0, answer });
     },
     'makingRoom',
+  ],
+  'another member becomes suspect during the snapshot before a removal': [
+    () => {
+      const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+      const run = settledVoter(settings('a', { snapshots }));
+      run.send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
+      for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(observed(atMs, evidence()));
+      const peers = [
+        peer('b', { status: 'running', liveness: 'failed' }),
+        peer('c', { status: 'running', unreachable: ['mb'] }),
+      ];
+      return run
+        .send({ type: 'gossip.changed', atMs: 60_100, peers })
+        .send(observed(60_200, { members: evidence().members, statuses: statuses('a', 'c') }))
+        .fails('secureBeforeRemoval');
+    },
+    'membership.suspecting',
   ],
   'a rival of an established cluster appears and disappears': [
     () =>
