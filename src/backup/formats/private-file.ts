@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import { PendingFile } from '../../files/atomic-file.ts';
-import type { OpenFile } from '../store/limited-files.ts';
+import { writeAll } from '../../files/write-all.ts';
 
 const bufferBytes = 1024 * 1024;
 
@@ -75,13 +75,6 @@ export class PrivateFile {
     this.#writing = wrapWriteError(this.#finalPath, writeAll(this.handle, full));
     // Avoids an unhandled rejection. The next swap awaits the promise.
     this.#writing.catch(() => undefined);
-  }
-}
-
-export async function writeAll(handle: Pick<OpenFile, 'write'>, bytes: Uint8Array): Promise<void> {
-  for (let at = 0; at < bytes.length; ) {
-    const { bytesWritten } = await handle.write(bytes, at);
-    at += bytesWritten;
   }
 }
 

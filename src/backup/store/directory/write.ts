@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { basename, dirname, join } from 'node:path';
+import { writeAll } from '../../../files/write-all.ts';
 import { corruptError } from '../../formats/format-errors.ts';
-import { writeAll } from '../../formats/private-file.ts';
 import { Checksum } from '../checksum.ts';
 import {
   chown,
