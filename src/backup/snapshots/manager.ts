@@ -161,14 +161,9 @@ export class StoreManager implements SnapshotManager {
     }
     this.#loggedProblems = listing.problems;
     const requester = await this.seeker(lineages, signal);
-    const candidates = candidatesIn(listing, snapshots, requester);
-    const listed = toStoreReading(listing, candidates);
-    // Planning lists the change logs, so it is left to the restore unless an operator is needed.
-    const isAutomatic =
-      listed.fact === 'snapshot' &&
-      candidates.obstructed.length === 0 &&
-      snapshots.config.restorePolicy === 'auto';
-    const isPlanned = !isAutomatic && listed.fact !== 'ambiguous' && listing.entries.length > 0;
+    const listed = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
+    // S28: a gap in the change log does not show in the listing, but `latest` is refused for it.
+    const isPlanned = listed.fact !== 'ambiguous' && listing.entries.length > 0;
     const point = isPlanned
       ? await pointInsteadOfLatest(BackupReader.of(snapshots, listing, { signal }), requester)
       : null;

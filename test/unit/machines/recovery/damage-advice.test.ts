@@ -57,6 +57,11 @@ describe('S28: advice on damaged data', () => {
     ['one member is intact', { peers: [broken('b'), intact('c')] }, 'ask, recover on c'],
     ['the intact one is down', { peers: [broken('b')] }, 'ask, start-members, recover'],
     ['all are damaged', { peers: all }, 'ask, recover'],
+    [
+      'the change log has a gap',
+      { peers: all, storePoint: { name: 's1@105', peerUrls: [] } },
+      'ask, recover --source s1@105',
+    ],
     ['a single-member cluster', { identity: alone }, 'ask, recover'],
     ['the backup store has not been read yet', { peers: all, store: 'unread' }, 'wait'],
     ['there is no backup', { peers: all, store: 'none' }, 'ask, repair-disk, reset on a b c'],
