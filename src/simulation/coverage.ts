@@ -1,7 +1,8 @@
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { charts } from '../../machines/index.ts';
 import { mapValues } from '../../machines/runtime/chart-setup.ts';
-import type { Checkpoint } from '../../machines/runtime/checkpoint.ts';
+import { type Checkpoint, checkpointOf } from '../../machines/runtime/checkpoint.ts';
+import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import type { ActionWatcher } from '../../machines/runtime/step.ts';
 
 /** How often each part of the chart was reached, by name. */
@@ -27,6 +28,15 @@ export class Coverage {
     }
     for (const [state, sample] of Object.entries(other.samples)) {
       if (!this.samples.has(state)) this.samples.set(state, sample);
+    }
+  }
+
+  /** Counts the active states of a snapshot, and keeps it as the sample of those that have none. */
+  addStatesOf(snapshot: NodeSnapshot): void {
+    for (const { id } of Object.values(snapshot.charts).flatMap((chart) => chart._nodes)) {
+      increment(this.states, id);
+      if (this.samples.has(id)) continue;
+      this.samples.set(id, JSON.parse(JSON.stringify(checkpointOf(snapshot))) as Checkpoint);
     }
   }
 

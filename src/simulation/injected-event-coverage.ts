@@ -14,7 +14,7 @@ const requests = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   lineage: null,
 }));
 
-/** A result that fits every effect, because it has all fields that any of them returns. */
+/** A result with the fields that the charts read from most effects. */
 const output = {
   kind: 'failed',
   fault,
@@ -23,7 +23,7 @@ const output = {
 };
 
 /**
- * Returns the coverage gained by injecting events into a chart state that a seed has reached. The
+ * Returns the coverage gained by injecting events into a chart state that a run has reached. The
  * events are results and deadlines of effects that only a bug could make fail or hang, so they
  * never occur in a simulated world.
  */
@@ -38,7 +38,15 @@ export function coverByInjectedEvents(
     const sample = samples[state];
     if (sample === undefined) continue;
     for (const event of sampleEventsFor(eventType)) {
-      nextStep(snapshotOf(sample, charts), event, transitionCounter(coverage));
+      const taken = new Coverage();
+      const snapshot = snapshotOf(sample, charts);
+      try {
+        nextStep(snapshot, event, transitionCounter(taken));
+        coverage.add(taken.data());
+      } catch (error) {
+        // The made-up result lacks a field that the chart reads, so the step does not count.
+        if (!('output' in event)) throw error;
+      }
     }
   }
   return coverage;

@@ -12,13 +12,16 @@ import type { ScenarioResult } from '../../src/simulation/run-scenario.ts';
 import { walks } from '../unit/simulation/coverage-walks.ts';
 import { unreachable, walkedByChartTests } from './coverage-exceptions.ts';
 
-/** Returns what neither these runs, nor events injected into their states, nor a walk reached. */
+/** Returns what neither these runs, nor the walks, nor events injected into their states reached. */
 export function coverageGaps(results: readonly ScenarioResult[]) {
   const coverage = new Coverage();
   for (const result of results) coverage.add(result.coverage);
   const notSimulated = transitionNames().filter((name) => !coverage.transitions.has(name));
-  coverage.add(coverByInjectedEvents(coverage.data().samples, notSimulated).data());
-  coverage.add(walkCoverage().data());
+  const walked = walkCoverage().data();
+  const notWalked = notSimulated.filter((name) => !(name in walked.transitions));
+  for (const { samples } of [walked, coverage.data()])
+    coverage.add(coverByInjectedEvents(samples, notWalked).data());
+  coverage.add(walked);
   return {
     faults: faultKinds.filter((kind) => !results.some(({ faults }) => faults[kind])),
     states: stateNames().filter((name) => !coverage.states.has(name) && !isExcepted(name)),
@@ -40,8 +43,10 @@ function walkCoverage(): Coverage {
   for (const walk of Object.values(walks)) {
     const run = walk();
     let { snapshot } = firstStep(run.context.settings, machines);
-    for (const event of run.events)
+    for (const event of run.events) {
       ({ snapshot } = nextStep(snapshot, event, transitionCounter(coverage)));
+      coverage.addStatesOf(snapshot);
+    }
   }
   return coverage;
 }

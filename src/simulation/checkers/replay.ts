@@ -1,4 +1,3 @@
-import { checkpointOf } from '../../../machines/runtime/checkpoint.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import type { StepEffect } from '../../../machines/runtime/run-chart.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -58,13 +57,8 @@ export class ReplayChecker implements Checker {
   }
 
   #countStates(snapshot: NodeSnapshot): void {
-    const { charts, context } = snapshot;
-    for (const { id } of Object.values(charts).flatMap((chart) => chart._nodes)) {
-      increment(this.#coverage.states, id);
-      if (!this.#coverage.samples.has(id)) {
-        this.#coverage.samples.set(id, jsonClone(checkpointOf(snapshot)));
-      }
-    }
+    this.#coverage.addStatesOf(snapshot);
+    const { context } = snapshot;
     if (context.decision !== null) increment(this.#coverage.rules, context.decision.rule);
     const { lastChange } = context;
     if (lastChange?.kind === 'refused') increment(this.#coverage.rules, lastChange.refusal.rule);

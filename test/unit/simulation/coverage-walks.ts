@@ -22,6 +22,7 @@ import {
 import { failed, registeringAddress, undoingRestore } from '../../support/chart-walks.ts';
 import { newMachine, shutdownScenarios, storeRead } from '../../support/shutdown-walks.ts';
 import { rareWalks } from './rare-walks.ts';
+import { splitBrainWalks } from './split-brain-walks.ts';
 
 const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
@@ -40,6 +41,7 @@ const voters = [member('a'), member('b'), member('c')];
 /** Walks over transitions that no seed takes, each with the state that it ends in. */
 export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, string]>> = {
   ...rareWalks,
+  ...splitBrainWalks,
   'etcd exits while a rollback chooses its snapshot': [
     () => rollingBack().send(killed),
     'restoringFromSnapshot.faltering',
@@ -119,18 +121,6 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
         .send(killed);
     },
     'restoringFromSnapshot.agreeing',
-  ],
-  'a single member loses quorum while it starts gossip': [
-    () => {
-      const size = { lineage: 'l1', requiredSize: 1, wantedSize: 3 };
-      return settledVoter(settings(), { requiredSize: 1 })
-        .send(probed({ size }))
-        .done('recordCluster', size)
-        .writes('rememberIdentity')
-        .send(probed({ linearizable: unavailableError }))
-        .done('meetPeers', null);
-    },
-    'standing.settling.retrying',
   ],
   'the update of a peer URL fails': [
     () => {

@@ -27,30 +27,35 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
   ],
   'another member becomes suspect during the snapshot before a removal': [
     () => {
-      const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
-      const run = settledVoter(settings('a', { snapshots }));
-      run.send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
-      for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(observed(atMs, evidence()));
       const peers = [
         peer('b', { status: 'running', liveness: 'failed' }),
         peer('c', { status: 'running', unreachable: ['mb'] }),
       ];
-      return run
+      return snapshotBeforeRemoval()
         .send({ type: 'gossip.changed', atMs: 60_100, peers })
         .send(observed(60_200, { members: evidence().members, statuses: statuses('a', 'c') }))
         .fails('secureBeforeRemoval');
     },
     'membership.suspecting',
   ],
-  'a rival of an established cluster appears and disappears': [
+  'a member returns during the snapshot before its removal': [
     () =>
-      settledVoter()
-        .send(answering('a', 'b', 'c'))
-        .elapse('establishment')
-        .send(peersGossip({ clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' }))
-        .elapse('hearsay')
-        .send(peersGossip()),
-    'succession.recent',
+      snapshotBeforeRemoval()
+        .send(peersGossip())
+        .send(observed(60_200, evidence({ statuses: statuses('a', 'b', 'c') }))),
+    'membership.watching',
+  ],
+  'a single member starts gossip in order to grow': [
+    () => startingGossip().done('meetPeers', null),
+    'standing.voting',
+  ],
+  'it cannot start gossip': [
+    () => startingGossip().fails('meetPeers'),
+    'standing.settling.retrying',
+  ],
+  'it loses quorum while it starts gossip': [
+    () => startingGossip().send(noQuorum).done('meetPeers', null),
+    'standing.settling.retrying',
   ],
   'a resize completes while a member is unreachable': [
     () =>
@@ -79,6 +84,22 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
     'certificates.restarting',
   ],
 };
+
+function snapshotBeforeRemoval(): ChartRun {
+  const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
+  const run = settledVoter(settings('a', { snapshots }));
+  run.send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
+  for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(observed(atMs, evidence()));
+  return run;
+}
+
+function startingGossip(): ChartRun {
+  const size = { lineage: 'l1', requiredSize: 1, wantedSize: 3 };
+  return settledVoter(settings(), { requiredSize: 1 })
+    .send(probed({ size }))
+    .done('recordCluster', size)
+    .writes('rememberIdentity');
+}
 
 function upgrading(): ChartRun {
   const version = '3.6.15';
