@@ -12,7 +12,7 @@ import { readDatabaseEnd } from '../etcd/data-dir/database-end.ts';
 import { readEventsFrom } from '../etcd/data-dir/database-events.ts';
 import { readDatabaseLeases } from '../etcd/data-dir/database-leases.ts';
 import { readDatabaseMembers } from '../etcd/data-dir/database-members.ts';
-import { readRequestsAfter } from '../etcd/data-dir/unapplied-writes.ts';
+import { readLoggedRevision, readRequestsAfter } from '../etcd/data-dir/unapplied-writes.ts';
 import { readLogEnd } from '../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { saveStoppedDatabase } from './save-stopped-database.ts';
@@ -56,7 +56,6 @@ const databaseIn = (dataDir: string) => join(dataDir, 'member', 'snap', 'db');
 async function readStoppedData(dataDir: string): Promise<StoppedData> {
   const [wal, database] = [walIn(dataDir), databaseIn(dataDir)];
   const { index, revision } = await readDatabaseEnd(database);
-  const unapplied = await readRequestsAfter(wal, index);
   const { memberId, clusterId } = await readOwner(wal);
   return {
     memberId,
@@ -65,7 +64,7 @@ async function readStoppedData(dataDir: string): Promise<StoppedData> {
     appliedIndex: index,
     logIndex: (await readLogEnd(wal)).index,
     revision,
-    loggedRevision: revision + unapplied.filter(({ isWrite }) => isWrite).length,
+    loggedRevision: await readLoggedRevision(wal, { index, revision }),
   };
 }
 

@@ -7,13 +7,14 @@ import type { DiskHost } from '../../disk/host.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { readDatabaseEnd } from '../../etcd/data-dir/database-end.ts';
+import { readLoggedRevision } from '../../etcd/data-dir/unapplied-writes.ts';
 import type { Log } from '../../log/create-log.ts';
 import type { EtcdSelector } from '../../member/etcd-selector.ts';
 import type { StoreManager } from '../snapshots/manager.ts';
 import { requireBackupStore } from '../snapshots/require-backup-store.ts';
 import { chooseOwnData, fetchAhead, fetchPlanned } from './choose-snapshot.ts';
 import type { ChosenSnapshot, RestoreHost, SnapshotChoiceRequest } from './host.ts';
-import type { ReceiptManager } from './receipt-manager.ts';
+import type { Installed, ReceiptManager } from './receipt-manager.ts';
 import { refuseDataInPlace } from './refuse-existing-data.ts';
 import type { RestoreStaging } from './staging.ts';
 import { resumeTakingBack, takeDataBack } from './undo-data-swap.ts';
@@ -151,8 +152,7 @@ async function install(
     nodeId: identity.nodeId,
     clusterId: data.kind === 'readable' ? (data.member?.clusterId ?? null) : null,
     secured: snapshots?.secured ?? null,
-    lastRevision:
-      plan.snapshot?.replaces === undefined ? undefined : await revisionIn(config.dataDir),
+    ...(plan.snapshot?.replaces !== undefined && (await revisionsIn(config.dataDir))),
   };
   await snapshots?.noteRestored(plan);
   const { movedTo } = await staging.install(plan);
@@ -160,10 +160,12 @@ async function install(
   return { movedTo };
 }
 
-/** Returns undefined if the database is missing or damaged, which must not block a restore. */
-function revisionIn(dataDir: string): Promise<number | undefined> {
-  return readDatabaseEnd(join(dataDir, 'member', 'snap', 'db')).then(
-    ({ revision }) => revision,
-    () => undefined,
-  );
+/** Omits what is missing or damaged, which must not block a restore. */
+async function revisionsIn(
+  dataDir: string,
+): Promise<Pick<Installed, 'lastRevision' | 'loggedRevision'>> {
+  const end = await readDatabaseEnd(join(dataDir, 'member', 'snap', 'db')).catch(() => null);
+  if (end === null) return {};
+  const logged = readLoggedRevision(join(dataDir, 'member', 'wal'), end);
+  return { lastRevision: end.revision, loggedRevision: await logged.catch(() => undefined) };
 }

@@ -26,8 +26,10 @@ export interface Installed {
   /** The latest snapshot that this node took before a disruptive change. */
   readonly secured: TakenSnapshot | null;
   readonly movedTo: string | null;
-  /** The last revision in the data that is moved aside, if it can be read. */
+  /** The last revision in the database that is moved aside, if it can be read. */
   readonly lastRevision?: number | undefined;
+  /** The same with the writes that only its WAL has, if both can be read. */
+  readonly loggedRevision?: number | undefined;
 }
 
 /**
@@ -55,7 +57,7 @@ export class ReceiptManager {
 
   /** Writes the receipt as soon as the restored data is installed. */
   async begin(data: Installed): Promise<void> {
-    const { plan, node, nodeId, clusterId, secured, movedTo, lastRevision } = data;
+    const { plan, node, nodeId, clusterId, secured, movedTo, lastRevision, loggedRevision } = data;
     const { snapshot, coordinator, id: lineage } = plan;
     if (snapshot === undefined) return;
     const movedAside = movedTo === null ? [] : [movedTo];
@@ -82,6 +84,7 @@ export class ReceiptManager {
         to: Math.max(discarded.to, safetySnapshot?.revision ?? 0, lastRevision ?? 0),
       },
       ...(lastRevision !== undefined && { lastRevision }),
+      ...(loggedRevision !== undefined && { loggedRevision }),
       ...(copy && { copy }),
       freshSnapshot: safetySnapshot?.id ?? null,
       movedAside,

@@ -24,8 +24,10 @@ const receiptSchema = z.object({
   after: z.object({ lineage: z.string(), clusterId: text, revision: count }),
   /** The revisions of the previous lineage that are known to be missing from the new one. */
   leftBehind: z.object({ from: z.number(), to: z.number() }).nullable(),
-  /** The last revision of the replaced lineage, from this node's data and from the backup. */
+  /** The last known revision of the replaced lineage, from this node's database and the backup. */
   lastRevision: z.number().exactOptional(),
+  /** The highest revision that this node's old data may have, with its WAL. Absent if unknown. */
+  loggedRevision: z.number().exactOptional(),
   /** The last revision of the replaced lineage that can be restored. Absent if it is unknown. */
   backedUpTo: z.number().exactOptional(),
   /** Set if the restored data is a copy of all keys, made for another etcd version. */

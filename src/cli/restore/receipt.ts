@@ -29,22 +29,43 @@ function describeSafetySnapshot(receipt: RestoreReceipt): string[] {
   if (copy !== undefined) return ['no writes were lost'];
   const rest = describeLaterWrites(receipt);
   if (freshSnapshot !== null)
-    return [`the discarded data is saved in snapshot ${freshSnapshot}`, rest];
+    return [`the discarded data is saved in snapshot ${freshSnapshot}`, ...rest];
   if (kind === 'rebuild')
     return ['no safety snapshot was taken, because the cluster had no quorum'];
   return kind === 'goBack'
-    ? [`the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`, rest]
+    ? [
+        `the discarded data is in the old lineage's newest snapshot (see "e2d snapshot list")`,
+        ...rest,
+      ]
     : ['no safety snapshot was taken'];
 }
 
-/** S30: says whether the writes after the safety snapshot are in the backup too. */
-function describeLaterWrites({ lastRevision, backedUpTo }: RestoreReceipt): string {
-  if (typeof backedUpTo !== 'number' || typeof lastRevision !== 'number') {
-    return 'any writes after that snapshot may be only in the data that was moved aside';
+/**
+ * S30: says whether the writes after the safety snapshot are in the backup too. A node can tell
+ * that only of its own data: the other members may have kept quorum, and failed to upload.
+ */
+function describeLaterWrites(receipt: RestoreReceipt): string[] {
+  const { node, backedUpTo, lastRevision = 0, loggedRevision } = receipt;
+  const aside = 'only in the data that was moved aside';
+  if (backedUpTo === undefined) return [`any writes after that snapshot may be ${aside}`];
+  const after = (from: number, to: number) => formatRevisionRange({ from: from + 1, to });
+  const known = Math.max(backedUpTo, lastRevision);
+  const lines =
+    known > backedUpTo ? [`not backed up, and ${aside}: ${after(backedUpTo, known)}`] : [];
+  if (loggedRevision === undefined) {
+    lines.push(`the backup ends at revision ${backedUpTo}; any later writes may be ${aside}`);
+  } else if (loggedRevision > known) {
+    const range = after(known, loggedRevision);
+    lines.push(
+      `not backed up, and perhaps never acknowledged: ${range}, in the old WAL of ${node}`,
+    );
+  } else if (known === backedUpTo) {
+    lines.push(`the backup has every write that reached ${node}, and ends at revision ${known}`);
   }
-  if (backedUpTo >= lastRevision) return `the backup has every write, up to revision ${backedUpTo}`;
-  const missing = formatRevisionRange({ from: backedUpTo + 1, to: lastRevision });
-  return `not backed up, and only in the data that was moved aside: ${missing}`;
+  return [
+    ...lines,
+    'other members may have later writes: read their receipts before deleting data',
+  ];
 }
 
 /** The snapshot alone lacks the writes that etcd accepted until it stopped. */

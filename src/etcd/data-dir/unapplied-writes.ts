@@ -80,3 +80,12 @@ export function entryIn(record: Buffer): LoggedEntry {
   const isWrite = requestFields.some((field) => writeFields.includes(field));
   return { term, index, request: { index, bytes, isWrite } };
 }
+
+/** Returns the highest revision that a database can reach by applying the rest of its WAL. */
+export async function readLoggedRevision(
+  walDir: string,
+  { index, revision }: { readonly index: number; readonly revision: number },
+): Promise<number> {
+  const unapplied = await readRequestsAfter(walDir, index);
+  return revision + unapplied.filter(({ isWrite }) => isWrite).length;
+}

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { PinnedSnapshot } from '../../../../machines/facts.ts';
 import { receiptPath, writeReceipt } from '../../../../src/backup/restore/receipt.ts';
 import { ReceiptManager } from '../../../../src/backup/restore/receipt-manager.ts';
+import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
 
 let stateDir = '';
 let problems: string[] = [];
@@ -55,6 +56,28 @@ test('the node writes a receipt for a request, whether or not a client is waitin
     },
   });
   expect(await manager.read('l2')).toBeNull();
+});
+
+test.each([
+  [
+    { lastRevision: 905, loggedRevision: 905 },
+    /every write that reached m1, and ends at revision 910/,
+  ],
+  [{ lastRevision: 912, loggedRevision: 912 }, /not backed up.*: revisions 911 to 912/],
+  [{ lastRevision: 910, loggedRevision: 913 }, /not backed up.*: revisions 911 to 913.* WAL of m1/],
+  [{ lastRevision: 910 }, /ends at revision 910; any later writes may be only in the data/],
+  [{}, /ends at revision 910; any later writes may be only in the data/],
+])('S30: a receipt vouches only for the data that its node has read: %o', async (end, expected) => {
+  const clock = { wallTime: () => new Date(0) };
+  const backedUpTo = async () => 910;
+  const receipts = new ReceiptManager({ stateDir, clock, backedUpTo, onProblem: expect.fail });
+  await receipts.begin({ ...installed(), ...end });
+  await receipts.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  const { receipt, path } = (await receipts.read('l1')) ?? expect.unreachable();
+  const text = renderReceipt(receipt, path);
+  expect(text).toMatch(expected);
+  expect(text.includes('has every write')).toBe(receipt.loggedRevision === 905);
+  expect(text).toContain('other members may have later writes');
 });
 
 test('only the coordinator records the fresh snapshot, and only for a rollback', async () => {

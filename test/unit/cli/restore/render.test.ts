@@ -340,8 +340,8 @@ test('the receipt shows what was kept, what was discarded and where that is', ()
   expect(text).toContain('any writes after that snapshot may be only in the data that was moved');
   expect(text).toContain('to undo      e2d restore s-9@latest\n');
   const stored = (backedUpTo: number) =>
-    renderReceipt({ ...receipt, lastRevision: 900, backedUpTo }, 'x');
-  expect(stored(900)).toContain('the backup has every write, up to revision 900\n');
+    renderReceipt({ ...receipt, lastRevision: 900, loggedRevision: 900, backedUpTo }, 'x');
+  expect(stored(900)).toContain('every write that reached m1, and ends at revision 900\n');
   expect(stored(897)).toMatch(/not backed up.*: revisions 898 to 900 \(3 in total\)\n/);
   expect(text).toContain('new lineage  l1, cluster c1\n');
   expect(text).toContain('/data/member.20261121T100000Z.restored');
