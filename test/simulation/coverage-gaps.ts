@@ -9,15 +9,16 @@ import {
 import { faultKinds } from '../../src/simulation/faults.ts';
 import { coverByInjectedEvents } from '../../src/simulation/injected-event-coverage.ts';
 import type { ScenarioResult } from '../../src/simulation/run-scenario.ts';
+import type { ChartRun } from '../support/chart-run.ts';
 import { walks } from '../unit/simulation/coverage-walks.ts';
 import { unreachable, walkedByChartTests } from './coverage-exceptions.ts';
 
 /** Returns what neither these runs, nor the walks, nor events injected into their states reached. */
-export function coverageGaps(results: readonly ScenarioResult[]) {
+export function coverageGaps(results: readonly ScenarioResult[], scripted = Object.values(walks)) {
   const coverage = new Coverage();
   for (const result of results) coverage.add(result.coverage);
   const notSimulated = transitionNames().filter((name) => !coverage.transitions.has(name));
-  const walked = walkCoverage().data();
+  const walked = walkCoverage(scripted).data();
   const notWalked = notSimulated.filter((name) => !(name in walked.transitions));
   for (const { samples } of [walked, coverage.data()])
     coverage.add(coverByInjectedEvents(samples, notWalked).data());
@@ -37,12 +38,13 @@ function isExcepted(name: string): boolean {
   return unreachable.includes(name) || walkedByChartTests.includes(name.split(' ', 2).join(' '));
 }
 
-function walkCoverage(): Coverage {
+function walkCoverage(scripted: readonly (() => ChartRun)[]): Coverage {
   const coverage = new Coverage();
   const machines = instrumentedCharts(coverage);
-  for (const walk of Object.values(walks)) {
+  for (const walk of scripted) {
     const run = walk();
     let { snapshot } = firstStep(run.context.settings, machines);
+    coverage.addStatesOf(snapshot);
     for (const event of run.events) {
       ({ snapshot } = nextStep(snapshot, event, transitionCounter(coverage)));
       coverage.addStatesOf(snapshot);

@@ -21,21 +21,18 @@ import {
 } from '../../support/chart-run.ts';
 import { failed, registeringAddress, undoingRestore } from '../../support/chart-walks.ts';
 import { newMachine, shutdownScenarios, storeRead } from '../../support/shutdown-walks.ts';
+import { pathWalks } from './path-walks.ts';
 import { rareWalks } from './rare-walks.ts';
+import { runningWalks } from './running-walks.ts';
 import { splitBrainWalks } from './split-brain-walks.ts';
+import { exited, snapshots, unavailableError } from './walk-facts.ts';
 
-const unavailableError = { code: 'unavailable', message: 'nobody answers' } as const;
-const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 const stop = { type: 'operator.stop.requested' } as const;
 const learner = status('a', { learner: true });
 const list = [member('a', { learner: true }), member('b')];
 const statuses = { ma: learner, mb: status('b') };
 const forceStop = { type: 'operator.hurry.requested' } as const;
-const killed = {
-  type: 'etcd.exited',
-  atMs: 0,
-  reason: { kind: 'killed', sentence: 'killed' },
-} as const;
+const killed = exited('killed');
 const voters = [member('a'), member('b'), member('c')];
 
 /** Walks over transitions that no seed takes, each with the state that it ends in. */
@@ -223,8 +220,10 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
   ],
 };
 
-/** All walks. Each takes one or more transitions that no seed takes. */
+/** All walks. Together they take every transition, so that coverage does not depend on a seed. */
 export const walks: Readonly<Record<string, () => ChartRun>> = {
+  ...pathWalks,
+  ...runningWalks,
   ...Object.fromEntries(Object.entries(backupWalks).map(([name, [walk]]) => [name, walk])),
   ...Object.fromEntries(
     Object.entries({ ...shutdownScenarios, ...checkedWalks }).map(([name, [walk]]) => [name, walk]),

@@ -7,8 +7,15 @@ test.each(Object.entries(checkedWalks))('a walk ends in its state: %s', (_, [wal
   expect(walk().state).toContain(state);
 });
 
-test('the walks and the exceptions alone do not pass the coverage check', () => {
-  const gaps = coverageGaps([]);
+test('every state and transition is reached without a seed', () => {
+  const { states, transitions } = coverageGaps([]);
+  expect([...states, ...transitions], 'See "Coverage" in docs/development/simulation.md.').toEqual(
+    [],
+  );
+});
+
+test('the exceptions alone do not pass the coverage check', () => {
+  const gaps = coverageGaps([], []);
   expect(gaps).toMatchObject({ faults: faultKinds, notSimulatedShare: 1 });
   expect(gaps.states).not.toEqual([]);
   expect(gaps.transitions).not.toEqual([]);

@@ -2,10 +2,11 @@ import { settingsHash } from '../../../machines/rolling-restart/next-settings.ts
 import { peersGossip } from '../../support/bound-to-go-back.ts';
 import { evidence, identity, member, peer, settings, statuses } from '../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../support/chart-run.ts';
+import { removalDue } from './running-walks.ts';
+import { noQuorum, snapshots } from './walk-facts.ts';
 
 const members = [member('a'), member('b'), member('c')];
 const answering = (...names: string[]) => observed(0, { members, statuses: statuses(...names) });
-const noQuorum = probed({ linearizable: { code: 'unavailable', message: 'nobody answers' } });
 
 /** Walks over transitions that about one seed in a hundred takes, each with its last state. */
 export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string]>> = {
@@ -31,7 +32,7 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
         peer('b', { status: 'running', liveness: 'failed' }),
         peer('c', { status: 'running', unreachable: ['mb'] }),
       ];
-      return snapshotBeforeRemoval()
+      return removalDue({ snapshots })
         .send({ type: 'gossip.changed', atMs: 60_100, peers })
         .send(observed(60_200, { members: evidence().members, statuses: statuses('a', 'c') }))
         .fails('secureBeforeRemoval');
@@ -40,7 +41,7 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
   ],
   'a member returns during the snapshot before its removal': [
     () =>
-      snapshotBeforeRemoval()
+      removalDue({ snapshots })
         .send(peersGossip())
         .send(observed(60_200, evidence({ statuses: statuses('a', 'b', 'c') }))),
     'membership.watching',
@@ -84,14 +85,6 @@ export const rareWalks: Readonly<Record<string, readonly [() => ChartRun, string
     'certificates.restarting',
   ],
 };
-
-function snapshotBeforeRemoval(): ChartRun {
-  const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
-  const run = settledVoter(settings('a', { snapshots }));
-  run.send({ type: 'gossip.changed', atMs: 0, peers: evidence().peers });
-  for (let atMs = 0; atMs <= 60_000; atMs += 4_000) run.send(observed(atMs, evidence()));
-  return run;
-}
 
 function startingGossip(): ChartRun {
   const size = { lineage: 'l1', requiredSize: 1, wantedSize: 3 };

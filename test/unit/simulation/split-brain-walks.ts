@@ -2,12 +2,12 @@ import type { Identity } from '../../../machines/facts.ts';
 import { peersGossip } from '../../support/bound-to-go-back.ts';
 import { member, settings, statuses } from '../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../support/chart-run.ts';
+import { noQuorum } from './walk-facts.ts';
 
 const members = [member('a'), member('b'), member('c')];
 const rival = { clusterId: 'c2', lineage: 'l2', parentLineage: 'l1' };
 const rivalAppears = peersGossip(rival);
 const peerKeepsServing = peersGossip(rival, { withstands: true });
-const noQuorum = probed({ linearizable: { code: 'unavailable', message: 'nobody answers' } });
 const stall = { type: 'loop.delayed', atMs: 0, delayMs: 5_000 } as const;
 
 /** Walks over every transition of the split-brain check, each with its last state. */
