@@ -46,8 +46,11 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
  */
 function writesOnDisks(world: World): ReadonlySet<string> {
   const { machines, givenUp, replaced } = world;
-  // The data of a cluster that was lost before it wrote its record does not name its lineage.
-  const isGivenUp = (data: DataDir) => givenUp.has(lineageOf(data)) || replaced.has(data.clusterId);
+  const isGivenUp = (data: DataDir) => {
+    const lineage = lineageOf(data);
+    // The data of a cluster that was lost before it wrote its record does not name its lineage.
+    return lineage === '' ? replaced.has(data.clusterId) : givenUp.has(lineage);
+  };
   const dataDirs = machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])

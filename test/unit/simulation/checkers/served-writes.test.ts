@@ -49,6 +49,14 @@ test('reports a write that is only on a disk, until a request replaces its clust
   expect(violationsIn(world)).toEqual([]);
 });
 
+test('a request that names another lineage does not excuse a write', async () => {
+  const { world } = await worldWithLostWrite();
+  const order = { kind: 'rebuild', snapshotId: null, lineage: 'other' } as const;
+  world.happened({ kind: 'ordered', machine: machineAt(world, 2).name, order });
+  vi.spyOn(world, 'hasSuccessor').mockReturnValue(true);
+  expect(violationsIn(world)).toHaveLength(1);
+});
+
 test('reports nothing if no cluster serves or the disk is lost', async () => {
   const { world } = await worldWithLostWrite();
   machineAt(world, 2).disk.wipe();
