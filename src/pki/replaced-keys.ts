@@ -1,5 +1,5 @@
 import { createPrivateKey } from 'node:crypto';
-import { constants, copyFile, link, readFile, realpath } from 'node:fs/promises';
+import { constants, copyFile, link, lstat, readFile, realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { textOf } from '../errors/e2d-error.ts';
 import { nullIfMissing } from '../files/missing.ts';
@@ -14,12 +14,14 @@ export interface KeptFile {
   readonly path: string;
   readonly keptAs: string;
   readonly kind: NewFile['kind'];
+  /** True for a key that seems to serve only a leaf certificate. It decides the advice only. */
+  readonly isLeafKey: boolean;
 }
 
 /**
- * Like `writeFiles`, but first keeps every file that may be a CA, backup or gossip key under a
- * dated name (S31), with the CA certificates that are replaced along with it. Only the key of a
- * replaced leaf certificate is dropped, because nothing else depends on it.
+ * Like `writeFiles`, but first keeps every replaced key under a dated name (S31), with the CA
+ * certificates that are replaced along with it. Leaf keys are kept too, because no certificate
+ * proves that its key is not also a CA, backup or gossip key.
  */
 export async function replaceKeepingKeys(
   files: readonly NewFile[],
@@ -27,8 +29,8 @@ export async function replaceKeepingKeys(
 ): Promise<readonly KeptFile[]> {
   const kept: KeptFile[] = [];
   try {
-    for (const { path, kind } of await filesToKeep(files)) {
-      kept.push({ path, kind, keptAs: await keep(await realpath(path), now) });
+    for (const file of await filesToKeep(files)) {
+      kept.push({ ...file, keptAs: await keep(await realpath(file.path), now) });
     }
   } catch (cause) {
     const message = `Nothing was replaced, because the old key cannot be kept (S31): ${textOf(cause)}.`;
@@ -47,18 +49,28 @@ async function filesToKeep(
     if (bytes === null || bytes.length === 0 || bytes.toString() === content) continue;
     old.push({ path, bytes, certificates: certificatesIn(bytes) });
   }
-  const leaves = old.flatMap(({ certificates }) => certificates).filter(({ usages }) => !usages.ca);
   const keys = old.filter(
     ({ bytes, certificates }) =>
-      (certificates.length === 0 || decodePem(bytes).includes('PRIVATE KEY-----')) &&
-      !isKeyOfAny(leaves, bytes),
+      certificates.length === 0 || decodePem(bytes).includes('PRIVATE KEY-----'),
   );
   if (keys.length === 0) return [];
-  const cas = old.filter((one) => !keys.includes(one) && one.certificates[0]?.usages.ca);
+  const leaves = old.flatMap(({ certificates }) => certificates).filter(isLeaf);
+  const cas = old.filter(
+    (one) => !keys.includes(one) && !one.certificates.slice(0, 1).some(isLeaf),
+  );
+  const keptKeys = keys.map(async ({ path, bytes }) => {
+    const isLeafKey = isKeyOfAny(leaves, bytes) && !(await lstat(path)).isSymbolicLink();
+    return { path, kind: 'key', isLeafKey } as const;
+  });
   return [
-    ...keys.map(({ path }) => ({ path, kind: 'key' }) as const),
-    ...cas.map(({ path }) => ({ path, kind: 'certificate' }) as const),
+    ...(await Promise.all(keptKeys)),
+    ...cas.map(({ path }) => ({ path, kind: 'certificate', isLeafKey: false }) as const),
   ];
+}
+
+/** An X.509 v1 root has no extensions, so only its issuer shows that it is a CA. */
+function isLeaf({ usages, x509 }: Certificate): boolean {
+  return !usages.ca && x509.issuer !== x509.subject;
 }
 
 /** `writeFiles` reports a path that cannot be a file. */

@@ -53,7 +53,7 @@ const lifetime = option(lifetimeKind, {
 const hosts = option(hostsKind, { help: 'IP addresses and DNS names of the node' });
 const outputDir = option(directory, { help: 'output directory; created if missing', default: '.' });
 const force = option(toggle, {
-  help: 'overwrite existing files; a CA key is kept under a dated name',
+  help: 'overwrite existing files; a replaced key is kept under a dated name',
 });
 const dir = option(directory, {
   help: 'directory of the certificates, if no FILE is given',

@@ -18,7 +18,7 @@ export async function reportKeptKeys(kept: readonly KeptFile[], invocation: Invo
   const print = (line: string) =>
     (isOn('json', invocation) ? terminal.err : terminal.out)(sanitizeLines(`${line}\n`));
   for (const { path, keptAs } of kept) print(`Kept the old ${path} as ${keptAs}.`);
-  for (const { keptAs } of kept.filter(({ kind }) => kind === 'key')) {
+  for (const { keptAs } of kept.filter(({ kind, isLeafKey }) => kind === 'key' && !isLeafKey)) {
     const { readKeys } = await import('../../backup/snapshots/open-snapshots.ts');
     // A file that is neither a CA key nor a backup key has encrypted no backup.
     const [key] = await readKeys([{ kind: 'either', path: keptAs }]).catch(() => []);

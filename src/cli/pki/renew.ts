@@ -11,9 +11,11 @@ import {
 import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
 import { pkiError } from '../../pki/failure.ts';
 import { profiles } from '../../pki/profiles.ts';
+import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
+import { reportKeptKeys } from './kept-keys.ts';
 import { type SelectedCertificates, selectCertificates } from './select-certificates.ts';
 import {
   findKeyFileFor,
@@ -43,7 +45,7 @@ export async function run(invocation: Invocation): Promise<number> {
   if (isOn('ca', invocation)) return renewCaFile(selected, options, invocation);
   const files = await filesToRenew(invocation, selected);
   const signable = await withCas(files, selected.caKeyFile, invocation);
-  // S31: a certificate may use the CA's own key, which must never be replaced.
+  // A certificate may use the CA's own key, and a new key would not match the CA certificate.
   const shared = await sharedKeyFiles([...files.map(({ keyFile }) => keyFile), selected.caKeyFile]);
   const renewed: (PairFiles & IssuedPair)[] = [];
   for (const { ca, ...pair } of signable) {
@@ -52,8 +54,12 @@ export async function run(invocation: Invocation): Promise<number> {
     const key = shared.has(keyFile) ? await readPemFile(keyFile) : undefined;
     renewed.push({ ...pair, ...(await renew(ca, old, { ...options, path, key })) });
   }
-  await writeFiles(renewed.flatMap((one) => filesOf(one, one)));
-  reportWrittenCertificates(renewed, invocation);
+  const kept = await replaceKeepingKeys(
+    renewed.flatMap((one) => filesOf(one, one)),
+    options.now,
+  );
+  reportWrittenCertificates(renewed, invocation, kept);
+  await reportKeptKeys(kept, invocation);
   return 0;
 }
 

@@ -281,13 +281,18 @@ test('files get fixed modes regardless of umask, and are not overwritten without
   }
   expect(await files()).toEqual(before);
   expect(e2d('000', 'gencerts', '--force', '--hosts', '10.9.8.7').status).toBe(0);
-  const after = await files();
+  const all = await files();
+  const kept = all.filter(([name]) => isKeptKey(name));
+  expect(kept.map(([, mode]) => mode)).toEqual(['600', '600', '600']);
+  const after = all.filter((file) => !kept.includes(file));
   expect(after.map(([name, mode]) => [name, mode])).toEqual(
     before.map(([name, mode]) => [name, mode]),
   );
   const changed = after.filter(([, , text], index) => text !== before[index]?.[2]);
   expect(changed).toHaveLength(6);
 });
+
+const isKeptKey = (name: string) => /^\w+\.key\.\d{8}T/.test(name);
 
 /** Kills the process after it has renamed the key into place, but before the certificate. */
 const killAfterFirstRename = `data:text/javascript,${encodeURIComponent(`
@@ -305,7 +310,8 @@ test('the next renewal repairs one that was killed midway, and leaves no tempora
   const dir = await temporaryDirectory();
   await init('ecdsa-p256')(dir);
   await pki('gencerts', ...caFlags(dir), '--output-dir', dir, '--hosts', '10.9.8.7');
-  const names = (await readdir(dir)).sort();
+  const list = async () => (await readdir(dir)).filter((name) => !isKeptKey(name)).sort();
+  const names = await list();
   const main = join(root, 'dist/src/cli/main.js');
   const killed = spawnSync(
     process.execPath,
@@ -313,13 +319,13 @@ test('the next renewal repairs one that was killed midway, and leaves no tempora
     { encoding: 'utf8' },
   );
   expect(killed.signal).toBe('SIGKILL');
-  expect((await readdir(dir)).length).toBeGreaterThan(names.length);
+  expect((await list()).length).toBeGreaterThan(names.length);
   const { exit, out } = await callE2d('pki', 'status', '--dir', dir);
   expect(exit).toBe(1);
   expect(out).toMatch(/server\.key does not match .* "e2d pki renew" to reissue both/);
   await pki('renew', '--dir', dir);
   await pki('status', '--dir', dir);
-  expect((await readdir(dir)).sort()).toEqual(names);
+  expect(await list()).toEqual(names);
 });
 
 async function temporaryDirectory(): Promise<string> {

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import {
   chmod,
   copyFile,
@@ -13,7 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { createCa } from '../../../src/pki/authority.ts';
+import { createCa, openCa } from '../../../src/pki/authority.ts';
 import { type Certificate, readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
@@ -260,7 +261,9 @@ describe('with the configuration of a node', () => {
     const [server, peer] = await serials();
     const own = await pki('renew', '--config', config);
     expect(own.exit).toBe(0);
-    expect(own.out).toMatch(/^Wrote .*server\.crt and its key .*own\.pem, valid until [^\n]*\n$/);
+    expect(own.out).toMatch(
+      /^Wrote .*server\.crt and its key .*own\.pem, valid until .*\nKept the old .*own\.pem as .*\n$/,
+    );
     expect(own.err).toContain(`Warning: ${at('members/peer.crt')} was not renewed.`);
     expect(own.err).toContain(
       `${at('members.crt')}: e2d pki renew --config ${config} --ca-key KEY`,
@@ -459,12 +462,44 @@ describe('S31', () => {
     for (const name of kept) expect((await stat(at(name))).mode & 0o777).toBe(0o600);
   });
 
-  test('a backup key at the path of a certificate is kept, and leaf keys are not', async () => {
+  test('the key of an X.509 v1 root is kept', async () => {
     await init();
-    await gencerts('--hosts', '10.0.0.5');
-    await gencerts('--hosts', '10.0.0.5', '--force');
-    await runOk('renew', '--dir', dir);
-    expect(await keptKeys()).toEqual([]);
+    const openssl = (line: string) =>
+      execFileSync('openssl', line.split(' '), { cwd: dir, stdio: 'pipe' });
+    openssl('req -new -key ca.key -subj /CN=old -out ca.csr');
+    openssl('x509 -req -in ca.csr -signkey ca.key -out ca.crt');
+    expect((await read('ca.crt')).usages.ca).toBe(false);
+    const key = await contentOf('ca.key');
+    const out = await init('--force');
+    expect(await Promise.all((await keptKeys()).map(contentOf))).toEqual([key]);
+    expect(out).toContain(`Kept the old ${at('ca.crt')}`);
+    expect(out).toContain('--snapshot-decryption-key-file');
+  });
+
+  test('a CA key that a leaf certificate uses through a symlink is kept', async () => {
+    await init();
+    await gencerts();
+    const [certificate, key] = [await contentOf('ca.crt'), await contentOf('ca.key')];
+    const options = { now: new Date(), key };
+    const leaf = await openCa({ certificate, key }).renew(await contentOf('server.crt'), options);
+    await writeFile(at('server.crt'), leaf.certificate);
+    await rm(at('server.key'));
+    await symlink('ca.key', at('server.key'));
+    expect(await gencerts('--force')).toContain(`--snapshot-decryption-key-file ${at('ca.key')}.2`);
+    expect(await Promise.all((await keptKeys()).map(contentOf))).toContain(key);
+  });
+
+  test('leaf keys are kept too, without advice about backups', async () => {
+    await init();
+    await gencerts();
+    for (const replace of [() => gencerts('--force'), () => runOk('renew', '--dir', dir)]) {
+      const key = await contentOf('server.key');
+      expect(await replace()).not.toContain('backups');
+      expect(await Promise.all((await keptKeys()).map(contentOf))).toContain(key);
+    }
+  });
+
+  test('a backup key at the path of a certificate is kept', async () => {
     await writeFile(at('backup.key'), 'k'.repeat(32));
     await runOk('init', '--ca-cert', at('backup.key'), '--ca-key', at('other.key'), '--force');
     expect(await Promise.all((await keptKeys()).map(contentOf))).toEqual(['k'.repeat(32)]);
