@@ -28,6 +28,7 @@ const chunks = {
   'short-commands': [shortCommands],
   node: [node],
   peers: [peers],
+  backup: [['node/backup-code']],
   'etcd-client': [['etcd/client/vendor']],
 };
 
@@ -254,7 +255,7 @@ const { keepCode, load } = require('./code-cache.cjs');
 process.on('exit', keepCode);
 process.argv = [process.execPath, 'main.js', 'simulate', '--seed', '7'];
 load('main.cjs');
-load('${names.find((name) => /^etcd-client-.*\.cjs$/.test(name))}');
+${JSON.stringify(names.filter((name) => /^(backup|etcd-client)-.{8}\.cjs$/.test(name)))}.forEach(load);
 `;
 
 await mkdir(folder, { recursive: true });

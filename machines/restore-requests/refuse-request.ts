@@ -9,6 +9,7 @@ import { desiredSizeOf } from '../membership/size.ts';
 import { localLineage } from '../node/identities.ts';
 import { isNodeOfMember, memberName, runsWithQuorum, votersOf } from '../quorum.ts';
 import { checkOf, readablePartOf } from '../recovery/survivor.ts';
+import { allMustRunMessage, notVoterMessage } from './transient-refusals.ts';
 
 /** The facts that decide whether this node accepts a restore request. */
 export const requestView = [
@@ -23,15 +24,6 @@ export const requestView = [
 ] as const;
 
 type RequestView = Pick<NodeContext, (typeof requestView)[number]>;
-
-const notVoterMessage = 'this node is not yet a voter in a cluster with quorum';
-
-const allMustRunMessage = 'a rollback needs all of them';
-
-/** Recognizes the refusals of `mayBeTooEarly` by their text, which is all that older nodes send. */
-export function isTransientAfterStart(refusal: string): boolean {
-  return refusal === notVoterMessage || refusal.endsWith(allMustRunMessage);
-}
 
 /** Returns why an operator's request cannot be carried out now, or null if it can. */
 export function refuseRestoreRequest(

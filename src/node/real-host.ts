@@ -2,9 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { realRestoreHost } from '../backup/restore/real-restore-host.ts';
 import { ReceiptManager } from '../backup/restore/receipt-manager.ts';
 import { RestoreStaging } from '../backup/restore/staging.ts';
-import { realBackupHost } from '../backup/snapshots/backup-host.ts';
-import { StoreManager } from '../backup/snapshots/manager.ts';
-import { revisionOf } from '../backup/snapshots/store-watch.ts';
+import type { StoreManager } from '../backup/snapshots/manager.ts';
 import type { FileCertificateManager } from '../certificates/manager.ts';
 import type { Clock } from '../clock/clock.ts';
 import type { NodeConfig } from '../config/node-config.ts';
@@ -20,7 +18,6 @@ import { EtcdSelector } from '../member/etcd-selector.ts';
 import { realEtcdHost } from '../member/real-etcd-host.ts';
 import { ungossipedEtcdFile } from '../peers/peerless-etcds-file.ts';
 import { throttledLogger } from '../runtime/throttled-logger.ts';
-import { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
 import { restorableUpTo } from '../shutdown/shutdown-host.ts';
 import { readTlsListing, writeTlsListing } from '../tls-migration/listing-file.ts';
 import type { Host } from './host.ts';
@@ -33,10 +30,10 @@ export interface RealHostDeps {
   readonly certificates: FileCertificateManager | null;
 }
 
-export type RealHost = ReturnType<typeof createRealHost>;
+export type RealHost = Awaited<ReturnType<typeof createRealHost>>;
 
 /** Assembles the host with real files and a real etcd. The simulation has its own. */
-export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
+export async function createRealHost(config: NodeConfig, deps: RealHostDeps) {
   const { clock, log, endpoints, certificates } = deps;
   const { dataDir, stateDir } = config;
   const markerLocation = markerLocationOf(config);
@@ -60,13 +57,15 @@ export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     onProblem: warn,
     backedUpTo: async (lineage) => snapshots && restorableUpTo(() => snapshots.open(), lineage),
   });
-  const snapshots =
+  const backup = config.snapshots && (await import('./backup-code.ts'));
+  const snapshots: StoreManager | null =
     config.snapshots &&
-    new StoreManager({
+    backup &&
+    new backup.StoreManager({
       config: config.snapshots,
-      ...realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
+      ...backup.realBackupHost({ clock, stateDir, node: markerLocation, binaries }),
       lineage: async () => (await disk.readIdentity())?.lineage ?? null,
-      revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
+      revision: () => backup.revisionOf(endpoints.at(config.urls.clientAdvertise)),
       onProblem: throttledLogger((message) => log.warn({ rule: 'S19' }, message), clock),
     });
   const onRunning = ({ record }: RunningEtcd) => {
@@ -82,7 +81,7 @@ export function createRealHost(config: NodeConfig, deps: RealHostDeps) {
     snapshots,
     certificates,
     shutdown: snapshots
-      ? realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
+      ? backup?.realShutdownHost({ ...config, clock, etcdVersion, open: () => snapshots.open() })
       : undefined,
     processes: nodeProcesses(config.urls.peerAdvertise),
     ungossipedEtcds: ungossipedEtcdFile(stateDir),

@@ -165,7 +165,7 @@ async function runChart(
   };
   const snapshot = () => node.driver.snapshot;
   const reach = owned.add(await openConnections(config, { log, snapshot }), (one) => one.stop());
-  const host = openHost(config, { clock: systemClock, log, ...reach }, owned);
+  const host = await openHost(config, { clock: systemClock, log, ...reach }, owned);
   const metrics = owned.add(new MetricsWatch({ ...reach, clock: systemClock, log }), stopWatch);
   const gossipKeys = await openGossipKeys(config, log);
   const node: ComposedNode = composeNode({
@@ -283,8 +283,8 @@ const shutdownMessages = {
   'keep-etcd': 'leaving etcd running, for the next e2d to adopt.',
 };
 
-function openHost(config: NodeConfig, deps: RealHostDeps, owned: ResourceStack): RealHost {
-  const host = createRealHost(config, deps);
+async function openHost(config: NodeConfig, deps: RealHostDeps, owned: ResourceStack) {
+  const host = await createRealHost(config, deps);
   owned.add(host.snapshots, (one) => one.close());
   owned.add(host.disk.start(deps.clock, deps.log), stopWatch);
   return host;

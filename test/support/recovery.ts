@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { Identity, OperatorRestoreRequest } from '../../machines/facts.ts';
-import { isTransientAfterStart } from '../../machines/restore-requests/refuse-request.ts';
+import { isTransientAfterStart } from '../../machines/restore-requests/transient-refusals.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
 import { readIdentity } from '../../src/etcd/data-dir/identity-file.ts';
 import type { TestCluster } from './cluster.ts';

@@ -2,7 +2,7 @@ import type { LogPosition } from '../../../machines/backup/snapshot-order.ts';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
-import { isTransientAfterStart } from '../../../machines/restore-requests/refuse-request.ts';
+import { isTransientAfterStart } from '../../../machines/restore-requests/transient-refusals.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
 import { controlSocketOf } from '../../config/paths.ts';

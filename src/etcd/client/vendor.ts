@@ -5,5 +5,5 @@ export { Etcd3 } from 'etcd3';
 export { withoutIpServerName } from '../../e2db/ip-server-name.ts';
 export { createChannel } from './create-channel.ts';
 export { decodeMessage, encodeMessage } from './messages.ts';
-export { encodeWatch } from './watch-messages.ts';
+export { encodeWatch, eventOf } from './watch-messages.ts';
 export { answersIn } from './watch-responses.ts';

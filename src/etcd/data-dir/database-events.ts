@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { CompactedError } from '../client/etcd-error.ts';
-import { decodeMessage } from '../client/messages.ts';
-import { eventOf, type WatchedEvent } from '../client/watch-messages.ts';
+import { loadEtcd3 } from '../client/load-etcd3.ts';
+import type { WatchedEvent } from '../client/watch-messages.ts';
 import { openBoltTree } from './bolt-tree.ts';
 import { numberIn } from './database-end.ts';
 
@@ -14,6 +14,7 @@ const revisionBytes = 17;
  * compacted revision itself.
  */
 export async function* readEventsFrom(path: string, from: number): AsyncGenerator<WatchedEvent> {
+  const { decodeMessage, eventOf } = await loadEtcd3();
   const file = await open(path, 'r');
   try {
     const { tree, root } = await openBoltTree(file);

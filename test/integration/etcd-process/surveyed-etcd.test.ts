@@ -29,7 +29,12 @@ async function createHost(flags: Readonly<Record<string, string>> = {}) {
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   const log = createLog({ level: 'fatal', format: 'json' });
   const endpoints = {} as EndpointPool;
-  const host = createRealHost(config, { clock: systemClock, log, endpoints, certificates: null });
+  const host = await createRealHost(config, {
+    clock: systemClock,
+    log,
+    endpoints,
+    certificates: null,
+  });
   await host.findEtcd(new AbortController().signal);
   return { config, host };
 }

@@ -28,7 +28,7 @@ async function existsAfterTenDays(known: Identity): Promise<boolean> {
   const config = await load({ flags: { 'data-dir': dataDir } });
   const log = createLog({ level: 'fatal', format: 'json' });
   const endpoints = {} as EndpointPool;
-  const host = createRealHost(config, { clock, log, endpoints, certificates: null });
+  const host = await createRealHost(config, { clock, log, endpoints, certificates: null });
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   await writeIdentity(config.stateDir, known);
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
