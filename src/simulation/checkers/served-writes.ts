@@ -62,5 +62,6 @@ function writesOnDisks(world: World): ReadonlySet<string> {
 export function lineageOf(data: DataDir): string {
   const record = replayLog(data, 'committed').get(clusterRecordKey);
   if (record === null) return '';
-  return (JSON.parse(record.value) as { readonly lineage: string }).lineage;
+  // A restore leaves a record without a lineage, which the new cluster completes.
+  return (JSON.parse(record.value) as { readonly lineage: string | null }).lineage ?? '';
 }

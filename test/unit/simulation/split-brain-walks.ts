@@ -1,7 +1,7 @@
 import type { Identity } from '../../../machines/facts.ts';
 import { peersGossip } from '../../support/bound-to-go-back.ts';
 import { member, settings, statuses } from '../../support/builders.ts';
-import { type ChartRun, observed, probed, settledVoter } from '../../support/chart-run.ts';
+import { type ChartRun, observed, settledVoter } from '../../support/chart-run.ts';
 import { noQuorum } from './walk-facts.ts';
 
 const members = [member('a'), member('b'), member('c')];
