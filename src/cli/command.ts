@@ -16,6 +16,11 @@ export interface Command {
   readonly singleDash?: true;
   /** Set if standard output holds users' keys, values or reasons, which must not be rewritten. */
   readonly printsData?: true;
+  /**
+   * Set if the command never writes to the etcd that it connects to (S22). With `any-cluster`, it
+   * may also be pointed at a cluster other than the node's own.
+   */
+  readonly onlyReads?: 'own-cluster' | 'any-cluster';
   /** Loads the implementation on demand, to keep start-up fast. */
   readonly load: () => Promise<{ readonly run: RunCommand }>;
 }

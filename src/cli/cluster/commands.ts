@@ -55,6 +55,7 @@ export const clusterCommands: readonly Command[] = [
         line: 'e2d cluster show --endpoint 10.0.0.5 --ca-cert ca.crt --client-cert me.crt --client-key me.key',
       },
     ],
+    onlyReads: 'own-cluster',
     load: () => import('./show.ts'),
   },
   {
@@ -101,6 +102,7 @@ export const clusterCommands: readonly Command[] = [
     summary: 'list past change requests, with their authors and results',
     flags: { json, ...clusterFlags },
     examples: [{ does: 'List the requests, newest first', line: 'e2d cluster history' }],
+    onlyReads: 'own-cluster',
     load: () => import('./history.ts'),
   },
   {

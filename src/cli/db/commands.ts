@@ -30,6 +30,7 @@ export const dbCommands: readonly Command[] = [
       { does: 'List the tables of all namespaces', line: 'e2d db tables' },
       { does: 'List one namespace as JSON', line: 'e2d db tables shop --json' },
     ],
+    onlyReads: 'any-cluster',
     load: () => import('./tables.ts'),
   },
   {
@@ -53,6 +54,7 @@ export const dbCommands: readonly Command[] = [
         line: 'e2d db rows shop people --where team=core --order-by age --direction descending --limit 1',
       },
     ],
+    onlyReads: 'any-cluster',
     load: () => import('./rows.ts'),
   },
   {
@@ -67,6 +69,7 @@ export const dbCommands: readonly Command[] = [
         line: 'e2d db explain shop people --where team=core',
       },
     ],
+    onlyReads: 'any-cluster',
     load: () => import('./explain.ts'),
   },
   {
@@ -78,6 +81,7 @@ export const dbCommands: readonly Command[] = [
     examples: [
       { does: 'Export a table to a file', line: 'e2d db export shop people > people.jsonl' },
     ],
+    onlyReads: 'any-cluster',
     load: () => import('./export.ts'),
   },
 ];

@@ -18,7 +18,7 @@ export async function withInspector(
   work: (inspector: Inspector) => Promise<void>,
 ): Promise<number> {
   return inSession(invocation, async (session) => {
-    const { url, tls, options } = await resolveEtcdAccess(invocation, session, 'read');
+    const { url, tls, options } = await resolveEtcdAccess(invocation, session);
     await refuseOtherCluster(url, options, session.signal);
     // If given credentials, etcd3 would use TLS even on a plain HTTP port.
     const tlsOptions = url.startsWith('https:') &&

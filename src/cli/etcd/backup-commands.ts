@@ -27,6 +27,7 @@ export const etcdBackupCommands: readonly Command[] = [
       },
     ],
     singleDash: true,
+    onlyReads: 'any-cluster',
     load: () => import('./local-backup.ts'),
   },
   {

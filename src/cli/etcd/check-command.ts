@@ -10,5 +10,6 @@ export const checkCommand: Command = {
     { does: 'Exit with 1 if there is a problem', line: 'e2d etcd check' },
     { does: 'Print JSON, including all sources', line: 'e2d etcd check --json' },
   ],
+  onlyReads: 'own-cluster',
   load: () => import('./check.ts'),
 };

@@ -19,11 +19,8 @@ export async function run(invocation: Invocation): Promise<number> {
       throw new E2dError(`${directory} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });
     });
     const wanted = { maxBackups };
-    return withOwnEtcd(
-      invocation,
-      session,
-      (etcd) => saveIntoFile(etcd, directory, { invocation, session, wanted }),
-      'read',
+    return withOwnEtcd(invocation, session, (etcd) =>
+      saveIntoFile(etcd, directory, { invocation, session, wanted }),
     );
   });
 }

@@ -4,9 +4,12 @@ import type { StatusReport } from '../../../machines/status-report.ts';
 import { checkClientTls } from '../../certificates/check-tls.ts';
 import { endpointTls } from '../../certificates/tls.ts';
 import { systemClock } from '../../clock/clock.ts';
+import { loadOptions } from '../../config/load-options.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { createFindings } from '../../config/raw-values.ts';
 import { snapshotOptionNames } from '../../config/snapshot-options.ts';
 import type { TlsUse } from '../../config/tls-files.ts';
+import { explainDiskError } from '../../errors/disk-errors.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { ConnectionOptions, EndpointTls } from '../../etcd/client/connection.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
@@ -15,9 +18,10 @@ import { createReadOnlyPool } from '../../etcd/client/read-only-endpoint.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import type { EtcdCluster } from '../../etcd/membership/transfer-leadership.ts';
 import { readPidFile } from '../../etcd/process/pid-file.ts';
+import { isTaken } from '../../files/exists.ts';
 import { askLocalStatus, askStatus } from '../client/ask-reports.ts';
 import { type NodeAddress, nodeAddressOf } from '../client/remote-node.ts';
-import type { Invocation } from '../command.ts';
+import type { Command, Invocation } from '../command.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import type { Session } from '../session.ts';
@@ -84,21 +88,21 @@ async function runningEtcdUrl(stateDir: string): Promise<string | null> {
  * showing a plan or asking for confirmation.
  */
 export function refuseChangeInObserveMode(invocation: Invocation, { values }: Session): void {
-  const isChange = ['yes', 'dry-run', 'put'].some((flag) => flag in invocation.command.flags);
-  if (values.observe && isChange && !isOn('dry-run', invocation)) throw observeModeError();
+  const isChange = writes(invocation.command) && !isOn('dry-run', invocation);
+  if (values.observe && isChange) throw observeModeError();
 }
 
-/** What a command does with etcd. One that only reads may be pointed at any cluster. */
-type EtcdUse = 'read' | 'write';
+function writes({ onlyReads }: Command): boolean {
+  return onlyReads === undefined;
+}
 
 /** Runs `work` with a connection to this node's own etcd. */
 export async function withOwnEtcd<T>(
   invocation: Invocation,
   session: Session,
   work: (etcd: EtcdEndpoint) => Promise<T>,
-  use: EtcdUse = 'write',
 ): Promise<T> {
-  const access = await resolveEtcdAccess(invocation, session, use);
+  const access = await resolveEtcdAccess(invocation, session);
   return withEndpoints(access, session, ({ own }) => work(own));
 }
 
@@ -166,12 +170,11 @@ export interface EtcdAccess {
 export async function resolveEtcdAccess(
   invocation: Invocation,
   session: Session,
-  use: EtcdUse = 'write',
 ): Promise<EtcdAccess> {
   const isRemote = commandFlag('endpoint', invocation) !== undefined;
-  if (isRemote) return remoteEtcdAccess(invocation, session, use);
+  if (isRemote) return remoteEtcdAccess(invocation, session);
   const node = await findLocalNode(invocation, session, { isClientOnly: true });
-  return localEtcdAccess(node, invocation, { ...session, use });
+  return localEtcdAccess(node, invocation, session);
 }
 
 /** Like `resolveEtcdAccess`, for a command that also needs the local node's whole configuration. */
@@ -181,30 +184,31 @@ export async function resolveNodeAccess(
 ): Promise<EtcdAccess & { readonly config: NodeConfig }> {
   if (session.values.observe) throw observeModeError();
   const node = await findLocalNode(invocation, session);
-  const access = await localEtcdAccess(node, invocation, { ...session, use: 'write' });
+  const access = await localEtcdAccess(node, invocation, session);
   return { ...access, config: node.config };
 }
 
 async function localEtcdAccess(
   { config: { stateDir, urls, ...config }, report }: LocalNode,
   { command, flags }: Invocation,
-  { values, use }: Session & { readonly use: EtcdUse },
+  { values, environment }: Session,
 ): Promise<EtcdAccess> {
   await checkClientTls(config.tls, systemClock.wallTime());
   const { tls } = await endpointTls(config.tls);
   const url = urls.clientAdvertise;
-  const identity = await readIdentity(stateDir).catch(() => null);
-  const known = clusterIdOf(report) ?? identity?.clusterId ?? null;
-  if (known === null && mayWrite(command, values, use)) {
+  const mayWrite = writes(command) && !values.observe;
+  const known = clusterIdOf(report) ?? (await savedClusterId(stateDir, { mayWrite }));
+  if (known === null && mayWrite) {
     refuseWithoutEtcd(report);
     const { host, port } = values['client-addr'];
     const isDefaultAddress = (values.host ?? host) === null && (port ?? 2379) === 2379;
     const isGuess = isDefaultAddress && (await runningEtcdUrl(stateDir)) === null;
-    if (report === null && isGuess && hasFlag(flags, 'data-dir', 'state-dir')) {
+    if (report === null && isGuess && (await isDirectoryGiven(flags, environment))) {
       throw noNodeError(stateDir, url);
     }
   }
-  const clusterId = use === 'read' && hasFlag(flags, 'host', 'client-addr') ? null : known;
+  const isAnyCluster = command.onlyReads === 'any-cluster' && hasFlag(flags, 'host', 'client-addr');
+  const clusterId = isAnyCluster ? null : known;
   const node = async () => {
     const current = await askLocalStatus(stateDir).catch(() => null);
     return { report: current, address: stateDir, clusterId };
@@ -215,12 +219,12 @@ async function localEtcdAccess(
 async function remoteEtcdAccess(
   invocation: Invocation,
   { values, environment, signal }: Session,
-  use: EtcdUse,
 ): Promise<EtcdAccess> {
   const remote = await nodeAddressOf(invocation, values, environment);
   const report = await askStatus(remote, { timeoutMs: 5_000, signal });
   const clusterId = clusterIdOf(report);
-  if (clusterId === null && mayWrite(invocation.command, values, use)) refuseWithoutEtcd(report);
+  if (clusterId === null && writes(invocation.command) && !values.observe)
+    refuseWithoutEtcd(report);
   const tls = typeof remote === 'string' ? undefined : remote;
   const node = async () => ({
     report: await askStatus(remote, { timeoutMs: 5_000, signal }).catch(() => null),
@@ -230,11 +234,28 @@ async function remoteEtcdAccess(
   return { url: report.etcd.clientUrl, tls, options: optionsOf(tls, clusterId), node };
 }
 
-/** These commands share their connection code with those that change the cluster. */
-const inspectingCommands = ['cluster show', 'cluster history', 'etcd check'];
+/** S22: a write never continues without an unreadable identity, because null accepts any cluster. */
+async function savedClusterId(
+  stateDir: string,
+  { mayWrite }: { readonly mayWrite: boolean },
+): Promise<ClusterId | null> {
+  try {
+    // The default state directory may be below an unrelated file named "data".
+    return (await isTaken(stateDir)) ? ((await readIdentity(stateDir))?.clusterId ?? null) : null;
+  } catch (error) {
+    if (mayWrite) throw explainDiskError(error);
+    return null;
+  }
+}
 
-function mayWrite({ words }: Invocation['command'], values: Session['values'], use: EtcdUse) {
-  return use === 'write' && !values.observe && !inspectingCommands.includes(words.join(' '));
+/** Returns true if a flag, a variable or the config file names the node's directory. */
+async function isDirectoryGiven(
+  { given }: Invocation['flags'],
+  environment: Session['environment'],
+): Promise<boolean> {
+  const findings = createFindings();
+  const { origins } = await loadOptions(given, environment, { findings, isOfNode: true });
+  return origins.has('data-dir') || origins.has('state-dir');
 }
 
 function optionsOf(tls: EndpointTls | undefined, clusterId: ClusterId | null): ConnectionOptions {

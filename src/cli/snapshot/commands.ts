@@ -88,6 +88,7 @@ export const snapshotCommands: readonly Command[] = [
         line: 'e2d snapshot save --output /var/backups/etcd --max-backups 14',
       },
     ],
+    onlyReads: 'any-cluster',
     load: () => import('./save.ts'),
   },
   {
@@ -339,6 +340,7 @@ export const snapshotCommands: readonly Command[] = [
       json,
     },
     examples: [{ does: 'Preview the pruning', line: 'e2d snapshot prune --dry-run' }],
+    onlyReads: 'any-cluster',
     load: () => import('./prune.ts'),
   },
   {

@@ -49,23 +49,17 @@ export async function run(invocation: Invocation): Promise<number> {
 async function selectedLineage(invocation: Invocation, session: Session): Promise<string> {
   const named = commandFlag('lineage', invocation) as string | undefined;
   if (named !== undefined) return named;
-  return withOwnEtcd(
-    invocation,
-    session,
-    async (etcd) => {
-      const record = await readClusterRecord(etcd, { signal: session.signal });
-      if (record !== null) return record.lineage;
-      throw new E2dError(
-        `The lineage of the cluster at ${etcd.url} is unknown, because it has no e2d cluster record.`,
-        {
-          code: 'E2D_NO_LINEAGE',
-          remedy:
-            'Pass --lineage. Run "e2d snapshot list" to see the lineages in the backup store.',
-        },
-      );
-    },
-    'read',
-  );
+  return withOwnEtcd(invocation, session, async (etcd) => {
+    const record = await readClusterRecord(etcd, { signal: session.signal });
+    if (record !== null) return record.lineage;
+    throw new E2dError(
+      `The lineage of the cluster at ${etcd.url} is unknown, because it has no e2d cluster record.`,
+      {
+        code: 'E2D_NO_LINEAGE',
+        remedy: 'Pass --lineage. Run "e2d snapshot list" to see the lineages in the backup store.',
+      },
+    );
+  });
 }
 
 interface PruneContext {

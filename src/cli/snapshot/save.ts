@@ -27,16 +27,10 @@ import { withStore } from './session.ts';
 export async function run(invocation: Invocation): Promise<number> {
   const wanted = saveOptionsOf(invocation);
   return inSession(invocation, (session) =>
-    withOwnEtcd(
-      invocation,
-      session,
-      async (etcd) => {
-        if (wanted.output === undefined)
-          return saveIntoStore(etcd, { invocation, session, wanted });
-        return saveIntoFile(etcd, wanted.output, { invocation, session, wanted });
-      },
-      'read',
-    ),
+    withOwnEtcd(invocation, session, async (etcd) => {
+      if (wanted.output === undefined) return saveIntoStore(etcd, { invocation, session, wanted });
+      return saveIntoFile(etcd, wanted.output, { invocation, session, wanted });
+    }),
   );
 }
 

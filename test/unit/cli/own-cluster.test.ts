@@ -1,13 +1,13 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Invocation } from '../../../src/cli/command.ts';
 import { nodeConfigOf, resolveEtcdAccess } from '../../../src/cli/etcd/own-cluster.ts';
 import { findCommand } from '../../../src/cli/run-cli.ts';
 import { loadValues } from '../../../src/config/load-config.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { commandLine, environment } from '../config/machine.ts';
+import { commandLine, environment, type World } from '../config/machine.ts';
 
 const ca = new CertificateAuthority();
 const client = ca.issue('n1', [], { usages: ['client'] });
@@ -47,4 +47,53 @@ test('a client certificate without the CA is refused', async () => {
 test('a command that needs the whole configuration still needs all certificates', async () => {
   const call = await showWith('ca-cert', 'client-cert', 'client-key');
   await expect(nodeConfigOf(...call)).rejects.toThrow('also needs --server-cert');
+});
+
+describe('S22: without a running e2d', () => {
+  /** Resolves the access, which opens no connection. `cwd` has the default data directory. */
+  async function accessOf(line: string, cwd: string, world: World = {}) {
+    const flags = commandLine(world.flags);
+    const machine = { ...environment(world), cwd };
+    const values = await loadValues({ help: '', flags }, machine);
+    const invocation = { command: findCommand(line.split(' ')), flags } as Invocation;
+    const session = { values, environment: machine, signal: new AbortController().signal };
+    return resolveEtcdAccess(invocation, session);
+  }
+
+  function emptyDirectory(): string {
+    const dir = mkdtempSync(join(tmpdir(), 'e2d-own-'));
+    onTestFinished(() => rmSync(dir, { recursive: true }));
+    return dir;
+  }
+
+  test('a damaged identity stops a write, but not a read', async () => {
+    const dir = emptyDirectory();
+    mkdirSync(join(dir, 'data/e2d'), { recursive: true });
+    writeFileSync(join(dir, 'data/e2d/identity.json'), '{');
+    for (const flags of [{}, { 'client-addr': '127.0.0.1:12379' }]) {
+      await expect(accessOf('cluster pause', dir, { flags })).rejects.toMatchObject({
+        code: 'E2D_IDENTITY_UNREADABLE',
+      });
+    }
+    for (const line of ['cluster show', 'etcd check', 'snapshot save', 'db tables'])
+      expect((await accessOf(line, dir)).options.clusterId).toBeNull();
+  });
+
+  test.each<World>([
+    { flags: { 'data-dir': 'typo' } },
+    { env: { E2D_DATA_DIR: 'typo' } },
+    { env: { E2D_STATE_DIR: 'typo' } },
+    { flags: { config: '/srv/e2d.yaml' }, files: { '/srv/e2d.yaml': 'data-dir: /srv/typo\n' } },
+  ])('a write does not guess the address if the directory has no node: %j', async (world) => {
+    const dir = emptyDirectory();
+    await expect(accessOf('cluster pause', dir, world)).rejects.toThrow('No e2d node uses');
+    expect((await accessOf('cluster show', dir, world)).options.clusterId).toBeNull();
+  });
+
+  test('a write uses the default address if no node is configured', async () => {
+    const dir = emptyDirectory();
+    expect((await accessOf('cluster pause', dir)).url).toBe('http://127.0.0.1:2379');
+    writeFileSync(join(dir, 'data'), 'not a directory');
+    expect((await accessOf('cluster pause', dir)).url).toBe('http://127.0.0.1:2379');
+  });
 });
