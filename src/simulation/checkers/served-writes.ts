@@ -46,11 +46,12 @@ function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
  */
 function writesOnDisks(world: World): ReadonlySet<string> {
   const { machines, givenUp, replaced } = world;
-  const isGivenUp = (data: DataDir) => {
-    const lineage = lineageOf(data);
-    // The data of a cluster that was lost before it wrote its record does not name its lineage.
-    return lineage === '' ? replaced.has(data.clusterId) : givenUp.has(lineage);
-  };
+  // Until a cluster has written its record, its data names no lineage, or that of its snapshot.
+  const recorded = new Set(
+    world.acknowledged.filter(({ key }) => key === clusterRecordKey).map((one) => one.clusterId),
+  );
+  const isGivenUp = (data: DataDir) =>
+    givenUp.has(lineageOf(data)) || (replaced.has(data.clusterId) && !recorded.has(data.clusterId));
   const dataDirs = machines
     .filter(({ isGone }) => !isGone)
     .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
@@ -62,6 +63,5 @@ function writesOnDisks(world: World): ReadonlySet<string> {
 export function lineageOf(data: DataDir): string {
   const record = replayLog(data, 'committed').get(clusterRecordKey);
   if (record === null) return '';
-  // A restore leaves a record without a lineage, which the new cluster completes.
-  return (JSON.parse(record.value) as { readonly lineage: string | null }).lineage ?? '';
+  return (JSON.parse(record.value) as { readonly lineage: string }).lineage;
 }
