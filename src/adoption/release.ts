@@ -4,8 +4,10 @@ import type { StatusReport } from '../../machines/status-report.ts';
 import { systemClock } from '../clock/clock.ts';
 import { pause } from '../clock/pause.ts';
 import type { NodeConfig } from '../config/node-config.ts';
+import { textOf } from '../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
 import { volatilePrefix } from '../etcd/membership/keys.ts';
+import type { EtcdCluster } from '../etcd/membership/transfer-leadership.ts';
 import { type EtcdPidFile, readPidFile } from '../etcd/process/pid-file.ts';
 import { identifyProcess, isSameProcessAlive, readCommandLine } from '../etcd/process/proc.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
@@ -14,6 +16,7 @@ import { type EtcdLaunch, etcdUnit } from './etcd-unit.ts';
 import { serviceOf } from './own-service.ts';
 import type { HandOverHost } from './restart.ts';
 import { hasSystemd, systemctl } from './systemd.ts';
+import { type ReturningEtcd, refuseReturn, returnToKubelet } from './to-kubelet.ts';
 
 /** How this node's etcd will run after e2d releases it. */
 export interface ReleasePlan {
@@ -26,6 +29,7 @@ export interface ReleasePlan {
   readonly unit: string | null;
   /** The static pod manifest to restore, if the kubelet is to run etcd again. */
   readonly manifest: string | null;
+  readonly removesKeys: boolean;
 }
 
 /** What the operator asked for. All paths are absolute. */
@@ -36,11 +40,20 @@ export interface ReleaseRequest {
   /** The name of the unit to create for etcd. */
   readonly unit: string;
   readonly manifest: string | null;
+  readonly removesKeys: boolean;
+}
+
+export interface ReleaseHost extends HandOverHost {
+  /** Runs `work` with connections to this node's cluster. */
+  readonly withCluster: (work: (cluster: EtcdCluster) => Promise<void>) => Promise<void>;
+  /** Asks the e2d of a state directory to store all writes. Null if it does not run the backup. */
+  readonly flushBackup: (stateDir: string) => Promise<{ readonly revision: number } | null>;
+  readonly inform: (message: string) => void;
 }
 
 /** Plans how this node's etcd will run without e2d. Throws `E2D_ADOPT_REFUSED`. */
 export async function planRelease(
-  { config, file, unit, manifest }: ReleaseRequest,
+  { config, file, unit, manifest, removesKeys }: ReleaseRequest,
   { readStatus, signal }: HandOverHost,
 ): Promise<ReleasePlan> {
   const record = await readPidFile(config.stateDir);
@@ -58,14 +71,60 @@ export async function planRelease(
     service: await serviceOf(file, signal),
     unit: hasSystemd() ? unit : null,
     manifest,
+    removesKeys,
   };
+}
+
+/** Throws `E2D_ADOPT_REFUSED` if the cluster does not allow the plan now. Changes nothing. */
+export async function checkRelease(
+  plan: ReleasePlan,
+  options: { readonly shouldWait: boolean },
+  host: ReleaseHost,
+): Promise<void> {
+  const returning = returningEtcdOf(plan);
+  if (returning !== null)
+    await host.withCluster((cluster) => refuseReturn(returning, cluster, host.signal));
+  if (plan.removesKeys) await refuseWhileOtherNodesRun(plan, options, host);
+}
+
+/** Carries out a checked plan. The keys go last, because a running e2d would write them again. */
+export async function release(plan: ReleasePlan, host: ReleaseHost): Promise<void> {
+  const returning = returningEtcdOf(plan);
+  if (returning === null) {
+    await finishBackup(plan, host);
+    await releaseRunningEtcd(plan, host.signal);
+  } else {
+    // The return to the kubelet is a graceful stop, which finishes the backup itself.
+    await host.withCluster((cluster) => returnToKubelet(returning, cluster, host));
+  }
+  if (plan.removesKeys) await host.withCluster(({ own }) => removeE2dKeys(own));
+}
+
+function returningEtcdOf({ etcd, service, manifest }: ReleasePlan): ReturningEtcd | null {
+  return manifest === null ? null : { name: etcd.name, service, manifest };
+}
+
+/** S30: has the node store all writes before it is killed, or says that it could not. */
+async function finishBackup({ config, report }: ReleasePlan, host: ReleaseHost): Promise<void> {
+  if (report === null || config.snapshots === null) return;
+  try {
+    const flushed = await host.flushBackup(config.stateDir);
+    if (flushed !== null)
+      host.inform(`The backup has all writes up to revision ${flushed.revision}.`);
+  } catch (error) {
+    host.signal.throwIfAborted();
+    host.inform(
+      'Warning: the last writes may not be backed up. "e2d snapshot list --ranges" shows where ' +
+        `the backup ends. ${textOf(error)}`,
+    );
+  }
 }
 
 /** Gossip takes some seconds to notice that a released e2d is gone. */
 const gossipDetectionMs = 20_000;
 
 /** Throws `E2D_ADOPT_REFUSED` while e2d runs on other nodes, because they need its keys in etcd. */
-export async function refuseWhileOtherNodesRun(
+async function refuseWhileOtherNodesRun(
   { config, report }: ReleasePlan,
   { shouldWait }: { readonly shouldWait: boolean },
   { readStatus, signal }: HandOverHost,
@@ -86,14 +145,14 @@ export async function refuseWhileOtherNodesRun(
 }
 
 /** Stops e2d permanently, and leaves its etcd running. */
-export async function releaseRunningEtcd(plan: ReleasePlan, signal: AbortSignal): Promise<void> {
+async function releaseRunningEtcd(plan: ReleasePlan, signal: AbortSignal): Promise<void> {
   const { etcd, service, unit, report } = plan;
   await killAndDisableE2d({ unit: service, pid: report?.node.pid ?? null }, signal);
   if (unit !== null) await startUnit(unit, etcdUnit(etcd), signal);
 }
 
 /** Deletes the keys that e2d keeps in etcd. */
-export async function removeE2dKeys(etcd: EtcdEndpoint): Promise<void> {
+async function removeE2dKeys(etcd: EtcdEndpoint): Promise<void> {
   const keys = { key: `${volatilePrefix}/`, end: `${volatilePrefix}0` };
   const success = [{ kind: 'delete', ...keys }] as const;
   await etcd.transact({ conditions: [], success }, { timeoutMs: 10_000 });

@@ -1,16 +1,9 @@
-import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import type { Membership, ResetDecision } from '../../../machines/lifecycle/reset.ts';
-import { shellQuote } from '../../../machines/shell-quote.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
+import type { AllowedReset } from '../../recovery/plan-reset.ts';
 import type { NodeDirs, NodeFiles } from './node-files.ts';
 
-/** A reset that has passed its checks. */
-export interface ResetPlan {
+export interface ResetPlan extends AllowedReset {
   readonly found: NodeFiles;
-  readonly membership: Membership;
-  readonly cluster: Extract<ResetDecision, { kind: 'allowed' }>['cluster'];
 }
 
 export function previewLines(plan: ResetPlan): readonly string[] {
@@ -64,51 +57,4 @@ export function nothingToResetLines(
       `${markerDirs.join(', ')}.`,
     'If you expected some, use the same user, options and $STATE_DIRECTORY as for "e2d run".',
   ];
-}
-
-export function refusalOf(
-  decision: Extract<ResetDecision, { kind: 'refused' }>,
-  { name }: Membership,
-  { dataDir, stateDir }: NodeDirs,
-): E2dError {
-  const leave = `"e2d node leave ${name === null ? 'NAME' : shellQuote(name)} --wait"`;
-  const choices =
-    `To remove only this node, run ${leave} on a running member, then reset this node. To ` +
-    'discard the whole cluster, first stop e2d and etcd on every member.';
-  const leaveFirst = `To keep the cluster running without this node, first run ${leave}.`;
-  switch (decision.blocker) {
-    case 'e2d-running':
-      return refused(
-        `e2d is running with the state directory ${stateDir}`,
-        `${leaveFirst} Stop e2d, for example with "systemctl stop e2d", and reset again.`,
-      );
-    case 'etcd-running':
-      return refused(
-        `etcd is running on ${dataDir}`,
-        `${leaveFirst} Stop that etcd, and reset again.`,
-      );
-    case 'still-member': {
-      const names = joinWithAnd([...new Set(decision.members.map((member) => member.name))]);
-      return refused(`it is still a member of a running cluster (${names} responded)`, choices);
-    }
-    case 'unidentified-member': {
-      const details = decision.members.map(
-        ({ name, peerUrl, probe }) =>
-          `${name} at ${peerUrl}${probe.kind === 'unidentified' ? ` (${probe.problem})` : ''}`,
-      );
-      return refused(
-        'its cluster may be running. These members accept connections, but their member list ' +
-          `cannot be read: ${details.join('; ')}`,
-        "If they use TLS, pass --ca-cert, --peer-cert and --peer-key, or the node's --config. " +
-          `${choices}`,
-      );
-    }
-  }
-}
-
-export function refused(reason: string, remedy: string): E2dError {
-  return new E2dError(sanitize(`Cannot reset this node: ${reason}.`), {
-    code: 'E2D_RESET_REFUSED',
-    remedy,
-  });
 }

@@ -1,12 +1,11 @@
-import { decideReset, membershipOf } from '../../../machines/lifecycle/reset.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { type LocalAccessConfig, loadLocalAccessConfig } from '../../config/load-config.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { assertOwnDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
 import { moveAside } from '../../etcd/data-dir/move-aside.ts';
-import { acquireStateLock, isStateLockHeld } from '../../etcd/data-dir/state-lock.ts';
-import { isEtcdOn } from '../../etcd/process/adopt.ts';
+import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
+import { planReset, refused } from '../../recovery/plan-reset.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
@@ -14,14 +13,7 @@ import { commandLineWith } from '../output/command-line.ts';
 import { confirm } from '../output/confirm.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import {
-  nothingToResetLines,
-  previewLines,
-  type ResetPlan,
-  refusalOf,
-  refused,
-  warningsOf,
-} from './messages.ts';
+import { nothingToResetLines, previewLines, type ResetPlan, warningsOf } from './messages.ts';
 import { existing, findNodeFiles, removeFiles } from './node-files.ts';
 import { probeMember } from './probe-member.ts';
 
@@ -36,7 +28,7 @@ export function run(invocation: Invocation): Promise<number> {
     const print = (lines: readonly string[]) =>
       (isJson ? terminal.err : terminal.out)(lines.map((line) => `${sanitize(line)}\n`).join(''));
 
-    const plan = await planReset(node, session, { holdsLock: false });
+    const plan = await planOf(node, session, { holdsLock: false });
     const isNeeded = plan.found.data !== null || plan.found.files.length > 0;
     print(isNeeded ? previewLines(plan) : nothingToResetLines(node, plan.found));
     if (isNeeded) refuseOtherLineage(commandFlag('lineage', invocation), plan);
@@ -64,28 +56,17 @@ export function run(invocation: Invocation): Promise<number> {
   });
 }
 
-/** Runs every check and changes nothing. Throws `E2D_RESET_REFUSED`. */
-async function planReset(
+async function planOf(
   node: LocalAccessConfig,
   { values, signal }: Session,
   { holdsLock }: { readonly holdsLock: boolean },
 ): Promise<ResetPlan> {
   const found = await findNodeFiles(node, values);
-  const membership = membershipOf(found.records);
-  // An e2d whose state directory was deleted has no lock file, but recreates its socket.
-  const e2dRuns =
-    (!holdsLock && (await isStateLockHeld(node.stateDir))) ||
-    (await askLocalStatus(node.stateDir)) !== null;
-  const running = e2dRuns ? 'e2d' : (await isEtcdOn(node.dataDir)) ? 'etcd' : null;
-  const probed = await Promise.all(
-    (running === null ? membership.members : []).map(async (member) => ({
-      ...member,
-      probe: await probeMember(member.peerUrl, node.tls, signal),
-    })),
+  const allowed = await planReset(
+    { ...node, records: found.records, holdsLock },
+    { readStatus: askLocalStatus, probeMember: (url) => probeMember(url, node.tls, signal) },
   );
-  const decision = decideReset({ running, membership, probed });
-  if (decision.kind === 'refused') throw refusalOf(decision, membership, node);
-  return { found, membership, cluster: decision.cluster };
+  return { ...allowed, found };
 }
 
 function lineageOf({ membership }: ResetPlan): string {
@@ -126,7 +107,7 @@ async function reset(
   const lock = holdsLock ? await acquireStateLock(node.stateDir) : null;
   try {
     // The operator may have taken a long time to confirm.
-    const plan = await planReset(node, session, { holdsLock });
+    const plan = await planOf(node, session, { holdsLock });
     refuseOtherLineage(lineageOf(confirmed), plan);
     const movedTo =
       plan.found.data && (await moveAside(node.dataDir, 'reset', systemClock.wallTime()));
