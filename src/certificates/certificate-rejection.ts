@@ -3,6 +3,7 @@ import type { Clock } from '../clock/clock.ts';
 import { startPolling } from '../clock/polling.ts';
 import type { TlsFiles } from '../config/node-config.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { certificateProblemIn } from '../etcd/client/etcd-error.ts';
 import type { Log } from '../log/create-log.ts';
 import { refusedCertificates } from './trusted-cas.ts';
 
@@ -68,7 +69,7 @@ async function findCertificateRejection(
     clientUrls: [clientUrl],
   }));
   const refused = await refusedCertificates(members, { tls, signal });
-  const failed = refused.filter(({ problem }) => /certificate|signed|unknown ca/i.test(problem));
+  const failed = refused.filter(({ problem }) => certificateProblemIn(problem) !== null);
   const peers = witnesses.filter(({ name }) => failed.some(({ id }) => id === name));
   const [first] = failed;
   if (first === undefined) return { sentence: null, peers };

@@ -17,6 +17,14 @@ const remedies: Readonly<Record<string, string>> = {
   EPERM: 'Give the user that runs e2d read and write access.',
 };
 
+/** Returns true if an error, or any error that caused it, has one of these errno names. */
+export function isCausedBy(error: unknown, codes: readonly string[]): boolean {
+  if (!(error instanceof Error)) return false;
+  return (
+    codes.includes((error as NodeJS.ErrnoException).code ?? '') || isCausedBy(error.cause, codes)
+  );
+}
+
 /** Tells whether a disk is full or read-only, as it is after an error until it is remounted. */
 export function isDiskUnwritable(problem: unknown): boolean {
   const code = problem instanceof Error && 'code' in problem ? problem.code : null;

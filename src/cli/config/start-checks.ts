@@ -10,7 +10,8 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import type { MutableFindings } from '../../config/raw-values.ts';
 import { flagValueRedactor } from '../../config/redact.ts';
 import { readRemoteFiles } from '../../control/remote-files.ts';
-import { E2dError, textOf, textWithRemedy } from '../../errors/e2d-error.ts';
+import { isCausedBy } from '../../errors/disk-errors.ts';
+import { E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
 import { findEtcd } from '../../etcd/binaries/find.ts';
 import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
 import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
@@ -44,7 +45,7 @@ export async function checkStart(config: NodeConfig, context: CheckContext): Pro
       await check(config, context);
     } catch (error) {
       context.signal.throwIfAborted();
-      const isReported = missing.length > 0 && /\b(ENOENT|EACCES|EISDIR)\b/.test(textOf(error));
+      const isReported = missing.length > 0 && isCausedBy(error, ['ENOENT', 'EACCES', 'EISDIR']);
       if (!isReported) problems.push(textWithRemedy(error));
     }
   }

@@ -1,5 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { isCausedBy } from '../../errors/disk-errors.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
@@ -13,7 +14,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const directory = resolve(session.environment.cwd, output);
     await mkdir(directory, { recursive: true, mode: 0o755 }).catch((cause: unknown) => {
-      const isFile = /^(EEXIST|ENOTDIR)/.test(textOf(cause));
+      const isFile = isCausedBy(cause, ['EEXIST', 'ENOTDIR']);
       const why = isFile ? 'is not a directory' : `cannot be created (${textOf(cause)})`;
       const remedy = 'Choose another directory with --dir.';
       throw new E2dError(`${directory} ${why}.`, { code: 'E2D_OUTPUT_FILE', remedy, cause });

@@ -90,7 +90,16 @@ export function isRefusal(error: unknown): boolean {
 
 /** Returns true if either side rejected the other's certificate, or received none. */
 export function isCertificateError({ code, message }: ErrorInfo): boolean {
-  return code === 'unavailable' && /certificate|unknown ca/i.test(message);
+  return code === 'unavailable' && certificateProblemIn(message) !== null;
+}
+
+/**
+ * Returns the part of a connection error that says why a certificate was rejected, or null. It
+ * reads the text, because gRPC does not pass on the code of a TLS error.
+ */
+export function certificateProblemIn(message: string): string | null {
+  const part = message.split(/[:()\n]/).find((one) => /certificate|unknown ca/i.test(one));
+  return part?.trim() ?? null;
 }
 
 /** Returns true if no connection could be made, so etcd cannot have received the request. */

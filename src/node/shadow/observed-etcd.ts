@@ -8,7 +8,7 @@ import {
 } from 'rxjs';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { toEtcdError } from '../../etcd/client/etcd-error.ts';
+import { certificateProblemIn, toEtcdError } from '../../etcd/client/etcd-error.ts';
 import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
 
 /** The state of the etcd that another manager runs on this machine, from a probe of its address. */
@@ -69,14 +69,7 @@ async function probeEtcd(
     // Only a refused connection proves that nothing listens. Other errors say nothing of etcd (S1).
     if (message.includes('ECONNREFUSED')) return { kind: 'gone' };
     return code === 'unavailable'
-      ? { kind: 'silent', hangsUp: causeIn(message) }
+      ? { kind: 'silent', hangsUp: certificateProblemIn(message) ?? 'it closes the connection' }
       : { kind: 'silent' };
   }
-}
-
-/** Returns the part of the message that names the cause and does not vary between attempts. */
-function causeIn(message: string): string {
-  const [cause = 'it closes the connection'] =
-    /alert [a-z ]+|[^:(]*certificate.*?(?=\)?$)/.exec(message) ?? [];
-  return cause.trim();
 }
