@@ -16,7 +16,7 @@ import {
   readCredentials,
   readProcessLink,
 } from '../etcd/process/proc.ts';
-import { pathExists } from '../files/exists.ts';
+import { isKnownToExist } from '../files/exists.ts';
 import { nullIfMissing } from '../files/missing.ts';
 import { readText } from '../files/text.ts';
 import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
@@ -161,7 +161,7 @@ async function caKeyOption({ flags }: FoundEtcd): Promise<NodeOptions> {
   const caCertFile = flags.get('trusted-ca-file');
   if (caCertFile === undefined || caCertFile !== flags.get('peer-trusted-ca-file')) return {};
   const key = defaultCaKeyPath(caCertFile);
-  return (await pathExists(key)) ? { 'ca-key': key } : {};
+  return (await isKnownToExist(key)) ? { 'ca-key': key } : {};
 }
 
 /** Directories where the service finds etcd without `--etcd-bin-dir`. */
@@ -181,7 +181,7 @@ async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promi
   const directory = dirname(binary ?? '/usr/bin/etcd');
   if (standardBinDirectories.includes(directory)) return cache;
   // A binary inside a container is not accessible from the host.
-  const isOnHost = await pathExists(join(directory, 'etcdctl'));
+  const isOnHost = await isKnownToExist(join(directory, 'etcdctl'));
   return isOnHost ? { ...cache, 'etcd-bin-dir': directory } : cache;
 }
 

@@ -1,7 +1,8 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { rename, rm, writeFile } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDiskUnwritable } from '../errors/disk-errors.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
 
 /** Returns the path of the token that belongs to a control socket. */
 export function tokenPathOf(socketPath: string): string {
@@ -14,18 +15,13 @@ export function tokenPathOf(socketPath: string): string {
  */
 export async function writeToken(path: string): Promise<string> {
   const token = randomBytes(32).toString('base64url');
-  const temporary = `${path}.new`;
-  const write = async () => {
-    await rm(temporary, { force: true });
-    await writeFile(temporary, `${token}\n`, { flag: 'wx', mode: 0o600 });
-  };
+  const write = () => writeFileAtomically(path, `${token}\n`, { isDurable: false });
   await write().catch(async (problem) => {
     if (!isDiskUnwritable(problem)) throw problem;
     // Removing the token that a killed e2d left frees enough space for the new one.
     await rm(path, { force: true });
     await write();
   });
-  await rename(temporary, path);
   return token;
 }
 

@@ -11,7 +11,7 @@ export function isTaken(path: string): Promise<boolean> {
 }
 
 /** Returns false also if the path cannot be examined. */
-export function pathExists(path: string): Promise<boolean> {
+export function isKnownToExist(path: string): Promise<boolean> {
   return exists(path).catch(() => false);
 }
 

@@ -16,7 +16,7 @@ import { findMissingDisk } from '../disk/missing-disk.ts';
 import { E2dError, textOf } from '../errors/e2d-error.ts';
 import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
 import { acquireStateLock, type StateLock } from '../etcd/data-dir/state-lock.ts';
-import { pathExists } from '../files/exists.ts';
+import { isKnownToExist } from '../files/exists.ts';
 import type { Log } from '../log/create-log.ts';
 import type { HttpNode, HttpServer } from './http-server.ts';
 import { clearLastExit, type LastExitRecord, readLastEnd, writeLastExit } from './last-exit.ts';
@@ -210,7 +210,7 @@ async function serveSocket(
 ): Promise<Server> {
   let server = await serveControl(path, methods, service);
   const check = async () => {
-    if (await pathExists(path)) return checkIntervalMs;
+    if (await isKnownToExist(path)) return checkIntervalMs;
     // Close the old server first, because closing removes the socket file.
     await server.close();
     await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);

@@ -16,7 +16,7 @@ import { readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.t
 import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
 import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
 import { adoptEtcd } from '../../etcd/process/adopt.ts';
-import { pathExists } from '../../files/exists.ts';
+import { isKnownToExist } from '../../files/exists.ts';
 import type { RestoreProgressCallbacks } from './fetch-plan.ts';
 import {
   manualRestorePlanFor,
@@ -101,7 +101,7 @@ async function openRestore(deps: ManualRestoreDeps): Promise<ManualRestore> {
   const identity = await readIdentity(stateDir);
   await refuseWhileEtcdRuns(deps.config, identity?.name ?? '');
   const { data } = await inspectDataDir(dataDir);
-  if (data.kind === 'unreadable' && !(await pathExists(join(dataDir, 'member')))) {
+  if (data.kind === 'unreadable' && !(await isKnownToExist(join(dataDir, 'member')))) {
     throw new E2dError(`Cannot restore into ${dataDir}: ${data.problem}.`, {
       code: 'E2D_RESTORE_FAILED',
       remedy: 'Use an etcd data directory, an empty directory or a new path.',

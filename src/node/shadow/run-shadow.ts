@@ -8,7 +8,7 @@ import type { NodeConfig } from '../../config/node-config.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
 import { createReadOnlyPool } from '../../etcd/client/read-only-endpoint.ts';
-import { pathExists } from '../../files/exists.ts';
+import { isKnownToExist } from '../../files/exists.ts';
 import type { Log } from '../../log/create-log.ts';
 import { compareMembers } from '../../member/compare-members.ts';
 import { localDialOverrides } from '../../member/local-dial-overrides.ts';
@@ -79,7 +79,7 @@ export async function runShadow(
  * An observing e2d must not share a state dir with an active one, which its files would mislead.
  */
 async function refuseActiveStateDir({ stateDir }: NodeConfig): Promise<void> {
-  if (!(await pathExists(activeMarkerPath(stateDir)))) return;
+  if (!(await isKnownToExist(activeMarkerPath(stateDir)))) return;
   throw new E2dError(`${stateDir} is the state directory of an e2d that is not in observe mode.`, {
     code: 'E2D_STATE_DIR',
     remedy: 'Use a separate --state-dir with --observe.',
