@@ -83,7 +83,7 @@ export async function findRecoverySources(
     const identity = await readIdentity(stateDir).catch(() => null);
     const names = await readdir(dataDir).catch(() => []);
     const movedAside = names.filter((name) => movedAsideAt(name) !== null);
-    const query = { report, identity, named, nowMs: Date.now() };
+    const query = { report, identity, named, nowMs: systemClock.wallTime().getTime() };
     const readOwn = () => ownDataEnd(dataDir, report);
     const [survivors, stored] = await Promise.all([
       askSurvivors(survivorsIn(report), { pool, readOwn, signal, timeoutMs }),

@@ -234,7 +234,7 @@ async function remoteEtcdAccess(
   return { url: report.etcd.clientUrl, tls, options: optionsOf(tls, clusterId), node };
 }
 
-/** S22: a write never continues without an unreadable identity, because null accepts any cluster. */
+/** S22: an unreadable identity stops a write, because null would accept any cluster. */
 async function savedClusterId(
   stateDir: string,
   { mayWrite }: { readonly mayWrite: boolean },
