@@ -48,6 +48,11 @@ export interface StatusReport {
   readonly certificates: readonly CertificateReport[];
   /** A sentence that says what happens next. */
   readonly next: string;
+  /**
+   * `next` without the warning that it quotes. Null if there is nothing to do, except to read the
+   * warnings. Absent in earlier versions.
+   */
+  readonly nextAction?: string | null;
   readonly safeToStopOne: { readonly safe: boolean; readonly reason: string };
   readonly warnings: readonly string[];
 }

@@ -6,7 +6,14 @@ import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { parseSnapshotId } from '../snapshot-id.ts';
 import { type E2dEntry, isE2dEntry } from '../snapshot-order.ts';
 import { mayBeNewer } from '../stored-lineage.ts';
-import { ambiguous, gapBefore, refusal, revisions, unusableReason } from './refusals.ts';
+import {
+  ambiguous,
+  gapBefore,
+  refusal,
+  refusePoint,
+  revisions,
+  unusableReason,
+} from './refusals.ts';
 import { compactedIn, newestIn } from './runs.ts';
 import type { Outcome, Refusal, Requester, RestorePlan, StoreContents } from './types.ts';
 import {
@@ -119,9 +126,12 @@ function planSkipping(
 ): Outcome {
   const entryOf = ({ id }: SkippedSnapshot) => contents.entries.find((one) => one.id === id);
   const blockedBy = (blocker: SkippedSnapshot, nearest: Refusal['nearest']) =>
-    refusal(
+    refusePoint(
       entryOf(blocker)?.kind === 'e2d' ? unusableReason(entryOf(blocker), requester) : 'damaged',
-      `Cannot restore the latest revision: the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
+      {
+        point: 'the latest revision',
+        why: `the newer snapshot ${blocker.id} cannot be used, and an older one may lack its keys, users or roles. ${blocker.sentence}`,
+      },
       nearest,
     );
   const unusable = newer.flatMap((one) => entryOf(one) ?? []).filter(isE2dEntry);
@@ -229,7 +239,7 @@ function refuseUnreachable(revision: number, view: View, contents: StoreContents
   const orphan = orphanLogs(view.history, contents).find((log) => newestIn(log) === revision);
   if (orphan === undefined) return gap;
   const cause = `its changes follow snapshot ${orphan.start.snapshotId}, whose e2d.json is missing or unreadable`;
-  return { ...gap, message: `Cannot restore ${target}: ${cause}.` };
+  return refusePoint('gap', { point: target, why: `${cause}.` }, gap.nearest);
 }
 
 /** Returns the revision after which a restore discarded this history; null if none did. */
@@ -298,12 +308,17 @@ function conflictIn(
     );
   const [conflict] = conflicts;
   if (conflict === undefined) return null;
-  const message = `Cannot restore the latest revision (${revision}): the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`;
+  const point = `the latest revision (${revision})`;
+  const why = `the backup store holds conflicting changes for ${revisions(conflict.from, conflict.to)}.`;
   const before = { entry, revision: Math.max(entry.record.revision, conflict.from - 1) };
-  if (conflicts.some(({ kind }) => kind === 'forked')) return refusal('gap', message, [before]);
-  return refusal(
+  if (conflicts.some(({ kind }) => kind === 'forked'))
+    return refusePoint('gap', { point, why }, [before]);
+  return refusePoint(
     'gap',
-    `${message} Only one version of them continues snapshot ${entry.id}. To accept that version, ask for revision ${revision} by its number.`,
+    {
+      point,
+      why: `${why} Only one version of them continues snapshot ${entry.id}. To accept that version, ask for revision ${revision} by its number.`,
+    },
     [{ entry, revision }, before],
   );
 }
@@ -316,9 +331,12 @@ function refuseLaterChanges(
 ): Refusal | null {
   const lost = later.find(({ id }) => logs.get(id)?.listed.length);
   if (lost === undefined || entry.kind !== 'e2d' || revision === null) return null;
-  return refusal(
+  return refusePoint(
     'gap',
-    `Cannot restore the latest revision: its changes follow snapshot ${lost.id}, which cannot be used.`,
+    {
+      point: 'the latest revision',
+      why: `its changes follow snapshot ${lost.id}, which cannot be used.`,
+    },
     [{ entry, revision }],
   );
 }

@@ -11,7 +11,7 @@ import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
 import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
-import { ambiguous, refusal } from './refusals.ts';
+import { ambiguous, refusal, refusePoint } from './refusals.ts';
 import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
 
 /**
@@ -65,16 +65,11 @@ export function historyAt(
   const history = histories[historyIndexAt(point, histories)] ?? histories.at(-1);
   const pointText = describePointInTime(point);
   if (history === undefined) {
-    return refusal(
-      'noSnapshot',
-      `Cannot restore ${pointText}: the backup store holds no snapshot taken by e2d.`,
-    );
+    const why = 'the backup store holds no snapshot taken by e2d.';
+    return refusePoint('noSnapshot', { point: pointText, why });
   }
   const rivals = rivalsAt(point, history, { entries, lived: histories });
   if (rivals.length === 0) return history;
-  return refusal(
-    'ambiguous',
-    `Cannot restore ${pointText}: at that point, the cluster may have been lineage ` +
-      `${history.lineage} or ${rivals.join(' or ')}.`,
-  );
+  const why = `at that point, the cluster may have been lineage ${history.lineage} or ${rivals.join(' or ')}.`;
+  return refusePoint('ambiguous', { point: pointText, why });
 }

@@ -2,7 +2,7 @@ import { largest } from '../../largest.ts';
 import type { History } from '../histories.ts';
 import { describePointInTime, isBefore, type PointInTime } from '../point-in-time.ts';
 import type { E2dEntry } from '../snapshot-order.ts';
-import { gapBefore, nearestPoints, refusal, unusableReason } from './refusals.ts';
+import { gapBefore, nearestPoints, refusePoint, unusableReason } from './refusals.ts';
 import { type Bounds, boundsAt, lastRecorded } from './time.ts';
 import type { Outcome, Refusal, Requester, StoreContents } from './types.ts';
 import { lowestId, minLogs, planFor, type View, viewOf, whyUnusable, windowSizes } from './view.ts';
@@ -37,8 +37,12 @@ export function planPoint(
   if (outcome?.kind !== 'refusal') throw new Error('There is always at least one window.');
   const blocker = whyUnusable(previous, requester);
   if (blocker === null) return outcome;
-  const message = `Cannot restore ${describePointInTime(point)}: snapshot ${previous.id} cannot be used. ${blocker}`;
-  return refusal(unusableReason(previous, requester), message, outcome.nearest);
+  const why = `snapshot ${previous.id} cannot be used. ${blocker}`;
+  return refusePoint(
+    unusableReason(previous, requester),
+    { point: describePointInTime(point), why },
+    outcome.nearest,
+  );
 }
 
 function planInView(
@@ -68,19 +72,19 @@ function planInView(
 }
 
 function refuseBeforeFirstSnapshot(point: Point, view: View): Refusal {
-  return refusal(
+  const why = 'the backup store has no snapshot from before that point.';
+  return refusePoint(
     'noSnapshot',
-    `Cannot restore ${describePointInTime(point)}: the backup store has no snapshot from before ` +
-      'that point.',
+    { point: describePointInTime(point), why },
     nearestPoints(view, { atMost: 0, atLeast: 1 }),
   );
 }
 
 function notCovered(point: Point, { lowest, highest }: Bounds, view: View): Refusal {
   const [atMost, atLeast] = [Math.min(lowest, highest), Math.max(lowest, highest)];
-  return refusal(
+  return refusePoint(
     'notCovered',
-    `Cannot restore ${describePointInTime(point)}: ${whyUnknown(lowest, highest, view)}.`,
+    { point: describePointInTime(point), why: `${whyUnknown(lowest, highest, view)}.` },
     nearestPoints(view, { atMost, atLeast }),
   );
 }

@@ -12,6 +12,16 @@ export function refusal(
   return { kind: 'refusal', reason, message, nearest };
 }
 
+/** Refuses a particular point. `why` follows a colon, and ends with a full stop. */
+export function refusePoint(
+  reason: Refusal['reason'],
+  { point, why }: NonNullable<Refusal['unreachable']>,
+  nearest: readonly RestorePoint[] = [],
+): Refusal {
+  const message = `Cannot restore ${point}: ${why}`;
+  return { ...refusal(reason, message, nearest), unreachable: { point, why } };
+}
+
 /** Refuses a restore because it is unknown which of these lineages is meant. */
 export function ambiguous(lineages: readonly string[]): Refusal {
   const names = lineages.join(', ');
@@ -62,7 +72,7 @@ export function gapBefore(
     reached === undefined
       ? 'no usable snapshot precedes it'
       : describeGap(reached, revision, view, isKnownToExist);
-  return refusal('gap', `Cannot restore ${pointText}: ${cause}.`, nearest);
+  return refusePoint('gap', { point: pointText, why: `${cause}.` }, nearest);
 }
 
 function describeGap(

@@ -102,6 +102,8 @@ export interface Refusal {
   readonly kind: 'refusal';
   readonly reason: 'gap' | 'notCovered' | 'noSnapshot' | 'ambiguous' | 'key' | 'newer' | 'damaged';
   readonly message: string;
+  /** The requested point and why it is out of reach, for a caller that words its own message. */
+  readonly unreachable?: { readonly point: string; readonly why: string };
   /** The closest points before and after the request that can be restored. */
   readonly nearest: readonly RestorePoint[];
   /** For `latest`, the newest revision in the store, if it is known. */

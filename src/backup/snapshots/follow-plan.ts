@@ -178,14 +178,15 @@ const errorsByReason: Readonly<Record<Refusal['reason'], { code: string; remedy:
 };
 
 export function refusalToError(
-  { reason, message: refused, nearest }: Refusal,
+  { reason, message: refused, unreachable, nearest }: Refusal,
   { request, optionFor, isReadOnly }: Partial<Query> = {},
   cause?: E2dError,
 ): E2dError {
   const { code, remedy } = errorsByReason[reason];
-  const message = isReadOnly
-    ? refused.replace(/^Cannot restore/, 'Cannot read the data at')
-    : refused;
+  const message =
+    isReadOnly && unreachable
+      ? `Cannot read the data at ${unreachable.point}: ${unreachable.why}`
+      : refused;
   const options = { code: cause?.code ?? code, cause };
   if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
   // A bare revision could mean another history than the one that the request named.

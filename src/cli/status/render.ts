@@ -87,11 +87,16 @@ function attentionLines(report: StatusReport): string[] {
   return [...nextStep, ...warnings.map((warning) => `Warning: ${warning}`)];
 }
 
-/** The next step may end by quoting a warning, which has its own line. */
-function nextLines({ next, warnings }: StatusReport): string[] {
-  if (next === nothingToDo || next.startsWith(checkWarning)) return [];
+function nextLines(report: StatusReport): string[] {
+  const { nextAction = nextActionOfOlderNode(report) } = report;
+  return nextAction === null ? [] : [`Next: ${nextAction}`];
+}
+
+/** Earlier versions send only the sentence. */
+function nextActionOfOlderNode({ next, warnings }: StatusReport): string | null {
+  if (next === nothingToDo || next.startsWith(checkWarning)) return null;
   const quoted = warnings.map((warning) => `: ${warning}`).find((end) => next.endsWith(end));
-  return [`Next: ${quoted === undefined ? next : next.slice(0, -quoted.length)}`];
+  return quoted === undefined ? next : next.slice(0, -quoted.length);
 }
 
 /**

@@ -3,7 +3,6 @@ import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
-import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../../machines/schemes.ts';
 import type {
   CrashReport,
@@ -13,8 +12,6 @@ import type {
 } from '../../../machines/status-report.ts';
 import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
-import { quorumWait } from './lost-quorum.ts';
-import { waitingFor } from './waiting-for.ts';
 
 /** A rolling restart of five members hands leadership over up to four times. */
 const frequentLeaderChanges = 5;
@@ -102,25 +99,23 @@ export function electionWarning({ leaderChanges }: MemberMetricsReport): string 
  * Failed reads look like a network problem or a hang. This names a slow disk instead, if a majority
  * is reachable and the slow member is one that this node's reads depend on.
  */
-export function waitWithCause(
-  snapshot: NodeSnapshot,
+export function slowDiskWait(
+  quorumWait: WaitReport,
+  context: NodeContext,
   metrics: readonly MemberMetricsReport[],
 ): WaitReport | null {
-  const { context } = snapshot;
-  const wait = waitingFor(snapshot);
-  const isForQuorum = wait?.sentence === quorumWait(snapshot)?.sentence;
-  if (wait === null || wait.command !== null || !isForQuorum) return wait;
+  if (quorumWait.command !== null) return null;
   const voters = votersOf(context.observation?.members ?? []);
   const reachable = voters.filter(({ id }) => metrics.some(({ memberId }) => memberId === id));
-  if (reachable.length < quorumOf(voters.length)) return wait;
+  if (reachable.length < quorumOf(voters.length)) return null;
   const leaderId = ownStatus(context)?.leaderId;
   const isOnReadPath = ({ memberId }: MemberMetricsReport) =>
     memberId === context.identity.memberId || memberId === leaderId;
   const slow = metrics.filter(({ slowDisk }) => slowDisk);
   const fast = reachable.filter(({ id }) => !slow.some(({ memberId }) => memberId === id));
   const causing = fast.length < quorumOf(voters.length) ? slow : slow.filter(isOnReadPath);
-  if (causing.length === 0) return wait;
+  if (causing.length === 0) return null;
   const names = joinWithAnd(causing.map(({ name }) => name));
   const message = `reads through this node's etcd fail, most likely because of the slow disk of ${names}`;
-  return { rule: wait.rule, sentence: message, command: null };
+  return { rule: quorumWait.rule, sentence: message, command: null };
 }

@@ -26,11 +26,24 @@ export interface NextStepInputs extends HealthInputs, Pick<StatusReport, 'snapsh
   readonly timers: readonly PendingTimer[];
 }
 
+type NextStep = Required<Pick<StatusReport, 'next' | 'nextAction'>>;
+
+const noStep: NextStep = { next: nothingToDo, nextAction: null };
+
+function becauseOfWarning(action: string, warning: string): NextStep {
+  return { next: `${action}: ${warning}`, nextAction: action };
+}
+
 /**
  * Returns what happens next, and who does it, for the most serious problem that this node knows of
  * in the cluster. It says that all is well only if there is no problem.
  */
-export function describeNextStep(snapshot: NodeSnapshot, reported: NextStepInputs): string {
+export function describeNextStep(snapshot: NodeSnapshot, reported: NextStepInputs): NextStep {
+  const step = findNextStep(snapshot, reported);
+  return typeof step === 'string' ? { next: step, nextAction: step } : step;
+}
+
+function findNextStep(snapshot: NodeSnapshot, reported: NextStepInputs): NextStep | string {
   return (
     shutdownStep(snapshot) ??
     waitStep(reported) ??
@@ -46,7 +59,7 @@ export function describeNextStep(snapshot: NodeSnapshot, reported: NextStepInput
     pendingRestartsStep(snapshot) ??
     warningStep(reported) ??
     firstProbeStep(snapshot) ??
-    (verdictOf(reported) === 'well' ? nothingToDo : unconfirmedStep(reported))
+    (verdictOf(reported) === 'well' ? noStep : unconfirmedStep(reported))
   );
 }
 
@@ -91,9 +104,9 @@ function waitStep({ waitingFor }: NextStepInputs): string | null {
 }
 
 /** Without credentials, whatever else e2d sees or plans is unreliable. */
-function credentialsStep({ context }: NodeSnapshot): string | null {
+function credentialsStep({ context }: NodeSnapshot): NextStep | null {
   const warning = credentialsWarning(context);
-  return warning === null ? null : `an operator must act: ${warning}`;
+  return warning === null ? null : becauseOfWarning('an operator must act', warning);
 }
 
 function startupStep(snapshot: NodeSnapshot, { installing }: NextStepInputs): string | null {
@@ -238,12 +251,14 @@ function firstProbeStep({ context }: NodeSnapshot): string | null {
     : null;
 }
 
-function warningStep({ warnings, snapshots, timers }: NextStepInputs): string | null {
+function warningStep({ warnings, snapshots, timers }: NextStepInputs): NextStep | null {
   const [mostSerious] = warnings;
   if (mostSerious === undefined) return null;
   const isSnapshotWarning = mostSerious === snapshotWarnings(snapshots)[0];
-  if (!isSnapshotWarning || snapshots?.failures === 0) return `${checkWarning}: ${mostSerious}`;
+  if (!isSnapshotWarning || snapshots?.failures === 0) {
+    return { ...becauseOfWarning(checkWarning, mostSerious), nextAction: null };
+  }
   const retry = timers.find(({ id }) => id === 'snapshotRetry');
   const due = retry === undefined ? '' : ` in ${formatWholeSeconds(retry.leftMs)}`;
-  return `retry the snapshot${due}: ${mostSerious}`;
+  return becauseOfWarning(`retry the snapshot${due}`, mostSerious);
 }

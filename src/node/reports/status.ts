@@ -61,7 +61,7 @@ import {
   crashReport,
   isAccessDenied,
   isStatusDenied,
-  waitWithCause,
+  slowDiskWait,
 } from './causes.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
@@ -69,6 +69,7 @@ import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
 import { failedStartWait, type PreviousFailure, waitWithoutEvidence } from './unknown-waits.ts';
 import { ownQuorumVerdict, type VerdictInputs, verdictsOf } from './verdicts.ts';
+import { isWaitingForQuorum, waitingFor } from './waiting-for.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /** The inputs of a status report besides the chart itself. */
@@ -174,7 +175,7 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const { installing = null, timers = [] } = inputs;
   return {
     ...report,
-    next: describeNextStep(snapshot, { ...report, withoutE2d, installing, timers }),
+    ...describeNextStep(snapshot, { ...report, withoutE2d, installing, timers }),
   };
 }
 
@@ -304,9 +305,12 @@ function waitReport(
   verdicts: Verdicts,
 ): StatusReport['waitingFor'] {
   const { memberMetrics = [], distrusted = [] } = inputs;
+  const plain = failedStartWait(snapshot, inputs) ?? waitingFor(snapshot);
   const wait =
-    failedStartWait(snapshot, inputs) ??
-    waitWithoutEvidence(waitWithCause(snapshot, memberMetrics), snapshot, verdicts);
+    plain !== null && isWaitingForQuorum(snapshot)
+      ? (slowDiskWait(plain, snapshot.context, memberMetrics) ??
+        waitWithoutEvidence(plain, snapshot, verdicts))
+      : plain;
   if (wait === null || wait.remedies !== undefined || distrusted.length === 0) return wait;
   return { ...wait, remedies: [replaceCertificates(snapshot.context.identity.name, distrusted)] };
 }

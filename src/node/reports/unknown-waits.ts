@@ -3,18 +3,16 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { isUnknown, type Verdicts } from '../../../machines/verdict.ts';
 import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
-import { quorumWait } from './lost-quorum.ts';
 
 /**
  * S24: replaces the explanation of a lost quorum if e2d has only failed to check. Otherwise an
  * operator would look for missing members, or recover a cluster that is serving.
  */
 export function waitWithoutEvidence(
-  wait: WaitReport | null,
+  wait: WaitReport,
   snapshot: NodeSnapshot,
   { etcd, quorum }: Verdicts,
-): WaitReport | null {
-  if (wait === null || wait.sentence !== quorumWait(snapshot)?.sentence) return wait;
+): WaitReport {
   if (isUnknown(etcd) && etcd.cause === 'tls') {
     const check = takeAction(
       'replace-certificates',

@@ -20,12 +20,7 @@ import { rivalWarning } from './rival-warning.ts';
 /** Returns what a node is waiting for, and the rule that requires it. Null if it is not waiting. */
 export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
   return (
-    decisionWait(snapshot) ??
-    bootstrapPlanWait(snapshot) ??
-    restoreWait(snapshot) ??
-    refusedChangeWait(snapshot) ??
-    failedChangeWait(snapshot) ??
-    foreignEtcdWait(snapshot) ??
+    waitBeforeQuorum(snapshot) ??
     quorumWait(snapshot) ??
     fullDatabaseWait(snapshot) ??
     etcdBackoffWait(snapshot) ??
@@ -34,6 +29,23 @@ export function waitingFor(snapshot: NodeSnapshot): WaitReport | null {
     rollbackFailureWait(snapshot) ??
     rivalClusterWait(snapshot) ??
     stuck(snapshot)
+  );
+}
+
+/** Tells whether `waitingFor` returns the wait for quorum. */
+export function isWaitingForQuorum(snapshot: NodeSnapshot): boolean {
+  return waitBeforeQuorum(snapshot) === null && quorumWait(snapshot) !== null;
+}
+
+/** These waits take precedence over a loss of quorum. */
+function waitBeforeQuorum(snapshot: NodeSnapshot): WaitReport | null {
+  return (
+    decisionWait(snapshot) ??
+    bootstrapPlanWait(snapshot) ??
+    restoreWait(snapshot) ??
+    refusedChangeWait(snapshot) ??
+    failedChangeWait(snapshot) ??
+    foreignEtcdWait(snapshot)
   );
 }
 
