@@ -14,6 +14,7 @@ export function fromFile(
   path: string,
   yaml: string,
   findings: MutableFindings,
+  placeOf = (line: number) => `${path}:${line}`,
 ): readonly RawOption[] {
   const { entries, problems } = parseYaml(path, yaml);
   findings.problems.push(...problems);
@@ -22,18 +23,18 @@ export function fromFile(
   // As in Compose files, keys that start with "x-" only hold anchors.
   const given = entries
     .filter(({ key }) => !key.startsWith('x-'))
-    .flatMap((entry) => (hasTooMany() ? [] : parseEntry(path, entry, findings)));
+    .flatMap((entry) => (hasTooMany() ? [] : parseEntry(placeOf(entry.line), entry, findings)));
   if (hasTooMany()) findings.problems.push(`${path} has more problems, which are not shown.`);
   return given;
 }
 
 function parseEntry(
-  path: string,
-  { key, line, value }: YamlEntry,
+  place: string,
+  { key, value }: YamlEntry,
   findings: MutableFindings,
 ): readonly RawOption[] {
   const option = findOption(key);
-  const origin = `${truncateText(withoutSecrets(key), maxNameLength)} in ${path}:${line}`;
+  const origin = `${truncateText(withoutSecrets(key), maxNameLength)} in ${place}`;
   if (option === undefined) {
     const known = optionNames.filter((name) => optionOf(name).notInFile === undefined);
     findings.problems.push(`${origin} is not an option.${didYouMean(key, known)}`);

@@ -31,6 +31,8 @@ import { optionLabel } from './values.ts';
 export interface CommandLine extends Findings {
   /** The options as the user wrote them, not yet parsed. */
   readonly given: readonly RawOption[];
+  /** Makes messages say "the config file" instead of its path and line. */
+  readonly hidesFileLocation?: true;
 }
 
 export interface LoadOptions extends TlsUse {
@@ -89,7 +91,12 @@ export async function examineConfig(
   tlsUse: TlsUse = {},
 ): Promise<ExaminedConfig> {
   const findings = createFindings(commandLine);
-  const options = await loadOptions(commandLine.given, environment, { findings, isOfNode: true });
+  const { given, hidesFileLocation = false } = commandLine;
+  const options = await loadOptions(given, environment, {
+    findings,
+    isOfNode: true,
+    hidesFileLocation,
+  });
   const earlyWarnings = [...findings.warnings];
   // Rules across options can be checked only once all options are known.
   const isComplete = findings.missing.length === 0;

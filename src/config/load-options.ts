@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { textOf } from '../errors/e2d-error.ts';
-import { decodeText } from '../files/text.ts';
+import { decodeText, TooLarge } from '../files/text.ts';
 import { type ChosenFile, chooseConfigFile } from './choose-config-file.ts';
 import type { HostEnvironment } from './host-environment.ts';
 import { hasNodeData } from './node-data.ts';
@@ -9,6 +9,7 @@ import { resolvePaths } from './paths.ts';
 import {
   createFindings,
   type MutableFindings,
+  maxConfigLength,
   type RawOption,
   type ToleratedProblem,
 } from './raw-values.ts';
@@ -22,11 +23,17 @@ export interface LoadedOptions extends Omit<Reading, 'findings'> {
   readonly file: string | null;
 }
 
+interface LoadRequest {
+  readonly findings: MutableFindings;
+  readonly isOfNode: boolean;
+  readonly hidesFileLocation?: boolean;
+}
+
 /** Reads the options. Precedence: flag, `E2D_*` variable, config file, default. */
 export async function loadOptions(
   flags: readonly RawOption[],
   environment: HostEnvironment,
-  { findings, isOfNode }: { readonly findings: MutableFindings; readonly isOfNode: boolean },
+  { findings, isOfNode, hidesFileLocation = false }: LoadRequest,
 ): Promise<LoadedOptions> {
   const variables = fromVariables(environment.env, findings);
   const chosen = chooseConfigFile({ flags, variables }, findings);
@@ -43,7 +50,9 @@ export async function loadOptions(
     return { ...given, values, findings: { ...result, tolerated } };
   };
   const file = chosen && bytes && { ...chosen, bytes, path: resolve(environment.cwd, chosen.path) };
-  const reading = file ? await readText(file, read, environment) : read([], createFindings());
+  const reading = file
+    ? await readText({ ...file, hidesFileLocation }, read, environment)
+    : read([], createFindings());
   findings.problems.push(...reading.findings.problems);
   findings.warnings.push(...reading.findings.warnings);
   findings.tolerated.push(...reading.findings.tolerated);
@@ -79,27 +88,38 @@ function readFile(
       ? '. Run the command as root, or select a node with --data-dir'
       : '';
     const list = isDefaultFile ? findings.problems : findings.missing;
-    list.push(`${origin} cannot be read (${textOf(error)})${remedy}.`);
+    // Reading stops at a larger size, which is not the limit that the file must meet.
+    const problem =
+      error instanceof TooLarge
+        ? `is longer than ${maxConfigLength} characters`
+        : `cannot be read (${textOf(error)})${remedy}`;
+    list.push(`${origin} ${problem}.`);
     return null;
   }
 }
 
+interface ReadFile extends ChosenFile {
+  readonly bytes: Buffer;
+  readonly hidesFileLocation: boolean;
+}
+
 async function readText(
-  { path, origin, isOwn: isDefaultFile, bytes }: ChosenFile & { readonly bytes: Buffer },
+  { path, origin, isOwn: isDefaultFile, bytes, hidesFileLocation }: ReadFile,
   read: (file: readonly RawOption[], findings: MutableFindings) => Reading,
   environment: HostEnvironment,
 ): Promise<Reading> {
   const { fromFile } = await import('./config-file.ts');
+  const placeOf = hidesFileLocation ? () => 'the config file' : undefined;
   const readAs = (decode: (bytes: Buffer) => string) => {
     const findings = createFindings();
     let given: readonly RawOption[] = [];
     try {
-      given = fromFile(path, decode(bytes), findings);
+      given = fromFile(path, decode(bytes), findings, placeOf);
     } catch (error) {
       findings.problems.push(`${origin} cannot be read: ${textOf(error)}.`);
     }
     if (!isDefaultFile && given.length + findings.problems.length === 0) {
-      findings.warnings.push(`No options are set in ${path}.`);
+      findings.warnings.push(`No options are set in ${placeOf?.() ?? path}.`);
     }
     const isFileBroken = given.length === 0 && findings.problems.length > 0;
     return { ...read(given, findings), isFileBroken };

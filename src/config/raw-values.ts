@@ -6,6 +6,9 @@ export interface RawOption {
   readonly text: string;
 }
 
+/** The limit of a config file, in characters. */
+export const maxConfigLength = 64 * 1024;
+
 /** Messages about a configuration. Problems make it invalid, and warnings do not. */
 export interface Findings {
   readonly problems: readonly string[];

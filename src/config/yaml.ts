@@ -1,5 +1,6 @@
 import type { Alias, Document, Node, YAMLError, YAMLMap } from 'yaml';
 import { isAlias, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml';
+import { maxConfigLength } from './raw-values.ts';
 import { openQuote, syntaxCause, tooDeep, unknownAlias } from './yaml-errors.ts';
 
 /**
@@ -24,7 +25,6 @@ export interface ParsedYaml extends YamlMapping {
 }
 
 /** The limit in characters, both for the file and for its values with all aliases expanded. */
-const maxLength = 64 * 1024;
 const maxDepth = 16;
 /** One mistake may cause an error on every line. */
 const maxErrors = 5;
@@ -39,7 +39,7 @@ export function parseYaml(name: string, text: string): ParsedYaml {
     entries: [],
     problems: problems.map((problem) => `${name} ${problem}.`),
   });
-  if (text.length > maxLength) return refuse(`is longer than ${maxLength} characters`);
+  if (text.length > maxConfigLength) return refuse(`is longer than ${maxConfigLength} characters`);
   const lineCounter = new LineCounter();
   const options = { schema: 'failsafe', prettyErrors: false, uniqueKeys: false, lineCounter };
   const documents: readonly Document[] = parseAllDocuments(text, options);
@@ -147,8 +147,8 @@ class Expansion {
     const anchor = this.#anchors.get(node.source);
     if (anchor === undefined) throw this.#refusal(node, `is not valid YAML: ${unknownAlias}`);
     this.#length += anchor.length;
-    if (this.#length <= maxLength) return anchor.value;
-    throw this.#refusal(node, `has aliases that expand to more than ${maxLength} characters`);
+    if (this.#length <= maxConfigLength) return anchor.value;
+    throw this.#refusal(node, `has aliases that expand to more than ${maxConfigLength} characters`);
   }
 
   #refusal(node: unknown, problem: string): Refusal {

@@ -10,6 +10,8 @@ const maxTextBytes = 1024 * 1024;
  */
 export class UnreadableText extends Error {}
 
+export class TooLarge extends UnreadableText {}
+
 type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be' | 'utf-32';
 
 /**
@@ -111,5 +113,5 @@ export async function readTextStream(
 }
 
 function tooLarge(maxBytes: number): UnreadableText {
-  return new UnreadableText(`it is larger than ${maxBytes} bytes`);
+  return new TooLarge(`it is larger than ${maxBytes} bytes`);
 }

@@ -5,29 +5,25 @@ import { countOf } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';
 import { untilStopped } from '../session.ts';
-import { type ConfigReport, checkConfig } from './report.ts';
+import { type ConfigReport, checkConfig, checkConfigForComparison } from './report.ts';
 
 /** Exits with 2 if the configuration has errors, and with 0 otherwise. */
 export function run(invocation: Invocation): Promise<number> {
   const { command, flags, terminal } = invocation;
   return untilStopped(command, async (signal) => {
-    const report = await checkConfig(flags, realHostEnvironment(), signal);
-    terminal.out(isOn('json', invocation) ? renderJson(report) : renderText(report));
+    const isJson = isOn('json', invocation);
+    const check = isJson ? checkConfigForComparison : checkConfig;
+    const report = await check(flags, realHostEnvironment(), signal);
+    terminal.out(isJson ? renderJson(report) : renderText(report));
     return report.errors.length === 0 ? 0 : 2;
   });
 }
 
-/** Equivalent valid files give the same JSON, so only errors name the file and the line. */
-function renderJson({ file, errors, warnings, settings }: ConfigReport): string {
-  const withoutLocation = (warning: string) =>
-    warning
-      .split(` in ${file}`)
-      .map((part, index) => (index === 0 ? part : part.replace(/^:\d+/, '')))
-      .join(' in the config file');
+function renderJson({ errors, warnings, settings }: ConfigReport): string {
   const json = {
     valid: errors.length === 0,
     errors,
-    warnings: warnings.map(withoutLocation).toSorted(),
+    warnings,
     settings: Object.fromEntries(
       settings.map(({ name, value, source }) => [name, { value, source }]),
     ),

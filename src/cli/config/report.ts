@@ -50,6 +50,30 @@ export async function checkConfig(
   };
 }
 
+/** Like `checkConfig`, but equivalent valid files give the same report: only errors name lines. */
+export async function checkConfigForComparison(
+  flags: CommandLine,
+  host: HostEnvironment,
+  signal: AbortSignal,
+): Promise<ConfigReport> {
+  const environment = readingFilesOnce(host);
+  const general = await checkConfig({ ...flags, hidesFileLocation: true }, environment, signal);
+  const { errors } =
+    general.errors.length === 0 ? general : await checkConfig(flags, environment, signal);
+  return { ...general, errors, warnings: general.warnings.toSorted() };
+}
+
+/** A pipe cannot be read twice. */
+function readingFilesOnce(environment: HostEnvironment): HostEnvironment {
+  const files = new Map<string, Buffer>();
+  const readFile = (path: string) => {
+    const bytes = files.get(path) ?? environment.readFile(path);
+    files.set(path, bytes);
+    return bytes;
+  };
+  return { ...environment, readFile };
+}
+
 interface LoadContext {
   readonly flags: CommandLine;
   readonly environment: HostEnvironment;

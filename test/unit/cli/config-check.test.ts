@@ -247,3 +247,19 @@ test('a node without data starts with a warning about a mistake that the check r
   });
   expect(config?.warnings[0]).toContain(errors[0]);
 });
+
+test.each([70_000, 2_000_000])(
+  'a file of %d bytes is refused with the real limit',
+  async (size) => {
+    const { errors } = await check('#'.repeat(size));
+    expect(errors).toEqual([expect.stringContaining('is longer than 65536 characters')]);
+  },
+);
+
+test('in JSON, an error names its line, and a warning next to it does not', async () => {
+  const { errors, warnings, file } = await check(lines('control-ca-cert: /ca', 'no-such-key: 1'));
+  expect(errors).toContainEqual(expect.stringContaining(`no-such-key in ${file}:2`));
+  expect(warnings).toContainEqual(
+    expect.stringContaining('control-ca-cert in the config file has'),
+  );
+});
