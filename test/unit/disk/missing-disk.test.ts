@@ -1,14 +1,17 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
 import {
   findMissingDisk,
   findMissingStateDisk,
   recordDisk,
 } from '../../../src/disk/missing-disk.ts';
+import { readMounts } from '../../../src/disk/mounts.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
+
+vi.mock('../../../src/disk/mounts.ts', { spy: true });
 
 async function directoryIn(parent: string): Promise<string> {
   const directory = await mkdtemp(join(parent, 'e2d-disk-'));
@@ -46,4 +49,23 @@ test('S24: a stopped node has no missing disk because its marker names a private
   await mkdir(stateDir);
   await writeFile(join(stateDir, 'last-end.json'), '{}');
   expect(await findMissingStateDisk(stateDir, env)).toBeNull();
+});
+
+test('S24: a node corrects a marker that names its private mount', async () => {
+  const env = { STATE_DIRECTORY: await directoryIn(tmpdir()) };
+  const location = { dataDir: await directoryIn(tmpdir()), env };
+  await writeMachineMarker(location, { mountPoint: location.dataDir });
+  const outside = { mounted: ['/'], listed: [], disks: ['/'] };
+
+  // Outside the service, the mount cannot be told apart from a missing disk.
+  vi.mocked(readMounts).mockResolvedValue(outside);
+  onTestFinished(() => void vi.mocked(readMounts).mockReset());
+  await recordDisk(location);
+  expect(await findMissingDisk(location.dataDir, location)).not.toBeNull();
+
+  vi.mocked(readMounts).mockResolvedValue({ ...outside, mounted: ['/', location.dataDir] });
+  await recordDisk(location);
+  vi.mocked(readMounts).mockResolvedValue(outside);
+  expect(await readMachineMarker(location)).toMatchObject({ mountPoint: null });
+  expect(await findMissingDisk(location.dataDir, location)).toBeNull();
 });

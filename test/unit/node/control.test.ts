@@ -103,3 +103,26 @@ test('commands report why a node exited, until it is started again', async () =>
   await writeFile(join(directory, 'last-end.json'), '{"at":');
   await expect(ask()).rejects.toThrow(/: the control socket .* does not exist/);
 });
+
+test('a node knows the error that its predecessor exited with, and no earlier one', async () => {
+  const stateDir = await mkdtemp(join(tmpdir(), 'e2d-control-'));
+  onTestFinished(() => rm(stateDir, { recursive: true }));
+  /** Runs one e2d, which is killed if `exit` is absent. Returns what it knew at its start. */
+  const run = async (exit?: Error | null) => {
+    const control = new NodeControl(createLog({ level: 'fatal', format: 'json' }));
+    // A node locks again after it has waited for its disk.
+    await control.lockStateDir(stateDir);
+    await control.lockStateDir(stateDir);
+    if (exit !== undefined) await control.recordExit(exit);
+    await control.close();
+    return control.previousFailure();
+  };
+  const [sentence, remedy] = ['Cannot download etcd.', 'Use apt.'];
+  const failure = new E2dError(sentence, { code: 'E2D_NOT_READY', remedy });
+  expect(await run(failure)).toBeNull();
+  expect(await run()).toEqual({ sentence, remedy, ageMs: expect.any(Number) });
+  expect(await run(null)).toBeNull();
+  expect(await run()).toBeNull();
+  await writeFile(join(stateDir, 'last-end.json'), '{"at":');
+  expect(await run()).toBeNull();
+});
