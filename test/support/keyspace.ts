@@ -9,7 +9,7 @@ const run = promisify(execFile);
 
 export type Pair = readonly [key: string, value: string];
 
-function etcdToolPath(name: 'etcdctl' | 'etcdutl'): string {
+export function etcdToolPath(name: 'etcdctl' | 'etcdutl'): string {
   const binDir = process.env['E2D_ETCD_BIN_DIR'];
   return binDir === undefined ? name : join(binDir, name);
 }

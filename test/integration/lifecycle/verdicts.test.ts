@@ -1,11 +1,17 @@
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { metricsText } from '../../../src/node/reports/metrics-text.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
+import { etcdToolPath } from '../../support/keyspace.ts';
+import { LoopbackBlock } from '../../support/loopback.ts';
 import type { TestNode } from '../../support/test-node.ts';
 import { waitUntil } from '../../support/wait-until.ts';
 
@@ -16,6 +22,9 @@ let cluster: TestCluster;
 let node: TestNode;
 let writer: ContinuousWriter;
 let store: string;
+/** While this file exists, e2d cannot connect to etcd. */
+const cutFile = join(tmpdir(), `e2d-cut-${randomUUID()}`);
+const cutHook = new URL('../../support/cut-connections.mjs', import.meta.url);
 
 function waitForReport(what: string, isExpected: (report: StatusReport) => boolean) {
   const probe = async () => {
@@ -35,9 +44,35 @@ function allIsKnown() {
   });
 }
 
+function etcdctlAsRoot() {
+  const { tls } = cluster;
+  if (!tls) throw new Error('The cluster has no TLS.');
+  const root = tls.pairFiles(
+    'root',
+    tls.authority.issue('root', [], { ...lifetime, usages: ['client'] }),
+  );
+  const flags = [
+    ...['--endpoints', `https://${node.endpoint}`, '--cacert', tls.caFile],
+    ...['--cert', root.certificate, '--key', root.key],
+    ...['--dial-timeout=20s', '--command-timeout=20s'],
+  ];
+  return async (...args: readonly string[]) =>
+    (await promisify(execFile)(etcdToolPath('etcdctl'), [...flags, ...args])).stdout;
+}
+
 beforeAll(async () => {
   cluster = new TestCluster({
     size: 1,
+    places: [
+      {
+        host: new LoopbackBlock().next(),
+        commandPrefix: [
+          'env',
+          `CUT_CONNECTIONS_FILE=${cutFile}`,
+          `NODE_OPTIONS=--import=${cutHook}`,
+        ],
+      },
+    ],
     defaultTimeouts: true,
     tls: { ownFiles: true, alsoTrusted: otherCa.certificate },
   });
@@ -87,6 +122,55 @@ test('S24: a broken backup store changes only the verdict on the backup', async 
       ['unhealthy', 'unknown'].includes(verdicts?.backup?.state ?? '') && quorum.state === 'held',
   );
   expect(verdicts).toMatchObject({ quorum: { state: 'held' }, certificates: { state: 'valid' } });
+});
+
+test('S24: a lost connection gives no verdict, while clients still write', async () => {
+  writeFileSync(cutFile, '');
+  onTestFinished(() => rmSync(cutFile));
+  const { verdicts } = await waitForReport(
+    'no verdict is left',
+    ({ verdicts }) => verdicts?.backup?.state === 'unknown',
+  );
+  await writer.hasWritten(3);
+  const unknown = { state: 'unknown', cause: 'connection' };
+  const certificates = { state: 'valid' };
+  expect(verdicts).toMatchObject({ etcd: unknown, quorum: unknown, backup: unknown, certificates });
+  const { stdout } = await node.run('status');
+  expect(stdout).toMatch(/^Quorum: unknown for \S+ \(e2d cannot query etcd: .*ECONNREFUSED/m);
+  expect(stdout).not.toMatch(/quorum (is )?lost|stopped|damaged|up to date/i);
+});
+
+test('S24: denied access shows quorum, and nothing about etcd or the backup', async () => {
+  const etcdctl = etcdctlAsRoot();
+  await etcdctl('user', 'add', 'root', '--no-password');
+  await etcdctl('auth', 'enable');
+  onTestFinished(async () => void (await etcdctl('auth', 'disable')));
+  // The writer has no user either, so root writes instead.
+  let revision = 0;
+  const { verdicts, snapshots } = await waitUntil(
+    async () => {
+      revision = JSON.parse(await etcdctl('put', '/by-root', 'x', '-w', 'json')).header.revision;
+      const report = await node.report();
+      return report.verdicts?.backup?.state === 'unknown' && report;
+    },
+    {
+      what: 'the backup is not known to work',
+      withinMs: 90_000,
+      everyMs: 1_000,
+      explain: async () => JSON.stringify(await node.report()),
+    },
+  );
+  const unknown = { state: 'unknown', cause: 'permission' };
+  expect(verdicts).toMatchObject({
+    etcd: unknown,
+    backup: unknown,
+    quorum: { state: 'held' },
+    certificates: { state: 'valid' },
+  });
+  expect(snapshots?.health?.restorableRevision).toBeLessThan(revision);
+  const { stdout } = await node.run('status');
+  expect(stdout).toContain('Local etcd: running, but denies e2d access');
+  expect(stdout).not.toMatch(/quorum (is )?lost|stopped|damaged|up to date/i);
 });
 
 test('S24: a failed TLS handshake gives no verdict, and fires the backup alert', async () => {
