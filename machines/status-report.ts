@@ -4,7 +4,7 @@ import type { ClusterId, MemberId, Peer, Salvage, Successor } from './facts.ts';
 import type { Pause } from './pause-facts.ts';
 import type { Remedy } from './remedy.ts';
 import type { RuleId } from './rules.ts';
-import type { Unknown, Verdicts } from './verdict.ts';
+import type { FailedCheck, Unknown, Verdicts } from './verdict.ts';
 
 /**
  * A node's status, as `e2d status --json` prints it: what it sees, what it is doing, and why.
@@ -228,6 +228,8 @@ export interface MemberReport {
   readonly leader: boolean;
   /** `unhealthy` means it does not answer. `leaderless` means it answers but knows no leader. */
   readonly health: 'healthy' | 'leaderless' | 'unhealthy' | 'unknown';
+  /** Why its latest check failed. Absent if it answered, and in reports of earlier versions. */
+  readonly failedCheck?: FailedCheck;
   /** How long it has been unreachable from this node. Null while it answers. */
   readonly silentMs: number | null;
   /** Raft entries behind the leader. */

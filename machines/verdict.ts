@@ -34,7 +34,15 @@ export interface Verdicts {
   readonly backup: BackupVerdict | null;
   /** Null without TLS, and in observe mode. */
   readonly certificates: Verdict<'valid' | 'expired'> | null;
+  /** The local data. Null unless e2d or etcd has failed to use it. Absent in earlier versions. */
+  readonly data?: Verdict<DataCondition> | null;
 }
+
+/**
+ * `damaged` needs a completed check that found a defect in the files. `unusable` data cannot be
+ * started on for any other reason, or for a reason that is not known.
+ */
+export type DataCondition = 'damaged' | 'unusable';
 
 /** `behind` is within the allowed lag, and `unhealthy` is not. `empty` has no snapshot yet. */
 export type BackupVerdict = Verdict<'up-to-date' | 'behind' | 'unhealthy' | 'empty'>;

@@ -16,6 +16,7 @@ import {
 import { rankSources, type Survivor } from './rank-sources.ts';
 import {
   checkOf,
+  conditionOf,
   isBeingChecked,
   type ReportedData,
   reportOfCheck,
@@ -106,7 +107,7 @@ function nodesOf({ data, identity, peers, log }: DamageFacts): readonly Node[] {
 
 function causeOf(damaged: readonly Node[], size: number): string {
   if (size === 1 && damaged.every(({ isOwn }) => isOwn)) return '';
-  return `Quorum is lost, and the data on ${namesOf(damaged)} is damaged. `;
+  return `Quorum is lost, and the data on ${namesOf(damaged)} is ${conditionOf(damaged)}. `;
 }
 
 /** Returns null until the backup store has been read, if the answer depends on it. */

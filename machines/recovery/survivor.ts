@@ -1,6 +1,7 @@
 import type { DataCheck, OwnData } from '../disk-facts.ts';
 import type { DataClaim, Peer, Salvage } from '../facts.ts';
 import type { LogReport } from '../status-report.ts';
+import type { DataCondition } from '../verdict.ts';
 import type { Survivor, SurvivorStatus } from './rank-sources.ts';
 
 /** What a node reports about its data, in gossip and in status. */
@@ -39,6 +40,16 @@ export function reportOfCheck(
   return salvage === undefined ? { hasNothingReadable: true } : { salvage };
 }
 
+/** S24: returns the condition that holds for the unreadable data of all these nodes. */
+export function conditionOf(
+  nodes: readonly Pick<ReportedData, 'salvage' | 'hasNothingReadable'>[],
+): DataCondition {
+  const hasDefects = nodes.every(
+    (one) => one.hasNothingReadable || one.salvage?.isSuspect === false,
+  );
+  return hasDefects ? 'damaged' : 'unusable';
+}
+
 /**
  * S1: tells whether damaged data may hold a readable database that its node does not report. Its
  * check may have failed, its e2d may be older, or the result may not have fitted into gossip.
@@ -59,11 +70,11 @@ export function survivorOf(node: ReportedData, isOwn: boolean): Survivor {
     return { ...base, status, problem: hasData ? null : 'it has no data' };
   }
   if (isUnchecked(node)) {
-    const problem = 'it is damaged, and how much of it is readable is unknown';
+    const problem = `it is ${conditionOf([node])}, and how much of it is readable is unknown`;
     return { ...base, damage: 'unchecked', status: null, problem };
   }
   if (salvage === undefined || clusterId === null) {
-    return { ...base, damage: 'total', status: null, problem: 'it is damaged' };
+    return { ...base, damage: 'total', status: null, problem: `it is ${conditionOf([node])}` };
   }
   const status = statusFromDisk(clusterId, { ...salvage, isOlder: false });
   return { ...base, damage: salvage.isSuspect ? 'unexplained' : 'wal', status, problem: null };

@@ -1,4 +1,13 @@
-import { distinctUntilChanged, filter, map, merge, type Observable, of, switchMap } from 'rxjs';
+import {
+  distinctUntilChanged,
+  filter,
+  map,
+  merge,
+  type Observable,
+  of,
+  switchMap,
+  tap,
+} from 'rxjs';
 import type { ClusterAnswer, Peer } from '../../machines/facts.ts';
 import type { ClusterQuery } from '../../machines/lifecycle/choose-cluster.ts';
 import type { NodeEvent } from '../../machines/node/events.ts';
@@ -53,6 +62,9 @@ function observeMembers(resources: NodeResources): Observable<NodeEvent> {
         now$: merge(livenessChanges$(resources), resources.probeNow$),
       }),
     ),
+    tap(({ faults }) => {
+      resources.memberFaults = faults;
+    }),
     map(({ atMs, members, asked: probed, statuses, progress }) =>
       'members' in members
         ? {

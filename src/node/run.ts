@@ -257,6 +257,7 @@ function statusOf(
     ...host.snapshots?.statusInputs(driver.snapshot.context),
     diskFreeBytes: host.disk.freeBytes(),
     memberMetrics: metrics.reports(),
+    memberFaults: resources.memberFaults ?? {},
     search: resources.gossip?.search() ?? null,
     room: quotaUsage.quotaUsage(),
     timers: driver.timers(),

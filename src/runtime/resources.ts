@@ -1,6 +1,13 @@
 import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
 import type { NodeEffects } from '../../machines/effects.ts';
-import type { ClusterId, Identity, Member, Peer } from '../../machines/facts.ts';
+import type {
+  ClusterId,
+  ErrorInfo,
+  Identity,
+  Member,
+  MemberId,
+  Peer,
+} from '../../machines/facts.ts';
 import { type ClusterAffiliation, isForeignNode } from '../../machines/lifecycle/foreign-nodes.ts';
 import type { MachinePlacement } from '../../machines/probe-facts.ts';
 import type { Clock } from '../clock/clock.ts';
@@ -63,6 +70,8 @@ export interface NodeResources<HostType = unknown> {
   gossip: NodeGossip | null;
   /** `gossip` as a stream. A single-node cluster has no gossip until it is asked to grow. */
   readonly gossip$: BehaviorSubject<NodeGossip | null>;
+  /** Why members did not answer their latest probe. Only status uses this. */
+  memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
   /** The sum of the delays of our own event loop (S17). */
   loopDelayMs: number;
   /** The cluster that this node belongs to, as the chart knows it after its latest step. */

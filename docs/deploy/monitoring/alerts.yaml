@@ -16,7 +16,7 @@ groups:
         expr: max by (job, cluster) (e2d_quorum{state="held",cluster!=""}) == 0 or on (job) max by (job) (e2d_quorum{state="held"}) == 0
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+        annotations: { summary: "No node can confirm quorum, so writes may be failing. e2d status says whether it is lost or unknown." }
       - alert: E2dNeedsOperator
         # Fires per machine, because each can be blocked for a different reason. A node that cannot
         # start yet has no e2d_info, and is waiting for a disk, an address, a file or its cloud.

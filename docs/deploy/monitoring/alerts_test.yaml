@@ -36,7 +36,7 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, cluster: c1 }
-            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+            exp_annotations: { summary: "No node can confirm quorum, so writes may be failing. e2d status says whether it is lost or unknown." }
   - name: E2dQuorumLost, alongside a healthy cluster in the same job
     interval: 1m
     input_series:
@@ -48,7 +48,7 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: node, cluster: c1 }
-            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+            exp_annotations: { summary: "No node can confirm quorum, so writes may be failing. e2d status says whether it is lost or unknown." }
   - name: E2dQuorumLost, for a cluster that never formed
     interval: 1m
     input_series:
@@ -58,7 +58,7 @@ tests:
         alertname: E2dQuorumLost
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
-            exp_annotations: { summary: "The cluster has no quorum and cannot accept writes." }
+            exp_annotations: { summary: "No node can confirm quorum, so writes may be failing. e2d status says whether it is lost or unknown." }
   - name: E2dSlowDisk
     interval: 1m
     input_series:

@@ -1,3 +1,4 @@
+import type { DataCondition } from '../../../machines/verdict.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 
 interface Details {
@@ -25,6 +26,7 @@ interface Damage {
   readonly last: number;
   /** A clause that names the segment and says what is wrong with it. */
   readonly what: string;
+  readonly condition: DataCondition;
 }
 
 /** A segment is listed, but its content is truncated, corrupt, or from another history. */
@@ -32,9 +34,9 @@ export class DamagedSegmentError extends BrokenChangeLogError {
   readonly damage: Damage;
 
   constructor(damage: Damage, options: Partial<Omit<Details, 'lastGoodRevision'>> = {}) {
-    const { safe: lastGoodRevision, last, what } = damage;
+    const { safe: lastGoodRevision, last, what, condition } = damage;
     const lost = `revisions ${lastGoodRevision + 1} to ${last} cannot be restored`;
-    super(`The change log is damaged, so ${lost}: ${what}.`, {
+    super(`The change log is ${condition}, so ${lost}: ${what}.`, {
       lastGoodRevision,
       remedy: `The newest revision that this change log can restore is ${lastGoodRevision}.`,
       ...options,

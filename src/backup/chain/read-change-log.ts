@@ -1,7 +1,8 @@
 import type { Segment, StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { DataCondition } from '../../../machines/verdict.ts';
 import { textOf } from '../../errors/e2d-error.ts';
 import { isEnvironmentError } from '../../errors/environment-error.ts';
-import { corruptError } from '../formats/format-errors.ts';
+import { corruptError, UnknownFormatError } from '../formats/format-errors.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 import { BrokenChangeLogError, DamagedSegmentError } from './change-log-errors.ts';
 import type { StoredChangeLog } from './change-log-layout.ts';
@@ -61,7 +62,10 @@ export async function* readChangeLog(
       continue;
     }
     const damagedError = (what: string, cause?: unknown) =>
-      new DamagedSegmentError({ safe: lastGoodRevision, last: log.last, what }, { cause });
+      new DamagedSegmentError(
+        { safe: lastGoodRevision, last: log.last, what, condition: conditionAfter(cause) },
+        { cause },
+      );
     let stored = await open();
     try {
       if (hash === null) {
@@ -81,6 +85,11 @@ export async function* readChangeLog(
       throw damagedError(`${segment.key} cannot be used (${textOf(error)})`, error);
     }
   }
+}
+
+/** S24: a later version of e2d may have written a segment whose format is unknown. */
+function conditionAfter(error: unknown): DataCondition {
+  return error instanceof UnknownFormatError ? 'unusable' : 'damaged';
 }
 
 /** A node needs this code only to restore, so it is loaded on demand. */

@@ -7,7 +7,7 @@ import type {
 } from '../../../machines/backup/change-log-segments.ts';
 import { LineTooLong, splitLines } from '../../files/split-lines.ts';
 import { ChunkReader } from '../formats/chunk-reader.ts';
-import { corruptError } from '../formats/format-errors.ts';
+import { corruptError, UnknownFormatError } from '../formats/format-errors.ts';
 import { gunzip, gzipMagic } from '../formats/gunzip.ts';
 import { beginsWith, Layers } from '../formats/layers.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
@@ -167,7 +167,7 @@ function truncatedLineError(): Error {
 }
 
 function missingHeaderError(): Error {
-  return corruptError('it has no change log header');
+  return new UnknownFormatError('It has no change log header that this version of e2d knows.');
 }
 
 /** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */

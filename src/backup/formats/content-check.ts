@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { boltHeaderBytes, hasBoltHeader } from './bolt.ts';
-import { corruptError, emptySnapshotError, unknownFormatError } from './format-errors.ts';
+import { corruptError, emptySnapshotError, UnknownFormatError } from './format-errors.ts';
 
 /**
  * etcd appends the SHA-256 of its database to a snapshot. The size of a database is a multiple of
@@ -72,6 +72,6 @@ export class ContentCheck {
     const missing = boltHeaderBytes - this.#start.length;
     this.#start = Buffer.concat([this.#start, chunk.subarray(0, missing)]);
     if (this.#start.length < boltHeaderBytes || hasBoltHeader(this.#start)) return;
-    throw unknownFormatError();
+    throw new UnknownFormatError();
   }
 }

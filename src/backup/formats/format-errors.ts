@@ -26,14 +26,15 @@ export function emptySnapshotError(): E2dError {
 }
 
 /** S24: an unknown format cannot be told apart from damage to the first bytes. */
-export function unknownFormatError(): E2dError {
-  return new E2dError(
-    'The snapshot cannot be read: it is not an etcd database, or any format that e2d knows.',
-    {
+export class UnknownFormatError extends E2dError {
+  constructor(
+    message = 'The snapshot cannot be read: it is not an etcd database, or any format that e2d knows.',
+  ) {
+    super(message, {
       code: 'E2D_SNAPSHOT_CORRUPT',
       remedy:
         'If another tool packed or encrypted it, unpack it with that tool. Otherwise use another ' +
         'snapshot from "e2d snapshot list".',
-    },
-  );
+    });
+  }
 }

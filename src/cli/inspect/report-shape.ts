@@ -1,7 +1,7 @@
 import type { InspectedChart, InspectReport } from '../../../machines/inspect-report.ts';
 import { rules } from '../../../machines/rules.ts';
 import { matchesShape, maybeText, type Shape } from '../client/shape.ts';
-import { statusReport } from '../status/report-shape.ts';
+import { hasValidVerdicts, statusReport } from '../status/report-shape.ts';
 
 const { fields } = statusReport;
 const reason = { maybe: { fields: { rule: 'text', sentence: 'text' } } } as const;
@@ -74,6 +74,7 @@ export function isInspectReport(value: unknown): value is InspectReport {
   return (
     matchesShape<InspectReport>(value, inspectReport) &&
     hasKnownRules(value) &&
+    hasValidVerdicts(value) &&
     hasValidCharts(value)
   );
 }

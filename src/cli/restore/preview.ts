@@ -102,7 +102,7 @@ export function renderRebuild(preview: PreviewInput): string {
     ...(unreachable.length === 0
       ? []
       : [`Writes that reached only ${joinWithAnd(unreachable)} will be lost too.`]),
-    'Will be moved aside: the damaged data.',
+    'Will be moved aside: the current data.',
     ...expiryLines,
     '',
   ]

@@ -6,8 +6,9 @@ import type {
   RankedSources,
   Source,
 } from '../../../machines/recovery/rank-sources.ts';
-import { isUnchecked, reportOfCheck } from '../../../machines/recovery/survivor.ts';
+import { conditionOf, isUnchecked, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
+import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
 import { sanitize } from '../../errors/sanitize.ts';
 import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
 import { describeUnknownData, type RecoveryView } from '../../recovery/plan-recovery.ts';
@@ -24,14 +25,21 @@ const changeLogNote = [
   '  Its TERM, INDEX, SIZE and AGE describe only the snapshot.',
 ];
 
+/** S24: a check that failed does not show that quorum is lost. */
+function quorumHeading({ cluster, verdicts }: StatusReport): string {
+  const name = `${cluster.id ?? 'unknown'} (lineage ${cluster.lineage})`;
+  const verdict = verdicts?.quorum;
+  return isUnknown(verdict)
+    ? `Cannot tell whether cluster ${name} has quorum: ${describeUnknown(verdict, formatAge)}.`
+    : `Cluster ${name} has no quorum, as seen from this node.`;
+}
+
 /** S15: compares the remaining sources, and shows what each choice would lose. */
 export function renderRecoverySources(view: RecoveryView): string {
   const { report, latest, ranked, storeProblem, olderSnapshots, movedAside } = view;
-  const { cluster } = report;
   const unreachable = unreachableMembers(report);
   return [
-    `Cluster ${cluster.id ?? 'unknown'} (lineage ${cluster.lineage}) has no quorum, as seen ` +
-      'from this node.',
+    quorumHeading(report),
     ...(latest.sentence === null ? [] : [latest.sentence]),
     describeRecommendation(ranked),
     '',
@@ -260,12 +268,13 @@ function isFromOtherLineage(source: Source, lineage: string | null): boolean {
 /** Warns that damaged data may hold more than can be read. Empty if no data is damaged. */
 export function damageLines({ node, etcd, peers }: StatusReport): readonly string[] {
   const nodes = [{ name: node.name, data: etcd.data, ...reportOfCheck(etcd.check) }, ...peers];
-  const names = nodes.filter(({ data }) => data === 'unreadable').map(({ name }) => name);
+  const unusable = nodes.filter(({ data }) => data === 'unreadable');
+  const names = unusable.map(({ name }) => name);
   const unchecked = nodes.filter(isUnchecked).map(({ name }) => name);
   if (names.length === 0) return [];
   return [
-    `The data on ${joinWithAnd(names.toSorted())} is damaged. Later writes that only it holds ` +
-      'will be lost.',
+    `The data on ${joinWithAnd(names.toSorted())} is ${conditionOf(unusable)}. Later writes that ` +
+      'only it holds will be lost.',
     'Their number is unknown.',
     ...unchecked.map(
       (name) =>

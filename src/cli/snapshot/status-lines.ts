@@ -74,7 +74,7 @@ export function describeEarliestPoint(
   const gap =
     gaps.count === 1 ? `a gap at ${missing}` : `${gaps.count} gaps, the last at ${missing}`;
   return reachableFrom === null
-    ? `earlier ranges only, with ${gap} ${note}`
+    ? `earlier ranges, if any, with ${gap} ${note}`
     : `${reachableFrom}, after ${gap} ${note}`;
 }
 

@@ -1,8 +1,13 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { adviceText } from '../../../machines/remedy.ts';
-import type { PeerReport, StatusReport, WaitReport } from '../../../machines/status-report.ts';
+import type {
+  MemberReport,
+  PeerReport,
+  StatusReport,
+  WaitReport,
+} from '../../../machines/status-report.ts';
 import { sanitize } from '../../errors/sanitize.ts';
-import { checkWarning, nothingToDo, verdictOf } from '../../node/reports/health.ts';
+import { checkWarning, failsHandshake, nothingToDo, verdictOf } from '../../node/reports/health.ts';
 import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
@@ -112,9 +117,7 @@ export function memberLines({
   const rows = members.map((member) => [
     member.name === '' ? `(not started, ${member.id})` : member.name,
     member.leader ? 'leader' : member.learner ? 'learner' : 'follower',
-    member.health === 'unhealthy' && nodeOfStartingLearner(member, peers)
-      ? 'starting'
-      : member.health,
+    healthCell(member, peers),
     ...(hasZones ? [member.zone ?? '-'] : []),
     formatOrUnknown(member.lagEntries, String),
     formatOrUnknown(member.revision, String),
@@ -128,6 +131,12 @@ export function memberLines({
   const isOld = membersAgeMs !== null && membersAgeMs >= 10_000;
   const age = isOld ? [`(checked ${formatAge(membersAgeMs)} ago)`] : [];
   return [...table(header, rows, droppableColumns), ...age];
+}
+
+function healthCell(member: MemberReport, peers: readonly PeerReport[]): string {
+  if (failsHandshake(member)) return 'unknown (TLS)';
+  const isStarting = member.health === 'unhealthy' && nodeOfStartingLearner(member, peers);
+  return isStarting ? 'starting' : member.health;
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { SnapshotReport, StatusReport } from '../../../machines/status-report.ts';
+import type { Observed, Unknown } from '../../../machines/verdict.ts';
 import { matchesShape, maybeNumber, maybeText, type Shape } from '../client/shape.ts';
 
 const reason = { rule: maybeText, reason: 'text' } as const;
@@ -125,5 +126,26 @@ export const statusReport: Shape<StatusReport> = {
 
 /** Checks whether an answer is a status report. A newer e2d may send extra fields. */
 export function isStatusReport(value: unknown): value is StatusReport {
-  return matchesShape<StatusReport>(value, statusReport);
+  return matchesShape<StatusReport>(value, statusReport) && hasValidVerdicts(value);
+}
+
+const observedVerdict: Shape<Observed<string>> = {
+  fields: { state: 'text', checkedAgoMs: 'number' },
+};
+const unknownVerdict: Shape<Unknown> = {
+  fields: { state: 'text', sinceMs: 'number', cause: 'text', error: 'text' },
+};
+
+/** Earlier versions send no verdicts, and later ones may add subjects, states and causes. */
+export function hasValidVerdicts({ verdicts }: Pick<StatusReport, 'verdicts'>): boolean {
+  if (verdicts === undefined) return true;
+  if (verdicts === null) return false;
+  const { etcd, quorum, backup, certificates, data = null } = verdicts;
+  const optional = [backup, certificates, data].filter((verdict) => verdict !== null);
+  return [etcd, quorum, ...optional].every(isVerdict);
+}
+
+function isVerdict(value: unknown): boolean {
+  if (matchesShape<Unknown>(value, unknownVerdict)) return value.state === 'unknown';
+  return matchesShape<Observed<string>>(value, observedVerdict) && value.state !== 'unknown';
 }

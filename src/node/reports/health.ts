@@ -1,4 +1,4 @@
-import type { StatusReport } from '../../../machines/status-report.ts';
+import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 
 /**
  * The exit codes of `e2d status --check` and `--wait`, for probes and scripts. 2 stays for bad
@@ -39,6 +39,11 @@ export function healthOf(report: HealthInputs): Health {
 export function verdictOf(report: HealthInputs & Pick<StatusReport, 'warnings'>): Health {
   const health = healthOf(report);
   return health === 'well' && report.warnings.length > 0 ? 'degraded' : health;
+}
+
+/** S24: such a member counts as unhealthy, but e2d has not seen it fail. */
+export function failsHandshake({ failedCheck }: MemberReport): boolean {
+  return failedCheck?.cause === 'tls';
 }
 
 /** The next step of a healthy cluster in which nothing is in progress. */

@@ -7,6 +7,7 @@ import { isNodeOfReportedMember } from '../../../machines/membership/members-wit
 import { localLineage } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
 import { adviseOnDamage } from '../../../machines/recovery/damage-advice.ts';
+import { conditionOf } from '../../../machines/recovery/survivor.ts';
 import { type Advice, advise, runCommand, takeAction } from '../../../machines/remedy.ts';
 import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -211,10 +212,11 @@ function describeUnseenMembers({ data, identity, peers }: NodeContext): string {
 /** Describes the other nodes as gossip shows them: `; b is up with data; c is unreachable`. */
 export function describeOtherNodes(context: NodeContext): string {
   const down = context.peers.filter(({ liveness }) => liveness !== 'alive');
+  const unusable = context.peers.filter(isDamaged);
   const groups = [
     [returningPeers(context), 'up with data'],
     [peersWithoutData(context), 'up without data'],
-    [context.peers.filter(isDamaged), 'up with damaged data'],
+    [unusable, `up with ${conditionOf(unusable)} data`],
     [context.peers.filter(isRemoved), 'up, but removed from the cluster'],
     [context.peers.filter(isCopy), 'up with a copied disk, which e2d will not start'],
     [down, 'unreachable'],

@@ -242,7 +242,7 @@ function causeGauges({ etcd, memberMetrics = [] }: StatusReport): readonly Gauge
 }
 
 function unknownGauge({ verdicts }: StatusReport): Gauge {
-  const subjects = ['etcd', 'quorum', 'backup', 'certificates'] as const;
+  const subjects = ['etcd', 'quorum', 'backup', 'certificates', 'data'] as const;
   return {
     name: 'e2d_unknown_seconds',
     help: 'Time for which this node has not known the state of a subject. Absent while it knows.',

@@ -14,7 +14,13 @@ import { formatWholeSeconds, snapshotWarnings } from '../../backup/reports/snaps
 import { namesOf } from '../../membership/member-reports.ts';
 import type { PendingTimer } from '../../runtime/driver.ts';
 import { credentialsWarning } from './causes.ts';
-import { checkWarning, type HealthInputs, nothingToDo, verdictOf } from './health.ts';
+import {
+  checkWarning,
+  failsHandshake,
+  type HealthInputs,
+  nothingToDo,
+  verdictOf,
+} from './health.ts';
 import { unremovedMemberWarning } from './unremoved-member-warning.ts';
 
 /** The rest of the report, which the next step must not contradict. */
@@ -51,6 +57,7 @@ function findNextStep(snapshot: NodeSnapshot, reported: NextStepInputs): NextSte
     startupStep(snapshot, reported) ??
     fullDatabaseStep(snapshot) ??
     pauseStep(snapshot) ??
+    handshakeStep(reported) ??
     membershipStep(snapshot, reported) ??
     stuckPeersStep(snapshot) ??
     missingE2dStep(reported) ??
@@ -149,6 +156,13 @@ function pauseStep({ context }: NodeSnapshot): string | null {
   return observedPause(context)
     ? 'nothing while the cluster is paused. Run "e2d cluster resume" to end the pause'
     : null;
+}
+
+function handshakeStep({ members }: NextStepInputs): string | null {
+  const rejected = members.filter(failsHandshake);
+  return rejected.length === 0
+    ? null
+    : `an operator must check the certificates and the CA file on ${namesOf(rejected)} and on this node`;
 }
 
 /** Describes what happens to a suspected member. A missing member takes priority over a learner. */

@@ -1,7 +1,7 @@
 import { etcdHasOutdatedCas } from '../../../machines/certificates/decisions.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
-import type { PeerLog } from '../../../machines/facts.ts';
+import type { ErrorInfo, MemberId, PeerLog } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { describeOlderCopy } from '../../../machines/lifecycle/older-copy.ts';
 import { logFor } from '../../../machines/member/local-raft-log.ts';
@@ -50,6 +50,7 @@ import {
   skippedDefragmentations,
 } from '../../defrag/disk-space.ts';
 import { fragmentedWarning } from '../../defrag/report.ts';
+import { failedCheckOf } from '../../etcd/probes/failed-check.ts';
 import { corruptWarning, writesBlockedWarning } from '../../member/corrupt-warning.ts';
 import { fallbackWarnings } from '../../member/fallback-warnings.ts';
 import { memberReports, namesOf } from '../../membership/member-reports.ts';
@@ -64,6 +65,7 @@ import {
   slowDiskWait,
 } from './causes.ts';
 import { foreignNodesWarning } from './foreign-nodes-warning.ts';
+import { failsHandshake } from './health.ts';
 import { describeNextStep, isStuck, type NextStepInputs } from './next-step.ts';
 import { pauseReport } from './pause.ts';
 import { rivalWarning } from './rival-warning.ts';
@@ -75,8 +77,6 @@ import { plausiblePeersWithQuorum } from './witnesses.ts';
 /** The inputs of a status report besides the chart itself. */
 export interface StatusInputs extends BackupInputs, VerdictInputs {
   readonly processId: number;
-  /** The time since the chart entered its state. */
-  readonly stateSinceMs: number;
   /** The time since the last failure that the chart remembers. */
   readonly lastErrorAgeMs: number;
   readonly warnings: readonly string[];
@@ -91,6 +91,7 @@ export interface StatusInputs extends BackupInputs, VerdictInputs {
   readonly previousFailure?: PreviousFailure | null;
   readonly loopDelayMs?: number;
   readonly memberMetrics?: readonly MemberMetricsReport[];
+  readonly memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
   readonly storeAges?: StoreAges;
   /** The chart's pending timers. */
   readonly timers?: readonly PendingTimer[];
@@ -125,10 +126,10 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
   const reports = memberReports(context, inputs.clock.nowMs());
   const members = cannotCheckMembers(context, verdicts)
     ? reports.map((member) => ({ ...member, health: 'unknown' as const, silentMs: null }))
-    : withOwnHealth(reports, { ...etcd, quorum });
+    : withOwnHealth(withFailedChecks(reports, inputs), { ...etcd, quorum });
   const withoutE2d = membersWithoutE2d({ members, peers, etcd });
   const waiting = waitReport(snapshot, inputs, verdicts);
-  const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d });
+  const warnings = allWarnings(snapshot, inputs, { snapshots, withoutE2d, members });
   const report = {
     node: {
       name: identity.name,
@@ -187,12 +188,13 @@ export function statusReport(snapshot: NodeSnapshot, inputs: StatusInputs): Stat
 function allWarnings(
   snapshot: NodeSnapshot,
   inputs: StatusInputs,
-  { snapshots, withoutE2d }: Pick<NextStepInputs, 'snapshots' | 'withoutE2d'>,
+  { snapshots, withoutE2d, members }: Pick<NextStepInputs, 'snapshots' | 'withoutE2d' | 'members'>,
 ): readonly string[] {
   const all = [
     ...fallbackWarnings(snapshot.context),
     ...localWarnings(snapshot, inputs),
     ...causeWarnings(snapshot.context, inputs.memberMetrics ?? [], inputs.clock.nowMs()),
+    ...members.filter(failsHandshake).map(handshakeWarning),
     ...searchWarnings(snapshot, inputs),
     ...withoutE2d.map(
       (member) =>
@@ -212,6 +214,20 @@ function allWarnings(
 function cannotCheckMembers(context: NodeContext, { etcd, quorum }: Verdicts): boolean {
   const isRejected = isUnknown(etcd) && etcd.cause === 'tls' && quorum.state !== 'held';
   return isRejected || isStatusDenied(context);
+}
+
+function withFailedChecks(
+  members: readonly MemberReport[],
+  { memberFaults = {} }: StatusInputs,
+): readonly MemberReport[] {
+  return members.map((member) => {
+    const fault = member.health === 'unhealthy' ? memberFaults[member.id] : undefined;
+    return fault === undefined ? member : { ...member, failedCheck: failedCheckOf(fault) };
+  });
+}
+
+function handshakeWarning(member: MemberReport): string {
+  return `${namesOf([member])} may be serving, but e2d cannot check it, because ${member.failedCheck?.error}`;
 }
 
 /**

@@ -3,9 +3,11 @@ import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { etcdIsNotRunning, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
+import { checkOf, conditionOf, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { BackupHealthReport, CertificateReport } from '../../../machines/status-report.ts';
 import {
+  type DataCondition,
   type FailedCheck,
   isUnknown,
   observed,
@@ -25,6 +27,8 @@ export interface VerdictInputs {
   /** The time since `etcdFinding` changed. The next field is the same for `quorumFinding`. */
   readonly etcdSinceMs?: number;
   readonly quorumSinceMs: number;
+  /** The time since the chart entered its state. */
+  readonly stateSinceMs: number;
   readonly backupHealth?: BackupHealthReport | undefined;
   readonly certificates: readonly CertificateReport[];
   /** Set while a certificate file cannot be read or used. */
@@ -48,6 +52,7 @@ export function verdictsOf(snapshot: NodeSnapshot, inputs: VerdictInputs): Verdi
     quorum: hasWitnesses ? observed('held', 0) : ownQuorumVerdict(snapshot, inputs),
     backup: backupHealth === undefined ? null : backupVerdict(backupHealth),
     certificates: certificatesVerdict(etcd, inputs),
+    data: hasLookedForEtcd(snapshot) ? dataVerdict(context, inputs) : null,
   };
 }
 
@@ -119,6 +124,19 @@ function awaitsAbsentMajority(context: NodeContext): boolean {
     (peer) => peer.liveness === 'alive' && peer.data === 'readable' && !peer.wasRemoved,
   );
   return 1 + withData.length < quorumOf(voters);
+}
+
+/** A check stays valid while the files are unchanged, and the node keeps watching them. */
+function dataVerdict(
+  { data }: NodeContext,
+  { stateSinceMs }: VerdictInputs,
+): Verdict<DataCondition> | null {
+  const notChecked = (error: string) => unknown({ cause: 'not-checked', error }, stateSinceMs);
+  if (data.kind === 'unknown') return notChecked(data.problem);
+  if (data.kind !== 'unreadable') return null;
+  const check = checkOf(data);
+  if (check !== undefined) return observed(conditionOf([reportOfCheck(check)]), 0);
+  return notChecked(data.checkError ?? 'e2d has not finished reading the data');
 }
 
 /** Dates alone do not make a certificate valid. It must also be accepted. */

@@ -94,6 +94,14 @@ function restoreWait(snapshot: NodeSnapshot): WaitReport | null {
   return { rule: 'S4', sentence: planStep.reason, ...lostCoordinatorAdvice(snapshot.context) };
 }
 
+const replaceFiles = 'Put the missing or damaged files back into the backup store.';
+
+/** S24: these errors show no damage. */
+const repairsByCode: Readonly<Record<string, string>> = {
+  E2D_SNAPSHOT_KEY: 'Restart e2d with the missing key in --snapshot-decryption-key-file.',
+  E2D_SNAPSHOT_NEWER: 'Use the etcd version that wrote the snapshot, or a newer one.',
+};
+
 /** S28: retrying does not help if the backup is damaged or incomplete. */
 function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitReport, 'remedies'> {
   if (fault === null || !isBackupDamage(fault.code) || order?.kind === 'goBack') return {};
@@ -102,10 +110,7 @@ function backupRemedies({ fault, order }: NodeSnapshot['context']): Pick<WaitRep
   const when = 'If they are permanently lost';
   return {
     remedies: [
-      takeAction(
-        'repair-backup-store',
-        'Put the missing or damaged files back into the backup store.',
-      ),
+      takeAction('repair-backup-store', repairsByCode[fault.code] ?? replaceFiles),
       ...(point === undefined ? [] : [runCommand([...args, point], { when })]),
       takeAction(
         'choose-backup',

@@ -26,7 +26,12 @@ export async function readChangeLogRange(
   let hash =
     start && neededSegments[0]?.first === start.revision + 1 ? RunningHash.from(start, null) : null;
   const damagedSegmentError = ({ key, first: from }: Segment) =>
-    new DamagedSegmentError({ safe: from - 1, last: chain.last, what: `${key} cannot be used` });
+    new DamagedSegmentError({
+      safe: from - 1,
+      last: chain.last,
+      what: `${key} cannot be used`,
+      condition: 'damaged',
+    });
   const bodies = await Promise.all(neededSegments.map(({ key }) => read(key)));
   const changes = neededSegments.flatMap((segment, at) => {
     const body = bodies[at];

@@ -1,3 +1,4 @@
+import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
@@ -96,6 +97,13 @@ describe('stored changes', () => {
       message: expect.stringContaining('revision 13 is stored twice with different content'),
       remedy: 'The newest revision that this change log can restore is 12.',
     });
+  });
+
+  test('S24: are not called damaged if a later version wrote them', async () => {
+    const objects = new MemoryStore();
+    await storeRevisions(objects, range(11, 12), { from: start, key: null });
+    objects.put(objects.keys[0] ?? '', gzipSync('{"version":99}\n'));
+    await expect(readAll(objects)).rejects.toThrow(/^The change log is unusable, (?!.*damaged)/);
   });
 
   test('can be read from any segment without reading the earlier ones', async () => {

@@ -66,7 +66,28 @@ test('S24: status names a gap, and promises only what follows it', async () => {
   await store.lose(store.segmentKey(followed, 106));
   nowMs += 60_000;
   expect(await line()).toContain(
-    'earlier ranges only, with 2 gaps, the last at revisions 106 to 115',
+    'earlier ranges, if any, with 2 gaps, the last at revisions 106 to 115',
   );
   expect(watch.report()?.reachableFrom).toBeNull();
+});
+
+test('S24: status promises no revision whose backup key is missing', async () => {
+  const store = new BackupFixture();
+  let followed = store.snapshot(10, { encryptionKeyId: '0123456789abcdef' });
+  await store.log(followed, 20);
+  const watch = new ContinuityWatch({ nowMs: () => 0 }, () => followed.id);
+  const line = async () => {
+    const { view } = store;
+    await watch.refresh(view, await view.catalogue.list({ signal }), { lineage: 'oak', signal });
+    return describeEarliestPoint(watch.report() ?? undefined);
+  };
+  expect(await line()).toContain('earlier ranges, if any, with a gap at revisions 10 to 20');
+
+  followed = store.snapshot(20);
+  await store.log(followed, 30);
+  expect(await line()).toContain(`${utcSeconds(second(20))} onward`);
+  const backup = await store.reader();
+  const planFor = (revision: number) => backup.plan({ kind: 'revision', revision }, seeker);
+  expect(await planFor(15)).toMatchObject({ kind: 'refusal', reason: 'key' });
+  expect(await planFor(25)).toMatchObject({ kind: 'plan', revision: 25 });
 });

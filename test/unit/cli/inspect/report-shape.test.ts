@@ -10,6 +10,7 @@ describe('the inspect report schema', () => {
   test.each(reports)('accepts what a node builds, also after a JSON round trip', (report) => {
     expect(isInspectReport(JSON.parse(JSON.stringify(report)))).toBe(true);
     expect(isInspectReport({ ...report, later: 'addition' })).toBe(true);
+    expect(isInspectReport({ ...report, verdicts: undefined })).toBe(true);
   });
 
   const report = suspectingRun().report();
@@ -28,6 +29,13 @@ describe('the inspect report schema', () => {
     ['a rule of another version', { decision: { ...report.decision, rule: 'S99' } }],
     ['a state value', { state: { active: 7 } }],
     ['a chart', { charts: [{ name: 'join' }] }],
+    ['the list of verdicts', { verdicts: null }],
+    ['a missing verdict', { verdicts: { ...report.verdicts, quorum: undefined } }],
+    ['a verdict without an age', { verdicts: { ...report.verdicts, etcd: { state: 'healthy' } } }],
+    [
+      'an unknown state without a cause',
+      { verdicts: { ...report.verdicts, backup: { state: 'unknown', checkedAgoMs: 0 } } },
+    ],
     ['an active state', { active: [{ id: 'node' }] }],
   ])('rejects a report where %s is invalid', (_, wrong) => {
     expect(isInspectReport({ ...report, ...wrong })).toBe(false);

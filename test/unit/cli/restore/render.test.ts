@@ -3,6 +3,7 @@ import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.t
 import { revisionReached } from '../../../../machines/backup/stored-lineage.ts';
 import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
+import { unknown } from '../../../../machines/verdict.ts';
 import type { RestoreReceipt } from '../../../../src/backup/restore/receipt.ts';
 import { renderApproval, renderRollback } from '../../../../src/cli/restore/preview.ts';
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
@@ -185,6 +186,14 @@ describe('the recovery sources of a cluster without quorum', () => {
   const report: StatusReport = { ...degraded, members: [...degraded.members.slice(0, 2), m3] };
   const { latest } = stored;
   const view = { report, latest, ranked, storeProblem: null, olderSnapshots: 4, movedAside: [] };
+
+  test('S24: do not claim that quorum is lost if its check only timed out', () => {
+    const slow = unknown({ cause: 'slow', error: 'etcd did not answer in time' }, 12_000);
+    const verdicts = { etcd: slow, quorum: slow, backup: null, certificates: null };
+    const text = renderRecoverySources({ ...view, report: { ...report, verdicts } });
+    expect(text).toMatch(/^Cannot tell whether .* unknown for 12s \(etcd did not answer in time\)/);
+    expect(text).not.toContain('no quorum');
+  });
 
   test('are listed with what each choice would lose', () => {
     expect(renderRecoverySources(view)).toBe(

@@ -6,7 +6,12 @@ import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
 test('keeps the whole cause of a withdrawn proposal, including the lost revisions', () => {
-  const error = new DamagedSegmentError({ safe: 33, last: 38, what: 'a segment cannot be used' });
+  const error = new DamagedSegmentError({
+    safe: 33,
+    last: 38,
+    what: 'a segment cannot be used',
+    condition: 'damaged',
+  });
   const { reason } = withdrawalRequest({ error } as never);
   const report = new InspectedRun().report();
   const step = {

@@ -133,6 +133,15 @@ describe('S28: advice on damaged data', () => {
     );
   });
 
+  test.each([
+    ['damaged', 'found a defect', salvageable('c', 40)],
+    ['unusable', 'found no defect', salvageable('c', 40, true)],
+    ['unusable', 'has no result', unchecked('c')],
+  ])('S24: data is called %s if its check %s', (condition, _, other) => {
+    const advice = adviseOnDamage(factsOf({ peers: [intact('b'), other] }));
+    expect(advice?.reason).toContain(`the data on a and c is ${condition}.`);
+  });
+
   test('the intact member is advised to recover, without reading the backup store', () => {
     const facts = factsOf({
       data: { kind: 'readable', member: null },

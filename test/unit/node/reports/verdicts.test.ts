@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
+import type { OwnData } from '../../../../machines/disk-facts.ts';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
 import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
 import { type StatusInputs, statusReport } from '../../../../src/node/reports/status.ts';
+import { verdictsOf } from '../../../../src/node/reports/verdicts.ts';
 import { recoverableLineage } from '../../../../src/recovery/refusals.ts';
-import { status } from '../../../support/builders.ts';
-import { ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';
+import { member, status, statuses } from '../../../support/builders.ts';
+import { ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 function reportOf({ snapshot }: ChartRun, more: Partial<StatusInputs> = {}) {
   return statusReport(snapshot, {
@@ -85,4 +87,47 @@ test('a restart after a failed installation shows that failure', () => {
   expect(text).toContain('exited with an error 3s ago: Cannot download etcd.');
   expect(text).toContain('What to do: Use apt.');
   expect(text).not.toContain('Next: install etcd');
+});
+
+test('S24: a member whose certificate is rejected is shown with that cause', () => {
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  const run = settledVoter().send(observed(0, { members, statuses: statuses('a', 'b') }));
+  const textAfter = (message: string) => {
+    const report = reportOf(run, { memberFaults: { mc: { code: 'unavailable', message } } });
+    expect(report.members[2]).toMatchObject({ health: 'unhealthy', failedCheck: {} });
+    return renderStatus(report, { colour: false });
+  };
+  const text = textAfter('certificate has expired');
+  expect(text).toMatch(/^c +follower +unknown \(TLS\)/m);
+  expect(text).toMatch(
+    /^Warning: c may be serving, .* TLS handshake .*: certificate has expired$/m,
+  );
+  expect(text).toContain('Next: an operator must check the certificates');
+  expect(textAfter('connect ECONNREFUSED')).toMatch(/^c +follower +unhealthy/m);
+});
+
+const end = { term: 1, index: 9, revision: 5 };
+test.each<[Partial<Extract<OwnData, { kind: 'unreadable' }>>, object]>([
+  [{ check: { damaged: 'wal', problem: 'x', end } }, { state: 'damaged' }],
+  [{ check: { damaged: 'database', problem: 'x' } }, { state: 'damaged' }],
+  [{ check: { damaged: null, end } }, { state: 'unusable' }],
+  [{ check: 'pending' }, { state: 'unknown' }],
+  [
+    { check: 'failed', checkError: 'EACCES' },
+    { state: 'unknown', error: 'EACCES' },
+  ],
+])('S24: only a check that finds a defect shows damage: %j', (found, data) => {
+  const { snapshot } = settledVoter();
+  const context = {
+    ...snapshot.context,
+    data: { kind: 'unreadable', problem: 'x', ...found },
+  } as const;
+  const inputs = { quorumSinceMs: 0, stateSinceMs: 0, certificates: [] };
+  expect(verdictsOf({ ...snapshot, context }, inputs).data).toMatchObject(data);
+});
+
+test('the Next line does not depend on the wording of the report', () => {
+  const report = reportOf(settledVoter());
+  const reworded = { ...report, next: 'all is well', nextAction: null };
+  expect(renderStatus(reworded, { colour: false })).not.toContain('Next:');
 });
