@@ -5,7 +5,14 @@ import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { ClusterId } from '../../../machines/facts.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions } from './endpoint.ts';
-import { EtcdError, errorAtEndpoint, isEtcdAuthError, toEtcdError } from './etcd-error.ts';
+import {
+  EtcdError,
+  errorAtEndpoint,
+  isEtcdAuthError,
+  toEtcdError,
+  wasNeverSent,
+  withKnownCause,
+} from './etcd-error.ts';
 import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
 
 /** PEM data. Without `ca`, Node's default CAs are trusted. */
@@ -110,6 +117,7 @@ export class Connection {
   #tlsInUse: EndpointTls | undefined;
   /** The time of the last answer from etcd, or of the last dial when that was later. */
   #lastResponseAtMs = 0;
+  #lastConnectError: EtcdError | null = null;
   #lastResponder: DataOwner | null = null;
 
   constructor(url: string, options: ConnectionOptions) {
@@ -176,10 +184,12 @@ export class Connection {
       const response = await rpc(client, { deadline, interceptors });
       this.#lastResponseAtMs = performance.now();
       this.#lastResponder = responderOf(response);
+      this.#lastConnectError = null;
       return response;
     } catch (thrown) {
       this.#lastResponder = null;
-      const error = toEtcdError(thrown);
+      const error = withKnownCause(toEtcdError(thrown), this.#lastConnectError);
+      if (wasNeverSent(error)) this.#lastConnectError = error;
       if (error.code === 'deadline') this.#redialIfUnresponsive(client);
       if (aborted()) throw this.#abortedError();
       // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.

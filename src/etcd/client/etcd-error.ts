@@ -107,6 +107,15 @@ export function wasNeverSent({ code, cause }: EtcdError): boolean {
   return code === 'unavailable' && notConnected.test(grpcStatusIn(textOf(cause)).message ?? '');
 }
 
+/**
+ * A new gRPC channel shares the failed connection of its predecessor, but has no cause to report
+ * until the next attempt. This returns the earlier error of the same endpoint in that case.
+ */
+export function withKnownCause(error: EtcdError, previous: EtcdError | null): EtcdError {
+  const [, cause] = notConnected.exec(grpcStatusIn(textOf(error.cause)).message ?? '') ?? [];
+  return cause === 'null' && previous !== null ? previous : error;
+}
+
 /** Adds the endpoint to the error message, and a hint if it is an auth error. */
 export function errorAtEndpoint(url: string, { code, message, cause }: EtcdError): EtcdError {
   const hint = isEtcdAuthError({ code }) ? authErrorHint : '';
