@@ -1,5 +1,6 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import type { DataOwner } from '../../machines/disk-facts.ts';
 import { joinWithAnd } from '../../machines/join-with-and.ts';
 import { runTool } from '../backup/restore/offline/run-tool.ts';
 import { textOf } from '../errors/e2d-error.ts';
@@ -124,15 +125,16 @@ async function isLocked(path: string): Promise<boolean> {
 }
 
 /** Reads the member list from one member's data. Throws `E2D_ADOPT_REFUSED`. */
-export async function readClusterFromData(dataDir: string): Promise<OwnCluster> {
+export async function readClusterFromData(dataDir: string): Promise<OwnCluster & DataOwner> {
   const { data } = await inspectDataDir(dataDir);
   const database = join(dataDir, 'member', 'snap', 'db');
   const members = await readDatabaseMembers(database).catch(() => []);
   const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
   const localMember = members.find(({ id }) => id === owner?.memberId);
-  if (data.kind === 'readable' && localMember !== undefined) {
+  if (data.kind === 'readable' && owner !== null && localMember !== undefined) {
     const clientUrls = await readPublishedUrls(dataDir, localMember.id).catch(() => null);
-    return { own: { ...localMember, clientUrls: clientUrls ?? localMember.clientUrls }, members };
+    const own = { ...localMember, clientUrls: clientUrls ?? localMember.clientUrls };
+    return { ...owner, own, members };
   }
   const why = 'problem' in data ? data.problem : `${dataDir} contains no member data`;
   throw refused(why, 'Pass the data directory of the etcd to adopt with --data-dir.');

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import type { ClusterId } from '../../machines/facts.ts';
 import { isSameAddress } from '../../machines/quorum.ts';
 import { shellQuote } from '../../machines/shell-quote.ts';
 import { badConfig } from '../config/bad-config.ts';
@@ -40,6 +41,8 @@ import {
 /** The plan for e2d to take over one etcd on this machine. */
 export interface AdoptionPlan {
   readonly found: FoundEtcd;
+  /** The cluster that its data belongs to. */
+  readonly clusterId: ClusterId;
   readonly supervisor: Supervisor;
   /** An enabled unit that would start this etcd later but does not run it now, or null. */
   readonly waiting: string | null;
@@ -116,6 +119,7 @@ export async function planAdoption(
   if (disabled !== null) await refuseDependents(disabled, signal);
   return {
     found,
+    clusterId: cluster.clusterId,
     supervisor,
     file,
     text,

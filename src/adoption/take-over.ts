@@ -39,13 +39,16 @@ export async function resumeIfAdopted(plan: AdoptionPlan, host: HandOverHost): P
   return true;
 }
 
-/** Runs `work` with connections to the etcd to adopt, at its current address, and to its peers. */
+/**
+ * Runs `work` with connections to the etcd to adopt, at its current address, and to its peers.
+ * S22: they accept only the cluster of its data, because that address may lead to another etcd.
+ */
 export async function withFoundEtcd<T>(
-  { config, found }: AdoptionPlan,
+  { config, found, clusterId }: AdoptionPlan,
   work: (cluster: EtcdCluster) => Promise<T>,
 ): Promise<T> {
   const { tls } = await endpointTls(config.tls);
-  const endpoints = createEndpointPool(tls === undefined ? {} : { tls });
+  const endpoints = createEndpointPool({ clusterId, ...(tls && { tls }) });
   try {
     return await work({ own: endpoints.at(clientUrlOf(found)), endpoints });
   } finally {

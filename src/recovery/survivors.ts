@@ -4,6 +4,7 @@ import type { Survivor, SurvivorStatus } from '../../machines/recovery/rank-sour
 import { readablePartOf, reportOfCheck, survivorOf } from '../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../machines/status-report.ts';
 import { textOf } from '../errors/e2d-error.ts';
+import { wrongClusterError } from '../etcd/client/connection.ts';
 import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
 import { checkData } from '../etcd/data-dir/check-data.ts';
 import { readDataEnd } from '../etcd/data-dir/data-end.ts';
@@ -66,6 +67,10 @@ export async function askSurvivors(
       try {
         const etcdStatus = await pool.at(candidate.clientUrl).status({ signal, timeoutMs });
         const { clusterId, raftTerm, raftAppliedIndex, revision, dbSizeBytes } = etcdStatus;
+        // S22: another cluster at a node's address must not hide the data in that node's files.
+        const expected = isReachable && candidate.hasData ? candidate.clusterId : null;
+        if (expected !== null && clusterId !== expected)
+          throw wrongClusterError(candidate.clientUrl, clusterId, expected);
         const status = {
           clusterId,
           raftTerm,

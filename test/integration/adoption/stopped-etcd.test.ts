@@ -1,7 +1,11 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { planAdoption } from '../../../src/adoption/plan.ts';
+import { withFoundEtcd } from '../../../src/adoption/take-over.ts';
+import { realHostEnvironment } from '../../../src/config/host-environment.ts';
 import { readPublishedUrls } from '../../../src/etcd/data-dir/published-urls.ts';
 import { readOwner } from '../../../src/etcd/data-dir/wal-owner.ts';
+import { acquireLock } from '../../../src/etcd/membership/membership-lock.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { type EtcdCluster, startEtcdCluster } from '../../support/etcd-launcher.ts';
 
@@ -45,4 +49,18 @@ test('an invalid config file is reported with the line number and left unchanged
   expect(exit).toBe(2);
   expect(err).toMatch(/\.broken\.yaml line \d+ is not valid YAML/);
   expect(readFileSync(file, 'utf8')).toBe('name: n1\nhost: "a\n');
+});
+
+test('S22: adoption writes nothing if the advertised client URL leads to another cluster', async () => {
+  const other = await startEtcdCluster(1);
+  onTestFinished(() => other.stop());
+  const { dataDir } = cluster.member(0);
+  const request = { file: `${dataDir}.other.yaml`, dataDir, manifest: null, options: {} };
+  const plan = await planAdoption(request, realHostEnvironment(), new AbortController().signal);
+  const flags = new Map([['advertise-client-urls', other.member(0).clientUrl]]);
+  const misdirected = { ...plan, found: { ...plan.found, flags } };
+  const locked = withFoundEtcd(misdirected, ({ own }) =>
+    acquireLock(own, { node: 'm0', change: 'restart' }, { timeoutMs: 30_000, ttlSeconds: 5 }),
+  );
+  await expect(locked).rejects.toMatchObject({ code: 'wrong-member' });
 });

@@ -57,6 +57,12 @@ test('S15: reads this node’s files if its etcd hangs', async () => {
   expect(other).toEqual(['m2', true, undefined]);
 });
 
+test('S22: reads this node’s files if another cluster answers at its address', async () => {
+  const log = { clusterId: 'c2', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
+  const [own] = await found(['m1'], { ...log, revision: 70 });
+  expect(own).toEqual(['m1', true, 70]);
+});
+
 test('S15: shows the higher of two revisions for the local data, as the node uses that one', async () => {
   const inFiles = { clusterId: 'c1', raftTerm: 4, index: 90, dbSizeBytes: null, isAtRest: true };
   const log = { term: 4, index: 90, revision: 105, isOlder: false };
