@@ -130,10 +130,16 @@ export function renewCa(
   const signer = openSigner(file, key);
   const { certificate: old, x509, commonName } = signer;
   if (!x509.verify(x509.publicKey)) {
-    throw new E2dError(`The CA ${JSON.stringify(commonName)} was issued by another CA.`, {
-      code: 'E2D_PKI_AUTHORITY',
-      remedy: 'Have that CA renew it for the same key.',
-    });
+    throw new E2dError(
+      `Cannot renew the CA ${JSON.stringify(commonName)}: it is an intermediate CA, which only its issuer can renew.`,
+      {
+        code: 'E2D_PKI_AUTHORITY',
+        remedy:
+          'Nothing was changed. Keep the CA key, because backups may need it. Have the issuer sign ' +
+          'a new CA certificate with the same name and key, put it in place of the old one, and run ' +
+          '"e2d pki renew" for each node. See docs/runbooks/expired-ca.md.',
+      },
+    );
   }
   const validity = validityFrom(now, lifetimeMs ?? lifetimeOf(signer));
   const renewed = signedCertificate({

@@ -6,9 +6,9 @@ import { loadValues } from '../../config/load-config.ts';
 import type { OptionValues } from '../../config/options.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
 import { type IssuedPair, openCa } from '../../pki/authority.ts';
-import { writeFiles } from '../../pki/certificate-files.ts';
 import { defaultCommonNames } from '../../pki/profiles.ts';
 import { readCertificates } from '../../pki/read-certificates.ts';
+import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf } from '../own-flags.ts';
 import { readPemFile } from '../pki/session.ts';
@@ -62,6 +62,12 @@ export async function issueAndPrint(
   const values = await loadValues({ help, flags }, environment);
   const isFile = commandFlag('output', invocation) === 'file';
   if (user === '' || (isFile && !fileNamePattern.test(user))) throw badUserError(user);
+  if (isFile && user === 'ca') {
+    throw badUserError(
+      user,
+      "Its files would have the CA's names, etcd-ca.crt and etcd-ca.key. Pass --output json.",
+    );
+  }
   if (Object.values(defaultCommonNames).includes(user)) {
     throw badUserError(
       user,
@@ -75,8 +81,9 @@ export async function issueAndPrint(
     terminal.err(`Warning: the certificate expires early, together with its CA, at ${end}.\n`);
   }
   if (isFile) {
-    const paths = await writeToCwd(user, issued, environment);
-    terminal.out(`cert files:  ${paths.join(' ')}\n`);
+    const { names, kept } = await writeToCwd(user, issued, environment);
+    for (const { path, keptAs } of kept) terminal.err(`Kept the old ${path} as ${keptAs}.\n`);
+    terminal.out(`cert files:  ${names.join(' ')}\n`);
     return 0;
   }
   const { certificate, key, caCertificate } = issued;
@@ -95,15 +102,16 @@ async function writeToCwd(
   user: string,
   { certificate, key, caCertificate }: UserCertificate,
   { cwd }: HostEnvironment,
-): Promise<readonly string[]> {
+) {
   const names = ['etcd-ca.crt', `etcd-${user}.crt`, `etcd-${user}.key`] as const;
   const [ca, crt, keyFile] = names;
-  await writeFiles([
+  const files = [
     { path: resolve(cwd, keyFile), content: key, kind: 'key' },
     { path: resolve(cwd, crt), content: certificate, kind: 'certificate' },
     { path: resolve(cwd, ca), content: caCertificate, kind: 'certificate' },
-  ]);
-  return names;
+  ] as const;
+  const kept = await replaceKeepingKeys(files, systemClock.wallTime());
+  return { names, kept };
 }
 
 export function badUserError(user: string, remedy?: string): E2dError {

@@ -113,6 +113,16 @@ describe('a certificate is issued', () => {
       '600',
     ]);
   });
+
+  test('S31: as files, and keeps the key that they replace', async () => {
+    const issue = () => callE2d('etcd', 'issue', '--output', 'file', 'again', ...caFlags);
+    expect((await issue()).err).not.toContain('Kept');
+    const before = readFileSync(join(directory, 'etcd-again.key'), 'utf8');
+    const { out, err } = await issue();
+    expect(out).toBe('cert files:  etcd-ca.crt etcd-again.crt etcd-again.key\n');
+    const kept = err.match(/\S+\.\d{8}T\d{6}Z/g) ?? [];
+    expect(kept.map((path) => readFileSync(path, 'utf8'))).toEqual([before]);
+  });
 });
 
 describe('refuses', () => {
@@ -133,6 +143,7 @@ describe('refuses', () => {
       ['issue', 'etcd client'],
       /bad etcd username: etcd client\nThis name is reserved for node certificates/,
     ],
+    [['issue', 'ca', '--output', 'file'], /would have the CA's names/],
     [['issue', '../shop', '--output', 'file'], /bad etcd username: \.\.\/shop/],
     [['issue', '--ttl', '10s', 'shop'], /--ttl "10s" must be a duration from 1m/],
     [['root-issue', 'shop'], /takes no argument/],

@@ -505,6 +505,20 @@ describe('S31', () => {
     expect(await Promise.all((await keptKeys()).map(contentOf))).toEqual(['k'.repeat(32)]);
   });
 
+  test('an intermediate CA is renewed only by its issuer, as the error says', async () => {
+    const below = new CertificateAuthority('top');
+    const ca = new CertificateAuthority('between', { below });
+    await writeFile(at('ca.crt'), ca.certificate);
+    await writeFile(at('ca.key'), ca.key);
+    await pki('gencerts', ...caFlags(), '--output-dir', dir, '--hosts', 'a');
+    const { err } = await pki('renew', '--ca', '--dir', dir);
+    expect(err).toMatch(/intermediate CA.*same name and key.*expired-ca\.md/s);
+    expect(await contentOf('ca.crt')).toBe(ca.certificate);
+    const renewed = new CertificateAuthority('between', { below, key: ca.key });
+    await writeFile(at('ca.crt'), renewed.certificate + below.certificate);
+    expect(await pki('renew', '--dir', dir)).toMatchObject({ exit: 0 });
+  });
+
   test('an expired CA is renewed with its key, and the rest of its file stays', async () => {
     const now = new Date(Date.now() - 86_400_000);
     const options = { algorithm: 'ecdsa-p256', lifetimeMs: 3_600_000, now } as const;
