@@ -1,12 +1,14 @@
 import type { WriteTimeRange } from '../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
+import { restoreTestKey } from '../../src/backup/catalogue/layout.ts';
 import { Catalogue } from '../../src/backup/catalogue/read-catalogue.ts';
 import { coverageRecordKey } from '../../src/backup/chain/change-log-layout.ts';
 import { RunningHash } from '../../src/backup/chain/running-hash.ts';
 import { BackupReader } from '../../src/backup/snapshots/backup-reader.ts';
 import {
   buildRecord,
+  buildRestoreTest,
   NOW_MS,
   objectsOf,
   type RecordOverrides,
@@ -89,6 +91,28 @@ export class BackupFixture {
     if (hash === undefined) throw new Error(`There is no snapshot ${id}.`);
     return hash;
   }
+}
+
+/** Six lineages, 20 seconds apart, each restored from the end of the one before. */
+export async function nights({ isTested = true, lastParent = {} } = {}) {
+  const store = new BackupFixture();
+  const records: SnapshotRecord[] = [];
+  for (let night = 0; night < 6; night += 1) {
+    const before = records.at(-1);
+    const parent = before && {
+      ...{ lineage: before.lineage, snapshotId: before.id, revision: before.revision + 10 },
+      ...(night === 5 && lastParent),
+    };
+    const record = store.snapshot(night * 20 + 1, {
+      lineage: `l${night}`,
+      parent: parent ?? null,
+    });
+    await store.log(record, record.revision + 10);
+    records.push(record);
+  }
+  const key = restoreTestKey(records[5].id, second(105));
+  if (isTested) store.objects.put(key, JSON.stringify(buildRestoreTest('proven')));
+  return { store, records };
 }
 
 function startOf({ id: snapshotId, lineage, revision }: SnapshotRecord) {

@@ -45,6 +45,10 @@ export class MemoryStore implements ObjectStore {
     return [...this.#objects.keys()].sort();
   }
 
+  bytes(key: string): Buffer | undefined {
+    return this.#objects.get(key);
+  }
+
   text(key: string): string | undefined {
     return this.#objects.get(key)?.toString('utf8');
   }

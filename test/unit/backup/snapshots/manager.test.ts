@@ -3,8 +3,9 @@ import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
 import { type ManagerDeps, StoreManager } from '../../../../src/backup/snapshots/manager.ts';
 import { systemClock } from '../../../../src/clock/clock.ts';
-import { BackupFixture } from '../../../support/built-backup.ts';
+import { BackupFixture, nights } from '../../../support/built-backup.ts';
 import { load } from '../../config/machine.ts';
+import { buildRestoreTest } from '../catalogue/build-entries.ts';
 
 const { signal } = new AbortController();
 
@@ -51,3 +52,22 @@ test.each(['auto', 'manual'])(
     });
   },
 );
+
+test.each([
+  ['prunes ancestors after a restore test that passed', 'true', 'proven', true],
+  ['does not prune after a restore test that failed', 'true', 'failed', false],
+  ['does not prune after a restore test by default', 'false', 'proven', false],
+] as const)('S6: %s', async (_, optIn, outcome, isPruned) => {
+  const { store, records } = await nights();
+  const windows = ['all', 'hourly', 'daily'].map((name) => [`snapshot-keep-${name}`, '60s']);
+  const manager = await managerOf(
+    store,
+    { ...Object.fromEntries(windows), 'snapshot-prune-ancestors': optIn },
+    {
+      lineage: async () => 'l5',
+      runRestoreTest: async (snapshotId) => ({ ...buildRestoreTest(outcome), snapshotId }),
+    },
+  );
+  await manager.runRestoreTest(records[5].id, signal);
+  expect(store.objects.keys.some((key) => key.includes(records[0].id))).toBe(!isPruned);
+});

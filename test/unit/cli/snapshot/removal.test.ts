@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { nights } from '../../../support/built-backup.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
 import { buildRecord, DAY_MS, HOUR_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
@@ -48,4 +50,23 @@ test('a refused prune prints the full command that forces it, also on a narrow t
   expect(refused.out).toMatch(new RegExp(`^ID +RESULT\n${ids.at(-1)}  kept\n`));
   const pruned = await callE2d(...printedCommand(refused.out));
   expect(pruned).toMatchObject({ exit: 0, out: expect.stringContaining('5 removed') });
+});
+
+test('S6: prune removes snapshots of ancestors only with --snapshot-prune-ancestors', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-removal-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const { store, records } = await nights();
+  for (const key of store.objects.keys) {
+    await mkdir(dirname(join(directory, key)), { recursive: true });
+    await writeFile(join(directory, key), store.objects.bytes(key) ?? '');
+  }
+  const windows = ['all', 'hourly', 'daily'].map((name) => `--snapshot-keep-${name}=60s`);
+  const call = ['snapshot', 'prune', '--lineage=l5', `--snapshot-backup-url=file://${directory}`];
+  const oldest = join(directory, records[0].id, 'e2d.json');
+  expect(await callE2d(...call, ...windows)).toMatchObject({ exit: 0 });
+  expect(existsSync(oldest)).toBe(true);
+  expect(await callE2d(...call, ...windows, '--snapshot-prune-ancestors')).toMatchObject({
+    exit: 0,
+  });
+  expect(existsSync(oldest)).toBe(false);
 });

@@ -1,10 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../../machines/backup/lineages.ts';
-import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { restoreTestKey } from '../../../../src/backup/catalogue/layout.ts';
 import { pruneStore } from '../../../../src/backup/snapshots/prune.ts';
-import { BackupFixture, second } from '../../../support/built-backup.ts';
-import { buildRestoreTest } from '../../backup/catalogue/build-entries.ts';
+import { BackupFixture, nights, second } from '../../../support/built-backup.ts';
 
 const { signal } = new AbortController();
 const policy = { allMs: 0, hourlyMs: 40_000, dailyMs: 0, count: null };
@@ -46,27 +43,6 @@ test('S30: keeps a requested snapshot that has other users, or that bridges a ga
 });
 
 describe('the lineages of a cluster that stops every night', () => {
-  /** Six lineages, 20 seconds apart, each restored from the end of the one before. */
-  async function nights({ isTested = true, lastParent = {} } = {}) {
-    const store = new BackupFixture();
-    const records: SnapshotRecord[] = [];
-    for (let night = 0; night < 6; night += 1) {
-      const before = records.at(-1);
-      const parent = before && {
-        ...{ lineage: before.lineage, snapshotId: before.id, revision: before.revision + 10 },
-        ...(night === 5 && lastParent),
-      };
-      const record = store.snapshot(night * 20 + 1, {
-        lineage: `l${night}`,
-        parent: parent ?? null,
-      });
-      await store.log(record, record.revision + 10);
-      records.push(record);
-    }
-    const key = restoreTestKey(records[5].id, second(105));
-    if (isTested) store.objects.put(key, JSON.stringify(buildRestoreTest('proven')));
-    return { store, records };
-  }
   const optIn = { prunesAncestors: true };
 
   test('expire on request, with their logs, but not inside the window', async () => {

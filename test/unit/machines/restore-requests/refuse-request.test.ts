@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { refuseRestoreRequest } from '../../../../machines/restore-requests/refuse-request.ts';
+import {
+  mayBeTooEarly,
+  refuseRestoreRequest,
+} from '../../../../machines/restore-requests/refuse-request.ts';
 import { member, peer, settings, statuses } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
@@ -24,6 +27,13 @@ test('a rollback requires every node of the cluster', () => {
   expect(refuseRestoreRequest(contextWith('b'), order)).toContain(
     '2 of 3 nodes are running (missing: c)',
   );
+});
+
+test('only the refusal of a rollback that waits for nodes may pass', () => {
+  expect(mayBeTooEarly(contextWith('b'), order)).toBe(true);
+  expect(mayBeTooEarly(contextWith('b', 'c'), order)).toBe(false);
+  expect(mayBeTooEarly(contextWith('b'), { ...order, lineage: 'l9' })).toBe(false);
+  expect(mayBeTooEarly(contextWith('b'), { ...order, kind: 'rebuild' })).toBe(false);
 });
 
 test('refuses a request for another lineage', () => {

@@ -253,3 +253,10 @@ describe('the recent steps', () => {
     expect(report.recent.at(-1)?.to).toBe(statePath(report.state));
   });
 });
+
+test('a step has the error of a failed effect as its cause, with the offered restore points', () => {
+  const cause = { code: 'E2D_CHAIN_BROKEN', message: 'A gap.', restorePoints: ['s1@7'] };
+  const steps = suspectingRun().fails('chooseSnapshot', cause).report().recent;
+  expect(steps.at(-1)?.cause).toEqual(cause);
+  expect(steps.slice(0, -1).filter((step) => 'cause' in step)).toEqual([]);
+});
