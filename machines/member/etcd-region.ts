@@ -55,6 +55,12 @@ export const etcdRegion = memberSetup.createStateConfig({
         },
         onError: [
           {
+            guard: withError('rebuildIsNeedless'),
+            target: '#member.inactive',
+            actions: [withError('send error.reported'), 'send restore.incomplete'],
+            meta: { rule: 'S15' },
+          },
+          {
             guard: withError('launchRefusesSettings'),
             target: 'launching',
             reenter: true,

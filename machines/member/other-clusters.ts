@@ -1,11 +1,16 @@
 import type { ClusterView } from '../context.ts';
-import type { ClusterAnswer, Member } from '../facts.ts';
+import type { ClusterAnswer, ErrorInfo, Member } from '../facts.ts';
 import { areRivalReplacements, descendsFromAny } from '../lifecycle/ancestry.ts';
 import { isRebuiltFrom } from '../lifecycle/decide-restore.ts';
 import { applicableAnswer } from '../lifecycle/foreign-nodes.ts';
 import { hasReplacedOurCluster, successorIn } from '../lifecycle/rejoin-rebuilt.ts';
 import { rivalsOf } from '../lifecycle/rival-clusters.ts';
-import { isLostAgain, isNeededByOldCluster, rollbackLacksQuorum } from '../lifecycle/rollback.ts';
+import {
+  hasLeftLineage,
+  isLostAgain,
+  isNeededByOldCluster,
+  rollbackLacksQuorum,
+} from '../lifecycle/rollback.ts';
 import { isListedAt, isNodeOfMember } from '../quorum.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import type { MemberContext } from './context.ts';
@@ -57,6 +62,16 @@ export function clusterHasOldAddress(
  */
 export function oldClusterNeedsUs(context: MemberContext): boolean {
   return !context.wayBackIsGone && (isNeededByOldCluster(context) || isLostAgain(context));
+}
+
+/**
+ * The launch of a rebuilt cluster was refused, because the old cluster has quorum again. This node
+ * returns to it with its previous data (S15).
+ */
+export function rebuildIsNeedless(context: MemberContext, { code }: ErrorInfo): boolean {
+  const { identity, wayBackIsGone } = context;
+  const isRebuild = hasLeftLineage(identity) && identity.plan?.plan.snapshot?.isRebuild === true;
+  return isRebuild && code === 'E2D_DATA_AT_STAKE' && !wayBackIsGone;
 }
 
 /**

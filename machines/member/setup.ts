@@ -66,6 +66,7 @@ import {
   oldClusterNeedsUs,
   peersKeepServing,
   processWasStalled,
+  rebuildIsNeedless,
   rivalsAreAlive,
   rivalsAreGone,
   rivalsAreRecorded,
@@ -104,6 +105,7 @@ export const memberSetup = chartSetup({
   ],
   guards: {
     etcdIsAdopted,
+    rebuildIsNeedless,
     launchRefusesSettings,
     etcdServes,
     changedEtcdNeverServes,

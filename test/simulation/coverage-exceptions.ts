@@ -16,7 +16,7 @@ export const walkedByChartTests: readonly string[] = [
   'join.active.waitingForBetterZone #0',
   'join.active.changingMembership #1',
   'member #2',
-  'member.active.etcd.launching #1',
+  'member.active.etcd.launching #2',
   'member.active.etcd.up.starting #1',
   'member.active.quorum.lost #1',
   'member.active.quorum.lost #2',

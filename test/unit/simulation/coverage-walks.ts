@@ -119,6 +119,13 @@ export const checkedWalks: Readonly<Record<string, readonly [() => ChartRun, str
     },
     'restoringFromSnapshot.agreeing',
   ],
+  'the old cluster has quorum again when its replacement is launched': [
+    () =>
+      installingRebuild()
+        .done('installSnapshot', { movedTo: 'member.x' })
+        .fails('launchEtcd', 'E2D_DATA_AT_STAKE'),
+    'takingBack',
+  ],
   'the update of a peer URL fails': [
     () => {
       const members = [member('a', { peerUrls: ['http://localhost:2380'] })];
@@ -513,13 +520,17 @@ function stagedRebuild(): ChartRun {
   return run.done('stageSnapshot', { planId: run.input('stageSnapshot').plan.id });
 }
 
-/** The cluster accepted writes before the rebuild was installed, so its old data runs again. */
-function afterAbandonedRebuild(): ChartRun {
+function installingRebuild(): ChartRun {
   return stagedRebuild()
     .done('confirmLoss', null)
     .writes('pinRestore')
     .writes('pinRestore')
-    .done('stopEtcd', null, 'stopReplacedEtcd')
+    .done('stopEtcd', null, 'stopReplacedEtcd');
+}
+
+/** The cluster accepted writes before the rebuild was installed, so its old data runs again. */
+function afterAbandonedRebuild(): ChartRun {
+  return installingRebuild()
     .fails('installSnapshot', 'E2D_DATA_AT_STAKE')
     .done('takeDataBack', identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' }))
     .done('launchEtcd', { pid: 8 })

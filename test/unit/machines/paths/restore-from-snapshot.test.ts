@@ -975,6 +975,31 @@ describe('a cluster that is rebuilt from one node', () => {
     expect(run.input('launchEtcd')).toMatchObject({ premise: 'data' });
   });
 
+  describe('whose launch is refused, because the old cluster has quorum again', () => {
+    function refusedLaunch(): ChartRun {
+      const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
+      pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
+      run.elapse('hearsay').done('confirmLoss', null);
+      return pin(pin(staged(run).done('confirmLoss', null)))
+        .done('stopEtcd', null, 'stopReplacedEtcd')
+        .done('installSnapshot', { movedTo: 'member.x' })
+        .fails('launchEtcd', 'E2D_DATA_AT_STAKE')
+        .done('stopEtcd', null, 'endUnfollowedEtcd');
+    }
+
+    test('S15: is undone, and the old data runs again', () => {
+      const own = identity('a', { memberId: 'ma', clusterId: 'c1', lineage: 'l1' });
+      const run = refusedLaunch().done('takeDataBack', own);
+      expect(run.context).toMatchObject({ order: null, identity: own });
+      expect(run.input('launchEtcd')).toMatchObject({ premise: 'data' });
+    });
+
+    test('backs off if it cannot be undone', () => {
+      const run = refusedLaunch().fails('takeDataBack').fails('launchEtcd', 'E2D_DATA_AT_STAKE');
+      expect(run.state).toContain('etcd.backingOff');
+    });
+  });
+
   test('yields to another rebuild that was requested at the same time', () => {
     const run = survivor().send({ type: 'operator.restore.requested', order: rebuild });
     pin(run.done('chooseSnapshot', { choice, passedOver: [] }));
