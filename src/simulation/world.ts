@@ -4,7 +4,7 @@ import { quorumOf } from '../../machines/quorum.ts';
 import type { NodeConfig, SnapshotConfig } from '../config/node-config.ts';
 import { clusterRecordKey } from '../etcd/membership/keys.ts';
 import type { DriverEntry } from '../runtime/effects.ts';
-import { trustEachOther } from './certificates/trust.ts';
+import { type CertificateFiles, trustEachOther } from './certificates/trust.ts';
 import { type EtcdDisk, lastIndex } from './etcd/disk.ts';
 import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
 import { EtcdModel } from './etcd/model.ts';
@@ -191,7 +191,7 @@ export class World implements SharedWorld {
     const [one, other] = [from, to].map((host) =>
       this.machines.find(({ address }) => address === host),
     );
-    return !one || !other || trustEachOther(one.certificates, other.certificates);
+    return !one || !other || trustEachOther(inUseOn(one), inUseOn(other));
   }
 
   /**
@@ -278,6 +278,11 @@ export class World implements SharedWorld {
   passed(delayMs: number): Promise<void> {
     return new Promise((resolve) => void this.time.setTimeout(resolve, delayMs));
   }
+}
+
+/** While etcd is stopped, only e2d connects, and it trusts the CAs in the files. */
+function inUseOn({ certificates, etcd }: SimulatedMachine): CertificateFiles {
+  return etcd?.isRunning ? certificates : { ...certificates, inEtcd: certificates.trusted };
 }
 
 const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
