@@ -1,4 +1,7 @@
+import type { E2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import type { ClusterId } from '../../../machines/facts.ts';
+import { dataKey } from '../../backup/catalogue/layout.ts';
+import { lineageDirectory } from '../../backup/chain/change-log-layout.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
 import type { AcknowledgedWrite } from '../etcd/events.ts';
 import type { WorldEvent } from '../events.ts';
@@ -61,7 +64,7 @@ export class BackupLifetimeChecker implements Checker {
     const nowMs = time.nowMs();
     this.#storeFailsSinceMs = store.isFaulty ? (this.#storeFailsSinceMs ?? nowMs) : null;
     const backoffMs = recoveryFactor * (nowMs - (this.#storeFailsSinceMs ?? nowMs));
-    if (store.isFaulty || machines.some(isDisturbed)) {
+    if (store.isFaulty || machines.some((one) => isDisturbed(world, one))) {
       this.#calmSinceMs = Math.max(this.#calmSinceMs, nowMs + backoffMs);
     }
     for (const { name, etcd, disk } of machines) {
@@ -89,7 +92,8 @@ export class BackupLifetimeChecker implements Checker {
     const [due] = since;
     if (due === undefined || due.atMs > dueMs || due.atMs <= this.#calmSinceMs) return;
     if (since.some(({ atMs }, at) => atMs - (since[at - 1] ?? due).atMs > longestPauseMs)) return;
-    if (!isJudged(world, store) || storedUpTo(store, due.clusterId) >= Number(due.revision)) return;
+    if (!isJudged(world, store, due.clusterId)) return;
+    if (storedUpTo(store, due.clusterId) >= Number(due.revision)) return;
     this.#report(`etcd keeps accepting writes, but revision ${due.revision} is not backed up`);
     this.#calmSinceMs = Number.POSITIVE_INFINITY;
   }
@@ -100,12 +104,12 @@ export class BackupLifetimeChecker implements Checker {
     const { disk, etcd } = machines.find((one) => one.name === name) ?? {};
     const clusterId = disk?.data?.clusterId;
     if (store === null || clusterId === undefined || etcd?.isRunning) return;
-    if (sinceMs <= this.#calmSinceMs || !isJudged(world, store)) return;
+    if (sinceMs <= this.#calmSinceMs || !isJudged(world, store, clusterId)) return;
     this.#stopped.set(name, clusterId);
     const stopped = [...this.#stopped.values()].filter((one) => one === clusterId);
     const last = world.acknowledged.findLast((write) => write.clusterId === clusterId);
     const stored = storedUpTo(store, clusterId);
-    if (stopped.length < machines.length || last === undefined || stored === 0) return;
+    if (stopped.length < machines.length || last === undefined) return;
     if (stored >= Number(last.revision)) return;
     this.#report(
       `all members stopped as planned, but the backup ends at revision ${stored}, ` +
@@ -118,18 +122,32 @@ export class BackupLifetimeChecker implements Checker {
   }
 }
 
-/** A machine whose etcd runs cannot back it up without a working e2d and disk. */
-function isDisturbed(machine: SimulatedMachine): boolean {
+/** A backup needs a working e2d and disk. A follower without e2d does not keep it from running. */
+function isDisturbed(world: World, machine: SimulatedMachine): boolean {
   const { e2dProcess, etcd, disk, diskDelayMs, effectsFail, answersLost } = machine;
-  if (e2dProcess === null) return etcd?.isRunning === true;
+  if (e2dProcess === null) return etcd?.isRunning === true && !isFollower(world, machine);
   const hasDiskFault = disk.full || disk.ioError !== null || !disk.isMounted || diskDelayMs > 0;
   return !e2dProcess.time.isRunning || hasDiskFault || effectsFail > 0 || answersLost > 0;
 }
 
-/** Damage destroys what was stored, and a reverted disk uses the same revisions twice. */
-function isJudged({ rollBackCount }: World, store: SimulatedStore): boolean {
-  const isIntact = intactSnapshots(store).length === store.entries.length;
-  return rollBackCount === 0 && store.damagedSegments.size === 0 && isIntact;
+function isFollower({ etcd }: World, { disk: { data } }: SimulatedMachine): boolean {
+  const processes = etcd.clusters().get(data?.clusterId ?? '')?.processes ?? [];
+  return processes.some(({ memberId, role }) => memberId === data?.memberId && role === 'follower');
+}
+
+/**
+ * Damage destroys what was stored, and a reverted disk uses the same revisions twice. Foreign
+ * objects and damage to the backup of another cluster excuse nothing.
+ */
+function isJudged({ rollBackCount }: World, store: SimulatedStore, clusterId: ClusterId): boolean {
+  const intactIds = new Set(intactSnapshots(store).map(({ id }) => id));
+  const isDamaged = ({ id, record }: E2dEntry) => {
+    const data = store.objects.get(dataKey(id));
+    if (data?.kind === 'data' && data.keyspace.clusterId !== clusterId) return false;
+    const directory = lineageDirectory(record.lineage);
+    return !intactIds.has(id) || [...store.damagedSegments].some((key) => key.startsWith(directory));
+  };
+  return rollBackCount === 0 && !store.snapshots.some(isDamaged);
 }
 
 /** Returns the last revision of a cluster that a snapshot and the changes after it lead to. */
