@@ -15,8 +15,8 @@ export interface RetentionRequest extends Partial<Pick<StoreContents, 'logs' | '
   readonly lineage: string;
   readonly policy: RetentionPolicy;
   readonly nowMs: number;
-  /** The newest snapshot that was verified by other means than a stored restore test. */
-  readonly newestVerifiedId?: string | null;
+  /** The snapshot that is being restore-tested. It may become the newest tested one (S6). */
+  readonly underTestId?: string | null;
   /** The ids of the snapshots that have a change log. */
   readonly chained?: ReadonlySet<string>;
   /** An operator has asked to prune even if the plan would be refused. */
@@ -121,7 +121,7 @@ export function prunedAncestors({
 }
 
 function factsOf(request: RetentionRequest): LineageFacts {
-  const { entries, lineage, nowMs, newestVerifiedId, chained = new Set() } = request;
+  const { entries, lineage, nowMs, underTestId, chained = new Set() } = request;
   const { logs = new Map(), times = new Map() } = request;
   const byLineage = snapshotsByLineage(entries);
   const lineageEntries = byLineage.get(lineage) ?? [];
@@ -138,8 +138,8 @@ function factsOf(request: RetentionRequest): LineageFacts {
   const verified = lineageEntries.find(({ proof }) => proof?.outcome === 'proven');
   keepAlways(verified, 'Newest restore-tested snapshot of its lineage.');
   keepAlways(
-    lineageEntries.find(({ id }) => id === newestVerifiedId),
-    'Newest verified snapshot of its lineage.',
+    lineageEntries.find(({ id }) => id === underTestId),
+    'Its restore test is running.',
   );
   const newestWithLog = lineageEntries.find(({ id }) => chained.has(id));
   keepAlways(newestWithLog, 'Newest snapshot with a change log.');

@@ -58,6 +58,7 @@ export class StoreManager implements SnapshotManager {
   #schedule: SnapshotSchedule | null = null;
   /** The store is read every few seconds, so problems of the previous read are not logged again. */
   #loggedProblems: readonly string[] = [];
+  #underTestId: string | null = null;
 
   constructor(deps: ManagerDeps) {
     this.#deps = deps;
@@ -223,7 +224,8 @@ export class StoreManager implements SnapshotManager {
     const { clock, onProblem } = this.#deps;
     const nowMs = clock.wallTime().getTime();
     const policy = config.retention;
-    const report = await pruneStore(catalogue, { lineage, policy, keys, nowMs, signal });
+    const request = { lineage, policy, keys, nowMs, underTestId: this.#underTestId, signal };
+    const report = await pruneStore(catalogue, request);
     await catalogue.store.cleanUp?.(nowMs, { signal }).catch((error: unknown) => {
       signal.throwIfAborted();
       onProblem(textOf(error));
@@ -249,7 +251,11 @@ export class StoreManager implements SnapshotManager {
 
   async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
     const { config, onProblem } = this.#deps;
-    const result = await this.#deps.runRestoreTest(snapshotId, await this.open(), signal);
+    const opened = await this.open();
+    this.#underTestId = snapshotId;
+    const result = await this.#deps.runRestoreTest(snapshotId, opened, signal).finally(() => {
+      if (this.#underTestId === snapshotId) this.#underTestId = null;
+    });
     if (result.outcome !== 'proven' || !config.retention.prunesAncestors) return result;
     // Pruning normally follows a snapshot, but a cluster that stops every night may take no other.
     try {

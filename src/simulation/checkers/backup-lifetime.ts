@@ -145,7 +145,9 @@ function isJudged({ rollBackCount }: World, store: SimulatedStore, clusterId: Cl
     const data = store.objects.get(dataKey(id));
     if (data?.kind === 'data' && data.keyspace.clusterId !== clusterId) return false;
     const directory = lineageDirectory(record.lineage);
-    return !intactIds.has(id) || [...store.damagedSegments].some((key) => key.startsWith(directory));
+    return (
+      !intactIds.has(id) || [...store.damagedSegments].some((key) => key.startsWith(directory))
+    );
   };
   return rollBackCount === 0 && !store.snapshots.some(isDamaged);
 }

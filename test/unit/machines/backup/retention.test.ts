@@ -112,14 +112,14 @@ test('always keeps the newest, and the newest intact, restore-tested and verifie
     at('2026-11-21T01:00:00Z', { proof: buildRestoreTest('proven') }),
     at('2026-11-21T00:00:00Z'),
   ];
-  const given = { policy: minimalPolicy, newestVerifiedId: entries[5]?.id ?? null, force: true };
+  const given = { policy: minimalPolicy, underTestId: entries[5]?.id ?? null, force: true };
   expect(verdictsByTime(entries, given)).toEqual({
     '2026-11-21T05:00:00Z': 'keep: Newest snapshot of its lineage.',
     '2026-11-21T04:00:00Z': 'keep: Newest snapshot of its lineage without a known defect.',
     '2026-11-21T03:00:00Z': 'drop: Older than 0 s.',
     '2026-11-21T02:00:00Z': 'keep: Newest restore-tested snapshot of its lineage.',
     '2026-11-21T01:00:00Z': 'drop: Older than 0 s.',
-    '2026-11-21T00:00:00Z': 'keep: Newest verified snapshot of its lineage.',
+    '2026-11-21T00:00:00Z': 'keep: Its restore test is running.',
   });
 });
 
