@@ -13,7 +13,7 @@ import type { ChartRun } from '../support/chart-run.ts';
 import { walks } from '../unit/simulation/coverage-walks.ts';
 import { unreachable, walkedByChartTests } from './coverage-exceptions.ts';
 
-/** Returns what neither these runs, nor the walks, nor events injected into their states reached. */
+/** Returns what these runs, the walks and the events injected into their states did not reach. */
 export function coverageGaps(results: readonly ScenarioResult[], scripted = Object.values(walks)) {
   const coverage = new Coverage();
   for (const result of results) coverage.add(result.coverage);
