@@ -33,8 +33,9 @@ function runWorker({ next, onResult }: WorkerOptions): Promise<void> {
     resourceLimits,
   });
   return new Promise<void>((resolve, reject) => {
+    let seed: number | undefined;
     const sendNextSeed = () => {
-      const seed = next();
+      seed = next();
       if (seed === undefined) resolve();
       else worker.postMessage(seed);
     };
@@ -42,7 +43,10 @@ function runWorker({ next, onResult }: WorkerOptions): Promise<void> {
       onResult(result);
       sendNextSeed();
     });
-    worker.on('error', reject);
+    worker.on('error', (cause: Error) => {
+      const reason = cause.cause instanceof Error ? ` ${cause.cause.message}` : '';
+      reject(new Error(`Seed ${seed} crashed: ${cause.message}${reason}`, { cause }));
+    });
     worker.on('exit', () => resolve());
     sendNextSeed();
   }).finally(() => worker.terminate());
