@@ -22,6 +22,8 @@ export interface Messages {
   'node.prepared': Prepared;
   /** The coming stop will leave the cluster without quorum, so it needs a last snapshot. */
   'quorum.ending': undefined;
+  /** The coming stop interrupts the registration that the backup of a new cluster needs. */
+  'registration.interrupted': undefined;
   'restoreRequest.accepted': undefined;
   'restoreRequest.withdrawn': OperatorRestoreRequest | null;
   /** An operator has requested different etcd settings. */

@@ -22,6 +22,13 @@ export function isBackedUp({ settings, identity }: NodeView): boolean {
   return settings.snapshots !== null && isMember;
 }
 
+/** This node has a backup store, but has not recorded the lineage that its backups would have. */
+export function backupAwaitsRegistration({ settings, identity }: NodeView): boolean {
+  const { plan, lineage } = identity;
+  const isNew = plan === null ? lineage === null : plan.stage === 'launched';
+  return settings.snapshots !== null && isNew;
+}
+
 /** S30: etcd may accept writes for as long as its process runs. */
 export function etcdNeedsBackup(context: BackupContext): boolean {
   return isBackedUp(context) && !etcdIsNotRunning(context);

@@ -1,3 +1,4 @@
+import type { ClusterView } from '../context.ts';
 import { desiredStateIn } from '../desired-state.ts';
 import type { ClusterRecord, ErrorInfo } from '../facts.ts';
 import { isOutdated } from '../lifecycle/cluster-record.ts';
@@ -59,7 +60,7 @@ export function meetPeersRequest({ identity }: MemberContext): EffectInput<'meet
   };
 }
 
-export function recordRequest(context: MemberContext): EffectInput<'recordCluster'> {
+export function recordRequest(context: ClusterView): EffectInput<'recordCluster'> {
   const { identity } = context;
   const plan = isBoundByRollback(identity) ? undefined : identity.plan?.plan;
   const clusterId = ownStatus(context)?.clusterId ?? '';
@@ -91,7 +92,7 @@ export function keptRecordRequest(context: MemberContext): EffectInput<'keepReco
 }
 
 /** Builds the cluster record of a lineage from what this node remembers. */
-function recordOf({ identity }: MemberContext, lineage: string): ClusterRecord {
+function recordOf({ identity }: ClusterView, lineage: string): ClusterRecord {
   const { parentLineage, parent = parentOf(parentLineage), ancestors } = identity;
   const isKnown = identity.lineage === lineage && parent !== undefined;
   return {
@@ -107,7 +108,7 @@ function parentOf(lineage: string | undefined): LineageParent | undefined {
   return lineage === undefined ? undefined : { lineage, snapshotId: 'unknown', revision: 0 };
 }
 
-export function settledIdentityRequest(context: MemberContext): EffectInput<'writeIdentity'> {
+export function settledIdentityRequest(context: ClusterView): EffectInput<'writeIdentity'> {
   return {
     identity: settledIdentity(context),
     ...because('S8', 'if the disk is lost, this node must remember that it was a member'),

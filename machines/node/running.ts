@@ -58,13 +58,21 @@ export const running = nodeSetup.createStateConfig({
       actions: [withField('acceptRequest', 'order'), 'startRequestDeadline', ...beginRestore],
       meta: { rule: 'S2' },
     },
-    // Only here does the node know which other members serve.
-    'operator.stop.requested': {
-      guard: 'stopEndsQuorum',
-      target: '#node.stopping',
-      actions: 'send quorum.ending',
-      meta: { rule: 'S6' },
-    },
+    // Only here does the node know which data its etcd runs on, and which other members serve.
+    'operator.stop.requested': [
+      {
+        guard: 'stopMustRegister',
+        target: '#node.stopping',
+        actions: 'send registration.interrupted',
+        meta: { rule: 'S30' },
+      },
+      {
+        guard: 'stopEndsQuorum',
+        target: '#node.stopping',
+        actions: 'send quorum.ending',
+        meta: { rule: 'S6' },
+      },
+    ],
   },
 });
 

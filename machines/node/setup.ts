@@ -9,7 +9,7 @@ import {
 } from '../restore-requests/refuse-request.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { chartSetup } from '../runtime/chart-setup.ts';
-import { stopEndsQuorum } from '../shutdown/decisions.ts';
+import { stopEndsQuorum, stopMustRegister } from '../shutdown/decisions.ts';
 import { children } from './children.ts';
 import { supervisorContext } from './context.ts';
 import {
@@ -154,6 +154,7 @@ const baseSetup = chartSetup({
     clusterWasTakenOver,
     placeIsKnown,
     stopEndsQuorum,
+    stopMustRegister,
   },
   actions: {
     acceptRequest,

@@ -1,18 +1,19 @@
 import { changeLogIsEnabled } from '../backup/change-log.ts';
 import { storeChangesRequest } from '../backup/continuous-backup.ts';
-import { isBackedUp, servedLineage } from '../backup/lifetime.ts';
+import { backupAwaitsRegistration, isBackedUp, servedLineage } from '../backup/lifetime.ts';
 import { type ClusterView, clusterView } from '../context.ts';
 import type { HostCheck } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Peer } from '../facts.ts';
-import { etcdIsNotRunning, firstLaunchNeverServed, isSettled } from '../member/status.ts';
+import { etcdIsNotRunning, firstLaunchNeverServed, isSettled, isVoter } from '../member/status.ts';
+import type { OwnProbe } from '../probe-facts.ts';
 import { healthyVoters, isNodeOfMember, quorumOf, votersOf } from '../quorum.ts';
 import { type ContextOf, defineContext } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 export const shutdownContext = defineContext({
   publishes: {},
-  privateFields: { isClusterDown: false as boolean },
+  privateFields: { isClusterDown: false as boolean, quorumProbe: null as OwnProbe | null },
   reads: [
     ...clusterView,
     'data',
@@ -44,6 +45,29 @@ export function stopEndsQuorum(context: ClusterView): boolean {
   return staying.length < quorumOf(votersOf(members).length);
 }
 
+/** S30: a new cluster accepts writes before this node has registered in it. */
+export function stopMustRegister(context: ClusterView<'pid' | 'adoptedPid'>): boolean {
+  const stopsEtcd = !context.settings.keepEtcdOnExit && !etcdIsNotRunning(context);
+  return stopsEtcd && backupAwaitsRegistration(context);
+}
+
+export function probeShowsQuorum(context: ShutdownContext, probe: OwnProbe): boolean {
+  return isVoter({ ...context, probe });
+}
+
+export function recordQuorumProbe(_: ShutdownContext, quorumProbe: OwnProbe) {
+  return { quorumProbe };
+}
+
+/** The member chart has stopped and cleared its probe, so this chart's own probe replaces it. */
+export function withQuorumProbe(context: ShutdownContext): ClusterView {
+  return { ...context, probe: context.quorumProbe };
+}
+
+function etcdHasServed({ hasServed, quorumProbe }: ShutdownContext): boolean {
+  return hasServed || quorumProbe !== null;
+}
+
 export function etcdIsKeptOnExit({ settings }: ShutdownContext): boolean {
   return settings.keepEtcdOnExit;
 }
@@ -73,7 +97,7 @@ export function nothingIsWritten(_: ShutdownContext, { data }: HostCheck): boole
  * the log is stopping too, or is in the middle of a takeover.
  */
 export function changesNeedFlush(context: ShutdownContext): boolean {
-  const isMember = context.hasServed && servedLineage(context.identity) !== null;
+  const isMember = etcdHasServed(context) && servedLineage(context.identity) !== null;
   return context.changes?.followed !== undefined || (isMember && changeLogIsEnabled(context));
 }
 
@@ -99,10 +123,10 @@ export function departureRequest({ identity }: ShutdownContext): EffectInput<'le
  * cluster would claim the shutdown record before it starts again (S29).
  */
 export function stopIsToBeReported(context: ShutdownContext): boolean {
-  const { settings, identity, pid, hasServed } = context;
+  const { settings, identity, pid } = context;
   const isMember = identity.lineage !== null && identity.plan === null;
-  if (settings.snapshots === null || !isMember || pid === null || !hasServed) return false;
-  return peersWithoutClaim(context).length === 0;
+  if (settings.snapshots === null || !isMember || pid === null) return false;
+  return etcdHasServed(context) && peersWithoutClaim(context).length === 0;
 }
 
 export function recordStopReport(_: ShutdownContext, { isDown }: { readonly isDown: boolean }) {
@@ -115,10 +139,9 @@ export function clusterIsDown({ isClusterDown }: ShutdownContext): boolean {
 
 /** S30: the etcd that has just stopped may have acknowledged writes that the backup lacks. */
 export function backupIsUnfinished(context: ShutdownContext): boolean {
-  const { data, hasServed, adoptedPid } = context;
-  // An adopted etcd may have been serving since before this e2d started.
-  const mayHaveServed = hasServed || adoptedPid !== null;
-  return isBackedUp(context) && data.kind === 'readable' && mayHaveServed;
+  // Clients may reach etcd before the first probe does.
+  const mayHaveServed = context.hasServed || !etcdIsNotRunning(context);
+  return isBackedUp(context) && context.data.kind === 'readable' && mayHaveServed;
 }
 
 export function keptEtcdNeedsFlush(context: ShutdownContext): boolean {

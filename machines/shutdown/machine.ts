@@ -1,6 +1,7 @@
 import { finishDeadlineMs, finishRequest, lastChangesDeadlineMs } from '../backup/lifetime.ts';
 import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
 import { handOverDeadlineMs } from '../member/launch.ts';
+import { recordRequest, settledIdentityRequest } from '../member/member-role.ts';
 import { etcdIsNotRunning } from '../member/status.ts';
 import { undoLaunchRequest } from '../node/identities.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
@@ -18,11 +19,14 @@ import {
   launchNeverServed,
   memberLeavesOnExit,
   nothingIsWritten,
+  probeShowsQuorum,
+  recordQuorumProbe,
   recordStopReport,
   shutdownContext,
   shutdownRecordRequest,
   stopIsToBeReported,
   stopReportRequest,
+  withQuorumProbe,
 } from './decisions.ts';
 
 /** With the other steps, this stays within the 90 s after which systemd and Kubernetes kill. */
@@ -32,6 +36,8 @@ const chart = chartSetup({
   context: shutdownContext,
   invokes: [
     'surveyHost',
+    'observeEtcd',
+    'recordCluster',
     'writeIdentity',
     'takeSnapshot',
     'storeChanges',
@@ -55,9 +61,12 @@ const chart = chartSetup({
     clusterIsDown,
     backupIsUnfinished,
     keptEtcdNeedsFlush,
+    probeShowsQuorum,
   },
-  actions: { recordStopReport },
+  actions: { recordQuorumProbe, recordStopReport },
   delays: {
+    registrationDeadline: 10_000,
+    registrationRetry: 500,
     lastSnapshotDeadline: uploadDeadlineMs,
     lastChangesDeadline: lastChangesDeadlineMs,
     finishBackupDeadline: finishDeadlineMs,
@@ -119,6 +128,65 @@ const stopAnyway = {
   meta: { rule: 'S19' },
 } as const;
 
+const skipRegistration = { ...stopAnyway, target: '#shutdown.active.checkingIfEtcdStops' } as const;
+
+/** Does what the member chart had no time for, because every backup needs the lineage. */
+const registering = chart.createStateConfig({
+  description: 'Registers this node in its new cluster, so that its writes can be backed up (S30).',
+  initial: 'awaitingQuorum',
+  after: { registrationDeadline: { target: skipRegistration.target, meta: { rule: 'S19' } } },
+  states: {
+    awaitingQuorum: {
+      description: 'Waits until etcd reports that this member is a voter with quorum.',
+      invoke: {
+        id: 'observeEtcdAtStop',
+        src: 'observeEtcd',
+        input: null,
+        onError: skipRegistration,
+      },
+      on: {
+        'etcd.probed': {
+          guard: withField('probeShowsQuorum', 'probe'),
+          target: 'ensuringClusterRecord',
+          actions: withField('recordQuorumProbe', 'probe'),
+        },
+      },
+    },
+    ensuringClusterRecord: {
+      description: 'Creates the cluster record if it is missing, and reads it.',
+      invoke: {
+        id: 'ensureClusterRecordAtStop',
+        src: 'recordCluster',
+        input: ({ context }) => recordRequest(withQuorumProbe(context)),
+        onDone: { target: 'clusterRecordRead', actions: withOutput('send record.read') },
+        onError: { ...stopAnyway, target: 'retrying' },
+      },
+    },
+    retrying: {
+      description: 'Retries after a pause. Another member may have been writing the record.',
+      after: { registrationRetry: { target: 'awaitingQuorum' } },
+    },
+    clusterRecordRead: {
+      description: 'The supervisor copies the cluster record into the identity.',
+      always: 'savingIdentity',
+    },
+    savingIdentity: {
+      description: 'Writes the member ID, cluster ID and lineage to the identity file (S8).',
+      invoke: {
+        id: 'saveIdentityAtStop',
+        src: 'writeIdentity',
+        input: ({ context }) => settledIdentityRequest(withQuorumProbe(context)),
+        onDone: {
+          target: '#shutdown.active.backingUp',
+          actions: withOutput('send identity.written'),
+          meta: { rule: 'S30' },
+        },
+        onError: skipRegistration,
+      },
+    },
+  },
+});
+
 /** Continues after the last changes of the running etcd, whether or not they were stored. */
 function afterLastChanges<const Transition extends object>(transition: Transition) {
   return [
@@ -137,8 +205,9 @@ const active = chart.createStateConfig({
   initial: 'checkingIfEtcdStops',
   on: { 'operator.hurry.requested': { target: '.forced' } },
   states: {
+    registering,
     backingUp: {
-      description: 'Takes a last snapshot, because the cluster loses quorum when this node stops.',
+      description: 'Takes a last snapshot, because the cluster is new or is about to lose quorum.',
       invoke: {
         id: 'takeLastSnapshot',
         src: 'takeSnapshot',
@@ -330,6 +399,9 @@ export const shutdown: Chart = {
     id: 'shutdown',
     description: 'Stops etcd and e2d gracefully.',
     ...supervised(active),
-    on: { 'quorum.ending': { target: '.active.backingUp', meta: { rule: 'S6' } } },
+    on: {
+      'registration.interrupted': { target: '.active.registering', meta: { rule: 'S30' } },
+      'quorum.ending': { target: '.active.backingUp', meta: { rule: 'S6' } },
+    },
   }),
 };

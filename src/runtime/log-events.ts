@@ -28,7 +28,7 @@ export const logEventMeanings = {
   'database.defragmented': 'Defragmentation has finished, or was postponed.',
   'database.back': 'The database is no longer full, and etcd accepts writes again.',
   'cluster.lost': "No node has the cluster's data any more.",
-  'cluster.restored': 'The cluster was restored from a snapshot. Later writes are lost.',
+  'cluster.restored': 'The cluster was restored from a snapshot. Any later writes are lost.',
   'cluster.paused': 'An operator started a maintenance pause. e2d makes no changes to the cluster.',
   'cluster.resumed': 'The maintenance pause has ended. e2d manages the cluster again.',
   'cluster.shutdown': 'A shutdown record was written, or could not be written or claimed.',

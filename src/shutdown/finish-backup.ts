@@ -5,19 +5,23 @@ import type { SnapshotManager } from '../backup/host.ts';
 import { requireBackupStore } from '../backup/snapshots/require-backup-store.ts';
 import { deadline } from '../clock/deadline.ts';
 import { rejectOnAbort } from '../clock/reject-on-abort.ts';
+import type { DiskHost } from '../disk/host.ts';
 import { textOf } from '../errors/e2d-error.ts';
 import { requireQuorumOf } from '../etcd/client/require-quorum.ts';
 import type { NodeResources } from '../runtime/resources.ts';
+import { firstSnapshotOf } from './first-snapshot.ts';
 import {
   type HasShutdownHost,
   readBackupEnd,
   type ShutdownHost,
+  type SnapshotBase,
   type StoppedData,
 } from './shutdown-host.ts';
 
-export type FinishingHost = HasShutdownHost & {
-  readonly snapshots: Pick<SnapshotManager, 'storeChanges'> | null;
-};
+export type FinishingHost = HasShutdownHost &
+  Pick<DiskHost, 'readIdentity'> & {
+    readonly snapshots: Pick<SnapshotManager, 'storeChanges'> | null;
+  };
 
 type Resources = Pick<NodeResources<FinishingHost>, 'host' | 'etcd' | 'endpoints' | 'clock'>;
 type Request = NodeEffects['finishBackup']['input'];
@@ -79,7 +83,16 @@ interface Finishing {
 async function storeLastWrites(data: StoppedData, finishing: Finishing): Promise<string | null> {
   const { resources, host, request, signal } = finishing;
   let end = await readEnd(finishing);
-  if (end === null) return 'The backup store has no snapshot of this cluster.';
+  if (end === null) {
+    const listing = await (await host.open(signal)).catalogue.list({ signal });
+    const first = firstSnapshotOf(
+      await resources.host.readIdentity(),
+      { ...data, ...request },
+      listing,
+    );
+    if (first === null) return 'The backup store has no snapshot of this cluster.';
+    return saveUnlessServed(data, first, finishing);
+  }
   // S6: after an interrupted restore, the data directory may already hold the new lineage.
   if (!end.newest.record.members.some(({ id }) => data.memberIds.includes(id))) {
     return 'The data belongs to another cluster than the newest snapshot of its lineage.';
@@ -99,11 +112,15 @@ async function storeLastWrites(data: StoppedData, finishing: Finishing): Promise
     data.revision > end.revision ||
     (data.revision === end.revision && !end.isRestorable) ||
     (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)));
-  if (!needsSnapshot) return null;
+  return needsSnapshot ? saveUnlessServed(data, end.newest, finishing) : null;
+}
+
+async function saveUnlessServed(data: StoppedData, base: SnapshotBase, finishing: Finishing) {
+  const { resources, host, request, signal } = finishing;
   if (await anyMemberServes({ ...request, clusterId: data.clusterId }, resources, signal)) {
     return 'Other members still serve, and will back them up.';
   }
-  await host.saveStoppedData(end.newest, signal);
+  await host.saveStoppedData(base, signal);
   finishing.onStored(data.revision);
   return null;
 }

@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { E2dEntry } from '../../machines/backup/snapshot-order.ts';
 import { expectedDatabaseBytes } from '../backup/formats/bolt.ts';
 import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
 import { hasConditionalWrites } from '../backup/store/conditional-writes.ts';
@@ -16,7 +15,7 @@ import { readLoggedRevision, readRequestsAfter } from '../etcd/data-dir/unapplie
 import { readLogEnd } from '../etcd/data-dir/wal-end.ts';
 import { readOwner } from '../etcd/data-dir/wal-owner.ts';
 import { saveStoppedDatabase } from './save-stopped-database.ts';
-import type { ShutdownHost, StoppedData } from './shutdown-host.ts';
+import type { ShutdownHost, SnapshotBase, StoppedData } from './shutdown-host.ts';
 
 interface ShutdownHostDeps {
   readonly dataDir: string;
@@ -46,7 +45,7 @@ export function realShutdownHost(deps: ShutdownHostDeps): ShutdownHost {
     needsSnapshotAfter: async (raftIndex) =>
       (await open()).config.backupDelayMs === null &&
       (await readRequestsAfter(walIn(dataDir), raftIndex).catch(() => null))?.length !== 0,
-    saveStoppedData: (newest, signal) => saveStoppedData(newest, deps, signal),
+    saveStoppedData: (base, signal) => saveStoppedData(base, deps, signal),
   };
 }
 
@@ -69,7 +68,7 @@ async function readStoppedData(dataDir: string): Promise<StoppedData> {
 }
 
 async function saveStoppedData(
-  entry: E2dEntry,
+  base: SnapshotBase,
   { dataDir, clock, open, etcdVersion }: ShutdownHostDeps,
   signal: AbortSignal,
 ): Promise<void> {
@@ -81,7 +80,7 @@ async function saveStoppedData(
     etcdVersion: await etcdVersion(),
     stream: await streamOf(path),
   };
-  await saveStoppedDatabase(database, entry, { snapshots, clock, signal });
+  await saveStoppedDatabase(database, base, { snapshots, clock, signal });
 }
 
 /** Reads a database file the way etcd streams it: followed by its SHA-256. */

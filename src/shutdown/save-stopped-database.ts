@@ -1,4 +1,3 @@
-import type { E2dEntry } from '../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { Member } from '../../machines/facts.ts';
 import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
@@ -6,6 +5,7 @@ import { type SaveEnvironment, saveSnapshot } from '../backup/taking/save-snapsh
 import type { SnapshotSource } from '../backup/taking/snapshot-source.ts';
 import type { Clock } from '../clock/clock.ts';
 import { e2dVersion } from '../config/e2d-version.ts';
+import type { SnapshotBase } from './shutdown-host.ts';
 
 /** The database of an etcd that has stopped. */
 export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
@@ -17,6 +17,11 @@ export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
   readonly etcdVersion: string | null;
 }
 
+type Previous = Pick<SnapshotRecord, 'etcdVersion' | 'raftTerm' | 'raftIndex' | 'members'>;
+
+/** Has the lowest term, so that no later snapshot looks like a rollback. */
+const startOfLineage: Previous = { etcdVersion: '', raftTerm: 1, raftIndex: 0, members: [] };
+
 interface SaveDeps {
   readonly snapshots: OpenSnapshots;
   readonly clock: Clock;
@@ -24,16 +29,17 @@ interface SaveDeps {
   readonly signal: AbortSignal;
 }
 
-/** Uploads the database as the snapshot that follows `entry`. */
+/** Uploads the database as the next snapshot of its lineage. */
 export async function saveStoppedDatabase(
   database: StoppedDatabase,
-  entry: E2dEntry,
+  base: SnapshotBase,
   { snapshots, clock, environment, signal }: SaveDeps,
 ): Promise<void> {
   const { config, catalogue, encryptionKey } = snapshots;
-  const { lineage, parent, requiredSize, settings } = entry.record;
+  const newest = 'record' in base ? base : null;
+  const { lineage, parent, requiredSize, settings } = 'record' in base ? base.record : base;
   await saveSnapshot({
-    source: sourceOf(database, entry.record),
+    source: sourceOf(database, newest?.record ?? startOfLineage),
     store: catalogue.store,
     describe: {
       lineage,
@@ -42,12 +48,12 @@ export async function saveStoppedDatabase(
       ...(settings && { settings }),
       e2dVersion: e2dVersion(),
       retention: config.retention,
-      trigger: 'interval',
+      trigger: newest === null && parent !== null ? 'after-restore' : 'interval',
       // Each member keeps the machine id that the newest snapshot has for it.
       machines: {},
     },
     // Compare only with this snapshot. A later one from another member does not mean a rollback.
-    past: { newest: entry, isInDoubt: false },
+    past: { newest, isInDoubt: false },
     compression: config.compression ? 'gzip' : 'none',
     key: encryptionKey,
     withHashKv: false,
@@ -57,9 +63,10 @@ export async function saveStoppedDatabase(
   });
 }
 
-function sourceOf(database: StoppedDatabase, newest: SnapshotRecord): SnapshotSource {
+function sourceOf(database: StoppedDatabase, newest: Previous): SnapshotSource {
   const { index, revision, members, stream } = database;
   const version = database.etcdVersion ?? newest.etcdVersion;
+  if (version === '') throw new Error('The version of the etcd that wrote the data is unknown.');
   // Members that stop together may end in different terms. All reuse the newest snapshot's term,
   // so that their snapshots are ordered by revision.
   const { raftTerm } = newest;
@@ -77,7 +84,7 @@ function sourceOf(database: StoppedDatabase, newest: SnapshotRecord): SnapshotSo
  * Some versions of etcd do not write promotions to the database, so every member counts as a voter.
  * Names and client URLs may be missing there too.
  */
-function asVoter(member: Omit<Member, 'learner'>, { members }: SnapshotRecord): Member {
+function asVoter(member: Omit<Member, 'learner'>, { members }: Previous): Member {
   const recorded = members.find(({ id }) => id === member.id);
   return {
     ...member,

@@ -1,4 +1,5 @@
 import { type E2dEntry, snapshotsByLineage } from '../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
 import type { ClusterId } from '../../machines/facts.ts';
 import type { StopReport } from '../../machines/shutdown/facts.ts';
 import type { StoppedHistory } from '../backup/change-log/log-source.ts';
@@ -15,6 +16,15 @@ export interface StoppedData extends Omit<StopReport, 'acknowledgedRevision'> {
   readonly clusterId: ClusterId;
 }
 
+/** What the first snapshot of a lineage cannot copy from an earlier one. */
+export type FirstSnapshot = Pick<
+  SnapshotRecord,
+  'lineage' | 'parent' | 'requiredSize' | 'settings'
+>;
+
+/** The newest snapshot of a lineage, or the description of its first. */
+export type SnapshotBase = E2dEntry | FirstSnapshot;
+
 /** What a planned stop of etcd needs from a host that has a backup store (S29, S30). */
 export interface ShutdownHost {
   /** Rejects unless this is the expected backup store: an unmounted share has no record (S1). */
@@ -24,8 +34,8 @@ export interface ShutdownHost {
   readonly history: StoppedHistory;
   /** Tells whether the log has changes after this entry that only a snapshot would store. */
   needsSnapshotAfter(raftIndex: number): Promise<boolean>;
-  /** Stores the database of the stopped member as the snapshot that follows `newest`. */
-  saveStoppedData(newest: E2dEntry, signal: AbortSignal): Promise<void>;
+  /** Stores the database of the stopped member as the next snapshot of its lineage. */
+  saveStoppedData(base: SnapshotBase, signal: AbortSignal): Promise<void>;
 }
 
 /** The end of a lineage's backup. */

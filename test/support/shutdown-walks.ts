@@ -3,7 +3,7 @@ import type { NodeEvent } from '../../machines/node/events.ts';
 import type { CleanShutdown, ShutdownCheck } from '../../machines/shutdown/facts.ts';
 import { finished } from './backup-walks.ts';
 import { identity, peer, settings } from './builders.ts';
-import { ChartRun, prepared, settledVoter } from './chart-run.ts';
+import { ChartRun, completeIdentityWrites, prepared, probed, settledVoter } from './chart-run.ts';
 
 const snapshots = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 
@@ -56,6 +56,19 @@ export function stoppedMember(other: Partial<Peer> = { claimsShutdown: true }): 
     .done('stopEtcd', null);
 }
 
+/** A single node with a backup store that gets SIGTERM just after its first launch of etcd. */
+export function stoppedFounder(): ChartRun {
+  const run = new ChartRun(settings('a', { requiredSize: 1, snapshots }));
+  run.done('prepare', prepared({ identity: identity('a', { requiredSize: 1 }), store: 'empty' }));
+  return completeIdentityWrites(run)
+    .done('launchEtcd', { pid: 7 })
+    .send({ type: 'operator.stop.requested' });
+}
+
+const recordId = 'ensureClusterRecordAtStop';
+const registering = () => stoppedFounder().send(probed());
+const recorded = () =>
+  registering().done('recordCluster', { lineage: 'l1', requiredSize: 1 }, recordId);
 const waitingMachine = (presumeLostAfterMs?: number) =>
   newMachine(presumeLostAfterMs).send(storeRead(cleanShutdown));
 const finishing = () => stoppedMember().done('reportStop', { isDown: true });
@@ -100,6 +113,41 @@ export const shutdownScenarios: Readonly<Record<string, readonly [() => ChartRun
         .done('launchEtcd', { pid: 7 })
         .send(shutdownChecked(takenOverCheck)),
     /yielding/,
+  ],
+  'a node of a new cluster registers and takes a snapshot before it stops': [
+    () => recorded().writes('saveIdentityAtStop'),
+    /backingUp/,
+  ],
+  'it waits for quorum': [
+    () =>
+      stoppedFounder().send(probed({ linearizable: { code: 'timeout', message: 'no answer' } })),
+    /awaitingQuorum/,
+  ],
+  'it retries the cluster record': [
+    () => registering().fails(recordId).elapse('registrationRetry'),
+    /awaitingQuorum/,
+  ],
+  'it stops without quorum at the deadline': [
+    () => stoppedFounder().elapse('registrationDeadline'),
+    /handingOver/,
+  ],
+  'it stops if it cannot probe etcd': [
+    () => stoppedFounder().fails('observeEtcdAtStop'),
+    /handingOver/,
+  ],
+  'it stops if it cannot save its identity': [
+    () => recorded().fails('saveIdentityAtStop'),
+    /handingOver/,
+  ],
+  'a member that stops before its first probe still finishes the backup': [
+    () =>
+      returningMember()
+        .send(shutdownChecked({ kind: 'clear' }))
+        .done('launchEtcd', { pid: 7 })
+        .send({ type: 'operator.stop.requested' })
+        .done('handOverLeadership', { moved: false })
+        .done('stopEtcd', null),
+    /finishingBackup/,
   ],
   'a member exits while others serve': [
     () => stoppedMember().done('reportStop', { isDown: false }).done('finishBackup', finished),

@@ -1,4 +1,6 @@
+import { backupAwaitsRegistration } from '../../../machines/backup/lifetime.ts';
 import type { FinishedBackup } from '../../../machines/backup/snapshot-facts.ts';
+import { etcdIsNotRunning } from '../../../machines/member/status.ts';
 import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
 import type { LogEvent } from '../../runtime/log-events.ts';
@@ -20,9 +22,11 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly LogEvent[] {
     const hasStarted = isTaking && !wasTaking;
     wasTaking = isTaking;
     if (hasStarted) {
-      const message =
-        'the cluster loses quorum when this node stops, so e2d takes a final snapshot first. ' +
-        'Send a second signal to skip it';
+      const why =
+        event.type === 'xstate.done.actor.saveIdentityAtStop'
+          ? 'the cluster is new and may have no backup yet'
+          : 'the cluster loses quorum when this node stops';
+      const message = `${why}, so e2d takes a final snapshot first. Send a second signal to skip it`;
       return [{ level: 'info', news: 'snapshot.last', rule: 'S6', sentence: message }];
     }
     if (!hasFinished) return [];
@@ -58,6 +62,13 @@ function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
 /** S30: says how far the backup reaches once etcd has stopped, and which revisions it lacks. */
 function finishLogEvent({ event, snapshot: { context } }: Step): LogEvent | null {
   const common = { news: 'snapshot.last', rule: 'S30' } as const;
+  if (event.type === 'xstate.done.actor.stopEtcd' && backupAwaitsRegistration(context)) {
+    const message =
+      'etcd stopped before this node had registered in its new cluster, so this node backed up ' +
+      'nothing. Any writes that etcd accepted are still in its data. Start e2d again to back them up';
+    const mayHaveServed = context.hasServed || !etcdIsNotRunning(context);
+    return mayHaveServed ? { ...common, level: 'warn', sentence: message } : null;
+  }
   const known = Math.max(
     context.changes?.stored?.revision ?? 0,
     context.backup.last?.revision ?? 0,

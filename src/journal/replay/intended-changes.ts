@@ -131,6 +131,19 @@ export const intendedChanges: readonly IntendedChange[] = [
       skip(step, 'uploadBeforeRollback', null) ??
       skip(step, 'storeLastChanges', null),
   },
+  {
+    id: 'register-at-stop',
+    revision: 3,
+    reason:
+      'A node that is stopped just after a bootstrap or restore registers first, so that its writes can be backed up (S30).',
+    undo: (step) => {
+      if (started(step, 'observeEtcdAtStop') === null) return null;
+      const next = nextStep(step.snapshot, timerEvent('registrationDeadline'));
+      const added = ['observeEtcdAtStop', 'registrationDeadline'];
+      const effects = [...step.effects, ...next.effects].filter(({ id }) => !added.includes(id));
+      return { ...next, effects };
+    },
+  },
 ];
 
 type Effect = Entry['effects'][number];

@@ -15,6 +15,7 @@ import type {
   PinnedSnapshot,
 } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { isClaimOf } from '../../../machines/lifecycle/clean-shutdown.ts';
 import { ownStatus } from '../../../machines/member/status.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
@@ -270,22 +271,37 @@ function restoreEvents(): (step: Step) => readonly LogEvent[] {
     // Nodes may come and go until they agree. It counts as one loss until there is data again.
     const isNew = nextStep !== null && !isReported;
     isReported = nextStep !== null || (isReported && data.kind !== 'readable');
+    const lastRevision = cleanShutdownRevision(context);
     const snapshot = identity.plan?.plan.snapshot;
     if (event.type === 'xstate.done.actor.installSnapshot' && snapshot !== undefined) {
       const takenAtMs = timeOfName(snapshot.id);
       const taken = takenAtMs === null ? '' : `, taken at ${utcSeconds(takenAtMs)}`;
-      // A cluster that shut down cleanly has no later writes (S29).
-      const later = identity.takesOver === undefined ? '. Any later writes are not restored' : '';
+      const isComplete = snapshot.replaces === undefined && snapshot.revision === lastRevision;
+      const later = isComplete ? '' : '. Any later writes are not restored';
       const message = isOwnData(snapshot.id)
         ? `rebuilding the cluster from this node's data (revision ${snapshot.revision})`
         : `restoring the cluster from snapshot ${snapshot.id} (revision ` +
           `${revisionOf(snapshot)}${taken})${describeReplayedChanges(snapshot)}${later}`;
-      return [{ level: 'warn', news: 'cluster.restored', rule: 'S4', sentence: message }];
+      const level = isComplete ? 'info' : 'warn';
+      return [{ level, news: 'cluster.restored', rule: 'S4', sentence: message }];
     }
     if (!isNew) return [];
+    if (lastRevision !== null && context.decision?.kind === 'act') {
+      const message = `the cluster shut down cleanly at revision ${lastRevision}. ${nextStep}`;
+      return [{ level: 'info', news: 'cluster.lost', rule: 'S4', sentence: message }];
+    }
     const message = `no node has the cluster's data any more. ${nextStep}`;
     return [{ level: 'error', news: 'cluster.lost', rule: 'S4', sentence: message }];
   };
+}
+
+/**
+ * S29: returns the last revision of a cluster that shut down cleanly. Returns null without a
+ * shutdown record, or if other machines have claimed it and may have later writes.
+ */
+function cleanShutdownRevision({ storeOrigin, identity, peers }: NodeContext): number | null {
+  const { revision = null, claimedBy } = storeOrigin?.shutdown ?? {};
+  return claimedBy === undefined || isClaimOf(claimedBy, [identity, ...peers]) ? revision : null;
 }
 
 /** Returns the revision of the full snapshot alone, from its name. */

@@ -43,8 +43,9 @@ export class BackupLifetimeChecker implements Checker {
   stepped(e2dProcess: SimulatedE2dProcess, { event, snapshot }: DriverEntry): void {
     const { time } = this.#world();
     if (event.type === 'operator.stop.requested') {
-      const { identity, hasServed } = snapshot.context;
-      if (hasServed && identity.plan === null) this.#stopping.set(e2dProcess, time.nowMs());
+      const { identity, hasServed, pid } = snapshot.context;
+      const isMember = identity.plan === null || identity.plan.stage === 'launched';
+      if (isMember && (hasServed || pid !== null)) this.#stopping.set(e2dProcess, time.nowMs());
     }
     if (event.type === 'operator.hurry.requested') this.#stopping.delete(e2dProcess);
     const sinceMs = this.#stopping.get(e2dProcess);
@@ -106,10 +107,14 @@ export class BackupLifetimeChecker implements Checker {
     if (store === null || clusterId === undefined || etcd?.isRunning) return;
     if (sinceMs <= this.#calmSinceMs || !isJudged(world, store, clusterId)) return;
     this.#stopped.set(name, clusterId);
-    const stopped = [...this.#stopped.values()].filter((one) => one === clusterId);
+    // Machines that stopped with an earlier cluster's data are no members of this one.
+    const haveAllStopped = machines.every((one) => {
+      const stoppedIn = this.#stopped.get(one.name);
+      return stoppedIn === clusterId || (stoppedIn && stoppedIn === one.disk.data?.clusterId);
+    });
     const last = world.acknowledged.findLast((write) => write.clusterId === clusterId);
     const stored = storedUpTo(store, clusterId);
-    if (stopped.length < machines.length || last === undefined) return;
+    if (!haveAllStopped || last === undefined) return;
     if (stored >= Number(last.revision)) return;
     this.#report(
       `all members stopped as planned, but the backup ends at revision ${stored}, ` +

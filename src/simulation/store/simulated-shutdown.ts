@@ -6,6 +6,7 @@ import { replayLog } from '../etcd/durability.ts';
 import { streamOf } from '../etcd/keyspace-stream.ts';
 import type { E2dProcess } from '../machine.ts';
 import { saveEnvironmentOf } from './simulated-backup-host.ts';
+import { simulatedEtcdVersion } from './stored-snapshot.ts';
 
 /** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
 export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreManager): ShutdownHost {
@@ -47,7 +48,7 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
         return new Map([...leases].map(([id, { ttlSeconds }]) => [id, ttlSeconds]));
       },
     },
-    async saveStoppedData(newest, signal) {
+    async saveStoppedData(base, signal) {
       const data = await readData();
       const { clusterId, commit } = data;
       const machine = replayLog(data, 'committed');
@@ -56,10 +57,10 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
         index: commit,
         revision: machine.revision,
         members: machine.config.members,
-        etcdVersion: null,
+        etcdVersion: e2dProcess.machine.etcdVersion ?? simulatedEtcdVersion,
         stream: async () => stream,
       };
-      await saveStoppedDatabase(database, newest, {
+      await saveStoppedDatabase(database, base, {
         snapshots: await manager.open(),
         clock: e2dProcess.time,
         environment: saveEnvironmentOf(e2dProcess),

@@ -1,7 +1,10 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { StoreManager } from '../../../src/backup/snapshots/manager.ts';
+import { firstSnapshotOf } from '../../../src/shutdown/first-snapshot.ts';
 import { loggedRevisions } from '../../../src/simulation/checkers/backup-lifetime.ts';
 import { SimulatedHost } from '../../../src/simulation/simulated-host.ts';
-import { machineAt } from './checkers/run-world.ts';
+import type { SimulatedMachine } from '../../../src/simulation/simulated-machine.ts';
+import { clientOf, machineAt } from './checkers/run-world.ts';
 import { contextOf, serves, shutdownWorld } from './shutdown-world.ts';
 
 type Run = Awaited<ReturnType<typeof shutdownWorld>>;
@@ -63,3 +66,47 @@ test.each([true, false])(
     expect(gapsIn(run)).toEqual([]);
   },
 );
+
+/** Writes until a write is acknowledged and `isDue` holds, and then sends SIGTERM to all at once. */
+async function stopEarly(run: Run, machines: readonly SimulatedMachine[], isDue = () => true) {
+  const { world } = run;
+  const write = async (machine: SimulatedMachine) => {
+    const put = () => clientOf(world, machine).put('early', 'write', { timeoutMs: 500 });
+    while (!((await put().catch(() => null)) !== null && isDue())) await world.passed(5);
+  };
+  void Promise.any(machines.map(write)).then(() => {
+    for (const machine of machines) machine.stopService(false);
+  });
+  await run.until(() => machines.every(({ e2dProcess }) => e2dProcess === null), 120_000);
+}
+
+test.each([1, 3])(
+  'S30: a stop just after a restore stores the first write (size %i)',
+  async (size) => {
+    const run = await shutdownWorld({ size });
+    await run.stop(run.old, { isBusy: false });
+    await stopEarly(run, run.startNewMachines());
+    expect(run.violations()).toEqual([]);
+    expect(new Set(run.store.snapshots.map(({ record }) => record.lineage)).size).toBe(2);
+    expect(run.shutdownFiles().filter((file) => file.endsWith('record.json'))).toHaveLength(2);
+  },
+);
+
+test('S30: a cluster that stops before its first snapshot stores its database', async () => {
+  const run = await shutdownWorld({ size: 3 });
+  await run.stop(run.old, { isBusy: false });
+  const taking = vi.spyOn(StoreManager.prototype, 'take').mockRejectedValue(new Error('too slow'));
+  onTestFinished(() => taking.mockRestore());
+  const machines = run.startNewMachines();
+  await stopEarly(run, machines, () => machines.every(serves));
+  expect(run.violations()).toEqual([]);
+  const parent = { lineage: run.old[0]?.identity?.lineage };
+  const restored = run.store.snapshots.filter(({ record }) => record.lineage !== parent.lineage);
+  expect(restored[0]?.record).toMatchObject({ parent, trigger: 'after-restore' });
+
+  // A returning member of the old cluster must not add a snapshot alongside its successor's.
+  const old = machineAt(run.world, 0).identity;
+  const data = { lineage: old?.lineage ?? '', clusterId: old?.clusterId ?? '' };
+  expect(firstSnapshotOf(old, data, { entries: [], unknown: [] })).not.toBeNull();
+  expect(firstSnapshotOf(old, data, { entries: restored, unknown: [] })).toBeNull();
+});

@@ -7,6 +7,7 @@ import {
   stoppedForRollback,
 } from '../../../support/backup-walks.ts';
 import { expectIntendedChange, withoutEffect } from '../../../support/intended-change.ts';
+import { stoppedFounder } from '../../../support/shutdown-walks.ts';
 
 test.each(Object.entries(backupWalks))('S30: %s', (_, [walk, effect]) => {
   expect(walk().running).toContain(effect);
@@ -39,5 +40,19 @@ test('the log of a rollback by an earlier release still replays', () => {
     'finish-backup',
     launchedRollback().fails('uploadBeforeRollback'),
     withoutEffect('uploadBeforeRollback'),
+  );
+});
+
+test('the log of an earlier release that stopped before it registered still replays', () => {
+  expectIntendedChange(
+    'register-at-stop',
+    stoppedFounder().elapse('registrationDeadline'),
+    (entries) => {
+      const [stop, deadline] = entries.slice(-2);
+      const effects = [...(stop?.effects ?? []), ...(deadline?.effects ?? [])].filter(
+        ({ id }) => id !== 'observeEtcdAtStop' && id !== 'registrationDeadline',
+      );
+      return [...entries.slice(0, -2), ...(stop ? [{ ...stop, effects }] : [])];
+    },
   );
 });

@@ -4,6 +4,12 @@ import { clusterEventReporter } from '../../../../src/node/reports/cluster-event
 import type { LogEvent } from '../../../../src/runtime/log-events.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
+import {
+  cleanShutdown,
+  newMachine,
+  stoppedFounder,
+  storeRead,
+} from '../../../support/shutdown-walks.ts';
 
 const serving = { status: 'running', data: 'readable', clusterId: 'c1' } as const;
 const timeoutError = { code: 'timeout', message: 'no answer' } as const;
@@ -282,24 +288,43 @@ describe('a full database', () => {
   });
 });
 
+test('the restore after a clean shutdown is not logged as a loss', () => {
+  const run = newMachine().send(storeRead(cleanShutdown)).done('awaitSilence', null);
+  const sentence = expect.stringMatching(/^the cluster shut down cleanly at revision 90\. It will/);
+  expect(eventCollector()(run)).toMatchObject([{ level: 'info', sentence }]);
+});
+
+test('S30: a node that stops before it could register warns that it backed up nothing', () => {
+  const run = stoppedFounder()
+    .elapse('registrationDeadline')
+    .done('handOverLeadership', { moved: false });
+  run.answersDiskChecks = false;
+  run.done('stopEtcd', null);
+  expect(eventCollector()(run)).toMatchObject([{ level: 'warn', rule: 'S30' }]);
+});
+
 test('a restored cluster logs the last revision that was restored', () => {
   const { snapshot } = settledVoter();
   const logged = (revision: number, more: object = {}) => {
     const id = '2026-11-21T10:00:00Z-000000000012-a1b2c3';
     const plan = { plan: { snapshot: { id, revision, sha256: '' } } };
-    const own = { ...snapshot.context.identity, plan, ...more };
-    const context = { ...snapshot.context, identity: own };
+    const own = { ...snapshot.context.identity, plan };
+    const context = { ...snapshot.context, identity: own, ...more };
     const event = { type: 'xstate.done.actor.installSnapshot' };
     const step = { atMs: 0, snapshot: { ...snapshot, context }, event, effects: [] };
-    return clusterEventReporter()(step as never).map(({ sentence }) => sentence);
+    return clusterEventReporter()(step as never).map((one) => `${one.level} ${one.sentence}`);
   };
   expect(logged(12)).toEqual([
     expect.stringContaining(
       '(revision 12, taken at 2026-11-21T10:00:00Z). Any later writes are not restored',
     ),
   ]);
-  const afterCleanShutdown = logged(40, { takesOver: { lineage: 'l1', number: 1 } });
-  expect(afterCleanShutdown).toEqual([expect.stringMatching(/up to revision 40$/)]);
+  const shutDown = (more: object) => ({ storeOrigin: { shutdown: { revision: 40, ...more } } });
+  expect(logged(40, shutDown({}))).toEqual([expect.stringMatching(/^info .* up to revision 40$/)]);
+  const warning = [expect.stringMatching(/^warn .* are not restored$/)];
+  expect(logged(12, shutDown({}))).toEqual(warning);
+  const claimedBy = [{ nodeId: 'x', name: 'x', peerUrl: 'http://x:2380' }];
+  expect(logged(40, shutDown({ claimedBy }))).toEqual(warning);
   expect(logged(40)).toEqual([
     expect.stringContaining(
       ' and the changes after it, up to revision 40. Any later writes are not restored',
