@@ -15,19 +15,30 @@ const folder = join(root, 'dist/src/cli');
 const shortCommands = ['help', 'status/status', 'status/metrics', 'commands/version'].map(
   (name) => `cli/${name}`,
 );
+/** These need neither the statecharts nor the log, which take most of a node's time to load. */
+const otherCommands = [
+  ...['adopt/adopt', 'adopt/release', 'ctl/ctl', 'reset/reset', 'restore/manual-restore'],
+  ...['cluster/defrag', 'cluster/edit', 'cluster/restart', 'cluster/switchover', 'cluster/pause'],
+  ...['etcd/auth', 'etcd/install', 'etcd/local-backup', 'pki/issue', 'pki/renew', 'pki/rotate'],
+  ...['pki/status', 'restore/recover', 'restore/restore', 'snapshot/get', 'snapshot/list'],
+  ...['snapshot/prune', 'snapshot/restore-keys', 'snapshot/save', 'snapshot/verify'],
+].map((name) => `cli/${name}`);
 const node = ['cli/commands/run', 'log/create-log', 'node/run'];
 const peers = ['peers/real-peers', 'discovery/finder'];
 
 /**
  * Each chunk holds the modules that every one of its lists imports, except those in an earlier
- * chunk. `shared` keeps a node from loading the short commands.
+ * chunk. `shared` keeps a node from loading the short commands, and the `common` chunks keep the
+ * other commands from loading the whole node.
  */
 const chunks = {
   'command-line': [['cli/run-cli']],
   shared: [shortCommands, [...node, ...peers]],
   'short-commands': [shortCommands],
+  common: [[...otherCommands, 'disk/missing-disk', 'node/last-exit'], node],
   node: [node],
   peers: [peers],
+  'backup-common': [otherCommands, ['node/backup-code']],
   backup: [['node/backup-code']],
   'etcd-client': [['etcd/client/vendor']],
 };
@@ -249,13 +260,15 @@ import { createRequire } from 'node:module';
 createRequire(import.meta.url)('./code-cache.cjs').load('main.cjs');
 `;
 
+const lazyChunk = /^(backup|backup-common|etcd-client)-.{8}\.cjs$/;
+
 /** Runs the startup code that needs no etcd, and saves V8's code cache. */
 const warmUp = (/** @type {readonly string[]} */ names) => `
 const { keepCode, load } = require('./code-cache.cjs');
 process.on('exit', keepCode);
 process.argv = [process.execPath, 'main.js', 'simulate', '--seed', '7'];
 load('main.cjs');
-${JSON.stringify(names.filter((name) => /^(backup|etcd-client)-.{8}\.cjs$/.test(name)))}.forEach(load);
+${JSON.stringify(names.filter((name) => lazyChunk.test(name)))}.forEach(load);
 `;
 
 await mkdir(folder, { recursive: true });
