@@ -20,7 +20,7 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
     return certificates.some((one) => expiryOf([one], now)?.stage === null)
       ? 'the file also has a CA that is valid for longer. Remove the old CA once no ' +
           'certificate needs it'
-      : caAdvice(expiring, expiring, now);
+      : caAdvice(expiring, now);
   }
   if (renewedFrom !== null && !certificates.some((one) => hasExpired(one, now))) {
     return `it will be renewed automatically from ${formatUtcSeconds(renewedFrom)}`;
@@ -29,9 +29,8 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
   const canExtend = signedBy.certificates.some(
     ({ notAfter }) => leaf === undefined || notAfter > leaf.notAfter,
   );
-  if (!canExtend) {
-    return `renewal cannot extend it beyond its CA, so ${caAdvice(expiring, signedBy, now)}`;
-  }
+  // The CA expires no later, so it has a warning of its own, with the commands.
+  if (!canExtend) return `renewal cannot extend it beyond its CA, so renew ${signedBy.path} first`;
   const command = `e2d pki renew ${shellQuote(path)} --ca-cert ${shellQuote(signedBy.path)} --ca-key`;
   return renewedFrom !== null && caKeyFile !== null
     ? `renew it with "${command} ${shellQuote(caKeyFile)}"`
@@ -39,26 +38,24 @@ export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
 }
 
 /**
- * Explains how to replace the CAs. Once all have expired, etcd accepts no client that could run a
- * rotation, so the CA is renewed with its key, which backups may need (S31).
+ * Explains how to renew or replace the CAs. Once all have expired, etcd accepts no client that
+ * could run a rotation, so only renewal is left. It keeps the key, which backups may need (S31).
  */
-function caAdvice(
-  { caKeyFile }: Pick<ExpiringFile, 'caKeyFile'>,
-  { path, certificates: currentCas }: Pick<ExpiringFile, 'path' | 'certificates'>,
-  now: Date,
-): string {
-  const files = '--ca-cert new.crt --ca-key new.key';
-  const createStep = `create a new CA with "e2d pki init --name ${unusedCaName(currentCas)} ${files}"`;
+function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, now: Date): string {
+  const caKey = shellQuote(caKeyFile ?? 'ca.key');
+  const command = `e2d pki renew --ca --ca-cert ${shellQuote(path)} --ca-key ${caKey}`;
+  const where = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
+  const renew = `renew the CA with "${command}"${where}`;
   if (currentCas.every((one) => hasExpired(one, now))) {
-    const command = `e2d pki renew --ca --ca-cert ${shellQuote(path)} --ca-key ${shellQuote(caKeyFile ?? 'ca.key')}`;
-    const key = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
-    return `renew the CA with "${command}"${key}. Then follow docs/runbooks/expired-ca.md`;
+    return `${renew}. Then follow docs/runbooks/expired-ca.md`;
   }
-  const rotate = 'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key';
-  const rotateStep = `${createStep}, and rotate to it with "${rotate}`;
-  return caKeyFile === null
-    ? `${rotateStep} --old-ca-key ca.key", where ca.key is the current CA's private key`
-    : `${rotateStep}"`;
+  const init = `e2d pki init --name ${unusedCaName(currentCas)} --ca-cert new.crt --ca-key new.key`;
+  const oldKey = caKeyFile === null ? ' --old-ca-key ca.key' : '';
+  const rotate = `e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key${oldKey}`;
+  return (
+    `${renew}, and copy it to all nodes and clients. Or create a new CA with "${init}", and ` +
+    `rotate to it with "${rotate}"`
+  );
 }
 
 /** Clients look up a CA by name, so names must be unique. */

@@ -77,6 +77,31 @@ export async function renewalTimes(
   return new Map(leaves.map((leaf) => [leaf.path, renewalTimeOf(leaf)]));
 }
 
+/**
+ * Returns a warning if the CA key belongs to none of the trusted CAs, or else null. During a CA
+ * rotation the files hold both CAs, so either key matches. Other checks report unreadable files.
+ */
+export async function caKeyWarning({
+  tls,
+  caKeyFile,
+}: Omit<RenewalInputs, 'now'>): Promise<string | null> {
+  if (caKeyFile === null) return null;
+  const caFiles = [...new Set([tls.caCertFile, tls.peerCaCertFile])];
+  try {
+    const key = createPrivateKey(await readPemText(caKeyFile));
+    const pems = await Promise.all(caFiles.map((path) => readPemText(path)));
+    const cas = pems.flatMap((pem) => readCertificates(pem));
+    if (cas.length === 0 || cas.some(({ x509 }) => x509.checkPrivateKey(key))) return null;
+  } catch {
+    return null;
+  }
+  return (
+    `Automatic certificate renewal is off, because the CA key ${caKeyFile} matches no CA in ` +
+    `${caFiles.join(' or ')}. Do not overwrite the key: backups and gossip may need it. To ` +
+    'replace it, see "If the nodes have --ca-key" in docs/security/ca-rotation.md.'
+  );
+}
+
 /** The largest valid date. Every certificate is due by then. */
 const maxDate = new Date(8.64e15);
 

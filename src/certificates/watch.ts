@@ -12,7 +12,7 @@ import { expiryOf, expiryWarning } from '../pki/expiry.ts';
 import { type Certificate, readCertificates } from '../pki/read-certificates.ts';
 import { checkClientTls, isPermanentProblem, tlsProblems } from './check-tls.ts';
 import { expiryAdvice } from './expiry-advice.ts';
-import { renewalTimes } from './renewal.ts';
+import { caKeyWarning, renewalTimes } from './renewal.ts';
 import { endpointTls } from './tls.ts';
 
 /**
@@ -148,9 +148,17 @@ export class CertificateWatch {
     if (isChanged || this.#loadProblem !== null) await this.#reloadAndLog();
     if (this.problem() === null) this.#usableAtMs = this.#deps.clock.wallTime().getTime();
     if (isChanged) this.#renewals = null;
+    if (isChanged || before === '') await this.#logCaKeyWarning();
     await this.#readRenewals();
     this.#logExpiryStages();
     this.#checks.next();
+  }
+
+  /** It is not among `warnings`, because every CA rotation ends with the old key in place. */
+  async #logCaKeyWarning(): Promise<void> {
+    const { caKeyFile, log } = this.#deps;
+    const warning = await caKeyWarning({ tls: this.#tls, caKeyFile });
+    if (warning !== null) log.warn(warning);
   }
 
   async #reloadAndLog(): Promise<void> {

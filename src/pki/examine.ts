@@ -73,10 +73,12 @@ export function checkCertificate(request: CertificateCheck): readonly Certificat
   if (leaf === undefined) return [noCertificate(certificate)];
   const position = leafPosition(chain, request.key);
   if (position > 0) return [wrongOrder(certificate, position)];
+  const ofChain = chainProblems(chain, request);
+  const isCaInvalid = ofChain.some(({ code }) => code === 'expired-authority');
   return [
     ...keyProblems(leaf, request),
-    ...validityProblems(leaf, request),
-    ...chainProblems(chain, request),
+    ...validityProblems(leaf, request, isCaInvalid),
+    ...ofChain,
     ...usageProblems(leaf, request),
     ...hostProblems(leaf, request),
   ];
@@ -206,15 +208,19 @@ function readKey(file: PemFile): KeyObject | CertificateProblem {
 }
 
 function validityProblems(
-  { notBefore, notAfter }: Certificate,
+  { notBefore, notAfter, usages }: Certificate,
   { certificate, now }: CertificateCheck,
+  isCaInvalid: boolean,
 ): readonly CertificateProblem[] {
   const { path } = certificate;
   if (now > notAfter) {
+    const leafRemedy = isCaInvalid
+      ? 'Renew its CA first, with "e2d pki renew --ca".'
+      : 'Run "e2d pki renew".';
     return [
       certificateProblem('expired', certificate, {
         sentence: `The certificate ${path} expired on ${formatTime(notAfter)}.`,
-        remedy: 'Run "e2d pki renew".',
+        remedy: usages.ca ? expiredCaRemedy : leafRemedy,
       }),
     ];
   }

@@ -3,7 +3,7 @@ import { identityAtStart, withIdsOfData } from '../../../machines/lifecycle/iden
 import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
 import { readKeys } from '../../backup/snapshots/open-snapshots.ts';
 import { tlsProblems } from '../../certificates/check-tls.ts';
-import { renewalTimes } from '../../certificates/renewal.ts';
+import { caKeyWarning, renewalTimes } from '../../certificates/renewal.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { missingAddress } from '../../config/missing-address.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
@@ -62,6 +62,8 @@ async function checkCertificates(
   { findings }: CheckContext,
 ): Promise<void> {
   if (tls === null) return;
+  const keyWarning = await caKeyWarning({ tls, caKeyFile });
+  if (keyWarning !== null) findings.warnings.push(keyWarning);
   const renewable = await renewalTimes({ tls, caKeyFile }).catch(() => null);
   const problems = await tlsProblems(tls, urls, systemClock.wallTime());
   for (const { code, path, sentence, remedy } of problems) {

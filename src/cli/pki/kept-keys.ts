@@ -26,8 +26,8 @@ export async function reportKeptKeys(kept: readonly KeptFile[], invocation: Invo
     const file = shellQuote(keptAs);
     print(await describeBackups(key.id, invocation));
     print(
-      `To restore such backups, pass --snapshot-decryption-key-file ${file} to every node and ` +
-        'command. Keep the file until they are pruned.',
+      `If any backup needs the old key, pass --snapshot-decryption-key-file ${file} to every ` +
+        'node and command, and keep the file until that backup is pruned.',
     );
     print(
       'If nodes derive their gossip key from the old CA key, export it with ' +
@@ -49,7 +49,7 @@ async function describeBackups(keyId: string, invocation: Invocation): Promise<s
     const others = isComplete ? '' : ' Other backups there do not name a key, and may need it.';
     if (ids.length === 0) return `No snapshot in ${place} is known to be ${encrypted}.${others}`;
     const which =
-      ids.length > 3 ? `${ids.length}, from ${ids[0]} to ${ids.at(-1)}` : ids.join(', ');
+      ids.length > 3 ? `${ids[0]} to ${ids.at(-1)} (${ids.length} snapshots)` : ids.join(', ');
     return `These snapshots in ${place} and their change logs are ${encrypted}: ${which}.${others}`;
   } catch (problem) {
     const isUnset = problem instanceof E2dError && problem.code === 'E2D_BAD_CONFIG';

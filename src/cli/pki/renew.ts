@@ -1,7 +1,7 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { E2dError } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/exists.ts';
+import { exists, isFile } from '../../files/exists.ts';
 import {
   type Authority,
   type IssuedPair,
@@ -151,6 +151,7 @@ async function filesToRenew(
   const signed = (pair: PairFiles) => ({ ...pair, caCertFile });
   if (args.length > 0) return (await Promise.all(args.map(withKey))).map(signed);
   if (ofNode.length > 0) return ofNode;
+  if (!(await exists(dir))) throw pkiError('E2D_PKI_FILE', `The directory ${dir} does not exist.`);
   const candidates = profiles.map((profile) => pairIn(dir, profile));
   const found = await Promise.all(candidates.map(({ certFile }) => isFile(certFile)));
   const present = candidates.filter((_, at) => found[at] === true);

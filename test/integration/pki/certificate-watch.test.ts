@@ -135,16 +135,32 @@ describe('the remedy for an expiring certificate', () => {
     ]);
   });
 
-  test('is a new CA if the old one expires just as soon', async () => {
+  test('is given once, for the CA, if that expires just as soon', async () => {
     const { files } = await createTlsFiles();
     const { watch } = await start(files);
     expect(watch.warnings()).toEqual([
-      expect.stringMatching(/ca\.crt expires .*: create a new CA with "e2d pki init /),
+      expect.stringMatching(/ca\.crt expires .*"e2d pki renew --ca .*"e2d pki init /),
       expect.stringMatching(
-        /peer\.crt expires .*: renewal cannot extend it beyond its CA, so create a /,
+        /peer\.crt expires .*: renewal cannot extend it beyond its CA, so renew \S+ca\.crt first$/,
       ),
     ]);
   });
+});
+
+test('a CA key of no trusted CA is logged once, but not while a rotation trusts both', async () => {
+  const { files } = await createTlsFiles(longLivedCa);
+  const old = new CertificateAuthority('old');
+  const caKey = join(dirname(files.caCertFile), 'ca.key');
+  await writeFile(caKey, old.key);
+  const aboutKey = (said: string[]) => said.filter((line) => line.includes('matches no CA'));
+  expect(aboutKey((await start(files, caKey)).said)).toHaveLength(1);
+  await writeFile(files.caCertFile, longLivedCa.certificate + old.certificate);
+  const { said, refresh } = await start(files, caKey);
+  expect(aboutKey(said)).toEqual([]);
+  await writeFile(files.caCertFile, longLivedCa.certificate);
+  await refresh();
+  await refresh();
+  expect(aboutKey(said)).toEqual([expect.stringContaining('renewal is off')]);
 });
 
 test('a missing file causes a warning, and the previous certificate stays in use', async () => {

@@ -42,7 +42,8 @@ test.each([[[]], [['--name', 'e2d-ca-2']]])(
   'the suggested new CA can replace the current one (%j)',
   async (nameFlags) => {
     const { present, lines, run, text } = await adviceFor(7 * dayMs, nameFlags);
-    const [init = '', rotate] = lines;
+    const [renew = '', init = '', rotate] = lines;
+    expect(renew).toBe('e2d pki renew --ca --ca-cert ca.crt --ca-key ca.key');
     await run(init);
     expect(rotate).toBe(
       'e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key --old-ca-key ca.key',

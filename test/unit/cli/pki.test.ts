@@ -13,7 +13,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createCa, openCa } from '../../../src/pki/authority.ts';
 import { type Certificate, readCertificates } from '../../../src/pki/read-certificates.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
@@ -519,6 +519,29 @@ describe('S31', () => {
     expect(await pki('renew', '--dir', dir)).toMatchObject({ exit: 0 });
   });
 
+  test('a certificate that expired with its CA needs the CA renewed first', async () => {
+    const then = new Date('2020-01-01');
+    const ca = await createCa({
+      algorithm: 'ecdsa-p256',
+      commonName: 'old',
+      lifetimeMs: 3_600_000,
+      now: then,
+    });
+    await writeFile(at('ca.crt'), ca.certificate);
+    await writeFile(at('ca.key'), ca.key);
+    vi.useFakeTimers({ toFake: ['Date'], now: then });
+    await pki('gencerts', ...caFlags(), '--hosts', 'a', '--output-dir', dir).finally(() =>
+      vi.useRealTimers(),
+    );
+    const { out } = await pki('status', '--dir', dir);
+    expect(out).toMatch(/peer\.crt expired on \S+ Renew its CA first, with "e2d pki renew --ca"/);
+  });
+
+  test('names a directory that does not exist', async () => {
+    const { err } = await pki('renew', '--dir', at('typo'));
+    expect(err).toContain(`The directory ${at('typo')} does not exist.`);
+  });
+
   test('an expired CA is renewed with its key, and the rest of its file stays', async () => {
     const now = new Date(Date.now() - 86_400_000);
     const options = { algorithm: 'ecdsa-p256', lifetimeMs: 3_600_000, now } as const;
@@ -526,6 +549,7 @@ describe('S31', () => {
     const other = await createCa({ ...options, commonName: 'other' });
     await writeFile(at('ca.crt'), other.certificate + expired.certificate);
     await writeFile(at('ca.key'), expired.key);
+    expect((await pki('status', '--dir', dir)).out).toMatch(/expired on \S+ Renew the CA with/);
     const refused = await pki('gencerts', ...caFlags(), '--hosts', 'a', '--output-dir', dir);
     expect(refused.err).toContain('"e2d pki renew --ca"');
     await runOk('renew', '--ca', '--dir', dir, '--lifetime', '5y');
