@@ -89,10 +89,11 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
+  const hasAncestors = entries.some(({ record }) => record.lineage !== lineage);
   const refusal =
     `Nothing is pruned (S6). The current policy would delete ${prunedEarly} of the ` +
-    `${entries.length} snapshots of lineage ${lineage} earlier than the policy under which ` +
-    'they were taken.';
+    `${entries.length} snapshots of lineage ${lineage}${hasAncestors ? ' and its ancestors' : ''}` +
+    '. The previous policy would still keep them.';
   return { verdicts: verdicts.map(keepAfterRefusal), unchained: [], refusal };
 }
 

@@ -133,7 +133,7 @@ const meanings: Readonly<Record<string, CodeMeaning>> = {
   E2D_KEY_EXISTS: {
     exit: 1,
     sentence: 'The key to restore already exists in the cluster.',
-    remedy: 'Delete the key first, or save the value with --output FILE and write it with etcdctl.',
+    remedy: 'To replace its value, use "e2d snapshot restore-keys" with --overwrite.',
   },
   E2D_KEY_TERMINATING: {
     exit: 1,

@@ -169,7 +169,7 @@ const errorsByReason: Readonly<Record<Refusal['reason'], { code: string; remedy:
   },
   key: {
     code: 'E2D_SNAPSHOT_KEY',
-    remedy: 'Pass that key with --snapshot-decryption-key-file.',
+    remedy: 'To see all snapshots whose key is missing, run "e2d snapshot list".',
   },
   newer: {
     code: 'E2D_SNAPSHOT_NEWER',

@@ -53,6 +53,8 @@ export interface PruneReport {
   readonly problems: readonly string[];
   /** The earliest restore point of continuous backup. Absent if there is no change log. */
   readonly reachableFrom?: string;
+  /** The earlier lineages that the plan also covers. Absent if there are none. */
+  readonly ancestors?: readonly string[];
 }
 
 /** An upload older than this is abandoned. Later snapshots measure its age; see `agesOf`. */
@@ -83,8 +85,11 @@ export async function pruneStore(
     ...plan.verdicts.filter(({ keep }) => !keep),
     ...(await findAbandonedUploads(listing, objects, request)),
   ].map(removalOf);
-  const oldest = earliestRestorePoint(plan, entries, new Set(changeLogs.keys()));
-  if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...oldest };
+  const extent = {
+    ...earliestRestorePoint(plan, entries, new Set(changeLogs.keys())),
+    ...(ancestors.length > 0 && { ancestors }),
+  };
+  if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...extent };
   const removed: Removal[] = [];
   const failed: Removal[] = [];
   const locked: Removal[] = [];
@@ -130,7 +135,7 @@ export async function pruneStore(
       (locked.includes(blocker) ? locked : failed).push({ id: link.id, reason });
     }
   }
-  return { plan, removed, failed, locked, problems, ...oldest };
+  return { plan, removed, failed, locked, problems, ...extent };
 }
 
 /** Reads what the restore planner needs to see, and plans the retention. */

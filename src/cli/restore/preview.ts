@@ -40,6 +40,7 @@ const kubernetesLines = [
 /** Compares a running cluster with the snapshot that it will be rolled back to. */
 export function renderRollback(preview: PreviewInput): string {
   const { report } = preview;
+  const size = report.cluster.requiredSize;
   return [
     ...sideBySide(preview),
     '',
@@ -51,7 +52,7 @@ export function renderRollback(preview: PreviewInput): string {
     'Also rolled back: users, roles, whether authentication is enabled, and the etcd settings',
     '  made with "e2d cluster set", including their change history.',
     'Afterwards: the cluster has a new lineage, with revisions far above all earlier ones.',
-    `Will be moved aside: the current data on all ${report.cluster.requiredSize} nodes.`,
+    `Will be moved aside: the current data on ${size === 1 ? 'the node' : `all ${size} nodes`}.`,
     ...expiryLines,
     ...(preview.holdsKubernetes ? kubernetesLines : []),
     '',

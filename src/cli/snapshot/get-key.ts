@@ -57,9 +57,13 @@ function put(name: string, history: BackupHistory, invocation: Invocation): Prom
 function notRestoredError({ verdict }: PlannedKey, invocation: Invocation): E2dError {
   const { command, flags, args, argument = '' } = invocation;
   const name = sanitize(argument);
+  // The flags are kept, because `restore-keys` could write another version without `--at`.
+  const restoreKeys = { command: { ...command, words: ['snapshot', 'restore-keys'] }, flags, args };
   if (verdict.action !== 'refuse' || ['changed', 'terminating'].includes(verdict.reason)) {
+    const overwrite = commandLineWith('--overwrite', restoreKeys, ['put', 'output']);
     return new E2dError(`The key ${name} already exists in the cluster, so nothing was written.`, {
       code: 'E2D_KEY_EXISTS',
+      remedy: `To replace its value, run: ${overwrite}`,
     });
   }
   const message = `Cannot restore ${name}. ${sanitize(verdict.message)}`;
@@ -67,8 +71,6 @@ function notRestoredError({ verdict }: PlannedKey, invocation: Invocation): E2dE
     const remedy = "Raise etcd's max-request-bytes, and run the command again.";
     return new E2dError(message, { code: 'E2D_ETCD_FAILED', remedy });
   }
-  // The flags are kept, because `restore-keys` could write another version without `--at`.
-  const restoreKeys = { command: { ...command, words: ['snapshot', 'restore-keys'] }, flags, args };
   const remedy =
     verdict.reason === 'deleted-again'
       ? `Then run: ${commandLineWith('', invocation, ['output']).trimEnd()}`

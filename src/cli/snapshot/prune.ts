@@ -1,3 +1,4 @@
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
 import { type PruneReport, pruneStore } from '../../backup/snapshots/prune.ts';
 import { systemClock } from '../../clock/clock.ts';
 import { E2dError } from '../../errors/e2d-error.ts';
@@ -39,7 +40,10 @@ export async function run(invocation: Invocation): Promise<number> {
       terminal.out(`${JSON.stringify({ place, lineage, dryRun, ...report }, null, 2)}\n`);
     } else {
       const forced = commandLineWith('--force', invocation);
-      terminal.out(render(report, { place, lineage, dryRun, forced }));
+      const isEmpty = report.plan.verdicts.length === 0;
+      const entries = isEmpty ? (await catalogue.list({ signal: session.signal })).entries : [];
+      const others = [...snapshotsByLineage(entries).keys()];
+      terminal.out(render(report, { place, lineage, dryRun, forced, others }));
       printWarnings(report.problems, invocation);
     }
     return report.failed.length > 0 || report.plan.refusal !== null ? 1 : 0;
@@ -69,11 +73,13 @@ interface PruneContext {
   readonly dryRun: boolean;
   /** The full command that overrides a refusal to prune. */
   readonly forced: string;
+  /** The lineages in the backup store, if the selected one has no snapshots. */
+  readonly others: readonly string[];
 }
 
 function render(
-  { plan, removed, failed, locked }: PruneReport,
-  { place, lineage, dryRun, forced }: PruneContext,
+  { plan, removed, failed, locked, ancestors }: PruneReport,
+  { place, lineage, dryRun, forced, others }: PruneContext,
 ) {
   const removedLabel = dryRun ? 'would remove' : 'removed';
   const failures = new Set(failed.map(({ id }) => id));
@@ -90,13 +96,16 @@ function render(
     ...uploads.map(({ id, reason }) => [id, removedLabel, reason]),
   ];
   const counted = `${removed.length} ${dryRun ? 'would be removed' : 'removed'}`;
+  const hint = others.length === 0 ? '' : ` Pass one of these IDs in full: ${others.join(', ')}.`;
+  const override = `${dryRun ? 'To preview it' : 'To prune anyway'}, run: ${forced}`;
+  const scope = ancestors === undefined ? lineage : `${lineage} and its ancestors`;
   const lines = [
     ...(rows.length === 0
-      ? [`${place} has no snapshots of lineage ${lineage}.`]
+      ? [`${place} has no snapshots of lineage ${lineage}.${hint}`]
       : table(['ID', 'RESULT', 'REASON'], rows, ['REASON'])),
     ...failed.map(({ id, reason }) => `Cannot remove ${id}: ${reason}`),
-    ...(plan.refusal === null ? [] : ['', `${plan.refusal} To prune anyway, run: ${forced}`]),
-    ...(rows.length === 0 ? [] : ['', `Lineage ${lineage} in ${place}: ${counted}.`]),
+    ...(plan.refusal === null ? [] : ['', `${plan.refusal} ${override}`]),
+    ...(rows.length === 0 ? [] : ['', `Lineage ${scope} in ${place}: ${counted}.`]),
   ];
   return `${lines.join('\n')}\n`;
 }

@@ -56,10 +56,10 @@ export function reportWithNodeFlags<Report extends ReportMessages>(
 const otherNodePattern = /^[^"]*" (there|on)\b/;
 
 /**
- * A command starts a line, or follows a quote, a colon or `$(`. Elsewhere the same words are prose,
- * such as the reason for a pause.
+ * A command starts a line, or follows a quote, a colon, `$(` or a receipt's label `to undo`.
+ * Elsewhere the same words are prose, such as the reason for a pause.
  */
-const commandStart = '(?=e2d )(?<=^ *|"|: +|\\$\\()';
+const commandStart = '(?=e2d )(?<=^ *|^ *to undo +|"|: +|\\$\\()';
 
 /**
  * Adds flags to the commands in a text so that they reach the queried node, as in `e2d recover

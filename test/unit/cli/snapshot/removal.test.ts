@@ -48,6 +48,10 @@ test('a refused prune prints the full command that forces it, also on a narrow t
   const refused = await callE2d('snapshot', 'prune', ...flags);
   expect(refused).toMatchObject({ exit: 1 });
   expect(refused.out).toMatch(new RegExp(`^ID +RESULT\n${ids.at(-1)}  kept\n`));
+  const dry = await callE2d('snapshot', 'prune', '--dry-run', ...flags);
+  expect(dry.out).toMatch(/To preview it, run: .*--dry-run.* --force$/m);
+  const prefix = await callE2d('snapshot', 'prune', ...flags.with(1, 'oa'));
+  expect(prefix.out).toContain('of lineage oa. Pass one of these IDs in full: oak.');
   const pruned = await callE2d(...printedCommand(refused.out));
   expect(pruned).toMatchObject({ exit: 0, out: expect.stringContaining('5 removed') });
 });
@@ -67,6 +71,7 @@ test('S6: prune removes snapshots of ancestors only with --snapshot-prune-ancest
   expect(existsSync(oldest)).toBe(true);
   expect(await callE2d(...call, ...windows, '--snapshot-prune-ancestors')).toMatchObject({
     exit: 0,
+    out: expect.stringContaining('Lineage l5 and its ancestors in '),
   });
   expect(existsSync(oldest)).toBe(false);
 });

@@ -137,3 +137,9 @@ test('a suggested command gets the remote endpoint if it supports one', () => {
   );
   expect(withFlags('"e2d cluster resume"', ['client-cert', 'me.crt'])).toBe('"e2d cluster resume"');
 });
+
+test('the command that undoes a rollback targets the same node', () => {
+  expect(
+    withFlags('kept         all\nto undo      e2d restore s@latest', ['config', 'n2']),
+  ).toContain('to undo      e2d restore --config n2 s@latest');
+});

@@ -264,7 +264,7 @@ describe('a policy change that would prune most of the retained snapshots', () =
     const { verdicts, refusal } = plan(every10Minutes(6), { policy: minimalPolicy });
     expect(refusal).toBe(
       'Nothing is pruned (S6). The current policy would delete 5 of the 6 snapshots of ' +
-        'lineage oak earlier than the policy under which they were taken.',
+        'lineage oak. The previous policy would still keep them.',
     );
     expect(verdicts.every(({ keep }) => keep)).toBe(true);
     expect(verdicts[5]?.reason).toBe('Kept only because pruning was refused. Older than 0 s.');
