@@ -13,10 +13,10 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
   },
   'node.active.deciding': {
     gatheringFacts: 'surveying',
-    recordingStandby: 'noting',
+    becomingStandbyNode: 'noting',
     recordingNewerCluster: 'notingSuccessor',
     confirmingRemoval: 'doubting',
-    awaitingSameSnapshots: 'comparing',
+    snapshotListsDiffer: 'comparing',
     peersOverdue: 'overdue',
     addressMissing: 'contradicted',
     awaitingMissingMembers: 'presuming',
@@ -37,18 +37,18 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
     rateLimited: 'capped',
   },
   'bootstrap-new.active': {
-    agreeingOnPlan: 'agreeing',
-    savingPlan: 'pinning',
-    planSaved: 'pinned',
+    agreeingOnInitialMembers: 'agreeing',
+    savingAgreement: 'pinning',
+    agreementSaved: 'pinned',
   },
   'restore-from-snapshot.active': {
     checkingIfSnapshotNeeded: 'beginning',
-    droppingOldPlan: 'forgetting',
+    discardingOldAgreement: 'forgetting',
     downloadingEtcd: 'equipping',
     takingSnapshot: 'securing',
-    agreeingOnPlan: 'agreeing',
-    savingPlan: 'pinning',
-    planSaved: 'pinned',
+    agreeingOnSnapshotAndMembers: 'agreeing',
+    savingAgreement: 'pinning',
+    agreementSaved: 'pinned',
     choosingSnapshot: 'choosing',
     prefetchingSnapshot: 'fetchingAhead',
     stagingData: 'staging',
@@ -71,9 +71,9 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
   'member.active': { role: 'standing', hangCheck: 'pulse', splitBrainCheck: 'succession' },
   'member.active.etcd': {
     checkingIfRunning: 'choosing',
-    stoppingStalled: 'rousing',
+    abortingStuckStart: 'rousing',
     stoppingCorrupt: 'condemning',
-    undoingLaunch: 'takingBack',
+    undoingIncompleteStart: 'takingBack',
     blocked: 'obstructed',
   },
   'member.active.etcd.restarting': { transferringLeadership: 'handingOver', terminating: 'ending' },
@@ -131,6 +131,7 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
   'certificates.active': { rotatingCa: 'rotating', blocked: 'obstructed' },
   'rolling-restart.active': {
     checkingLock: 'resuming',
+    idle: 'watching',
     isolatedByOldCa: 'cutOff',
     downloadingEtcd: 'fetching',
     takingSnapshot: 'securing',
@@ -157,6 +158,7 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
     unblockingWrites: 'readmitting',
   },
   'tls-migration.active': {
+    idle: 'watching',
     savingProgress: 'remembering',
     updatingPeerUrls: 'relisting',
     peerUrlsUpdated: 'relisted',
@@ -170,12 +172,22 @@ const releasedKeys: Readonly<Record<string, Readonly<Record<string, string>>>> =
     transferringLeadership: 'handingOver',
     checkingIfMemberLeaves: 'staying',
     leavingCluster: 'departing',
-    undoingLaunch: 'takingBack',
+    recordingStopInBackupStore: 'reportingStop',
+    undoingIncompleteStart: 'takingBack',
     forced: 'hurrying',
   },
-  'shutdown.active.undoingLaunch': { checkingForData: 'looking', savingIdentity: 'writing' },
-  'shutdown.active.forced': { checkingIfEtcdStops: 'choosing', undoingLaunch: 'takingBack' },
-  'shutdown.active.forced.undoingLaunch': { checkingForData: 'looking', savingIdentity: 'writing' },
+  'shutdown.active.undoingIncompleteStart': {
+    checkingForData: 'looking',
+    savingIdentity: 'writing',
+  },
+  'shutdown.active.forced': {
+    checkingIfEtcdStops: 'choosing',
+    undoingIncompleteStart: 'takingBack',
+  },
+  'shutdown.active.forced.undoingIncompleteStart': {
+    checkingForData: 'looking',
+    savingIdentity: 'writing',
+  },
 };
 
 /** Returns the id under which a state was released. */

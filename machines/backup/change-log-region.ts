@@ -10,7 +10,7 @@ export const changeLogRegion = backupSetup.createStateConfig({
     idle: {
       description:
         'Continuous backup is off, runs on another node, or needs a full snapshot first.',
-      entry: 'forgetFollowed',
+      entry: 'resetWatchPosition',
       always: { guard: 'changeLogIsDue', target: 'streaming' },
     },
     streaming: {

@@ -46,7 +46,7 @@ function withChangeFacts({ changes }: BackupContext, update: Partial<ChangeFacts
 }
 
 /** Forgets the position, because the next watch may start from another full snapshot. */
-export function forgetFollowed({ changes }: BackupContext): BackupUpdate {
+export function resetWatchPosition({ changes }: BackupContext): BackupUpdate {
   if (changes === undefined) return {};
   const { followed: _, ...rest } = changes;
   return { changes: rest };

@@ -6,10 +6,10 @@ import {
   changeLogIsDue,
   changeLogMustStop,
   changesAreReady,
-  forgetFollowed,
   recordChangesError,
   recordFollowedChanges,
   recordStoredChanges,
+  resetWatchPosition,
 } from './continuous-backup.ts';
 import { etcdNeedsBackup, etcdNeedsNoBackup, nextBackupMs, noLogWasContinued } from './lifetime.ts';
 import {
@@ -84,7 +84,7 @@ export const backupSetup = chartSetup({
     recordRestoreTest,
     recordFollowedChanges,
     forgetSnapshots,
-    forgetFollowed,
+    resetWatchPosition,
   },
   delays: {
     standInPause: standInPauseMs,

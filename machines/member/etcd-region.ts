@@ -104,7 +104,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           after: {
             trialDeadline: {
               guard: 'changedEtcdNeverServes',
-              target: '#member.active.etcd.stoppingStalled',
+              target: '#member.active.etcd.abortingStuckStart',
               actions: { type: 'refuseSettings', params: neverServedMessage },
               meta: { rule: 'S27' },
             },
@@ -112,7 +112,7 @@ export const etcdRegion = memberSetup.createStateConfig({
           on: {
             'members.observed': {
               guard: withField('learnerIsStuck', 'atMs'),
-              target: '#member.active.etcd.stoppingStalled',
+              target: '#member.active.etcd.abortingStuckStart',
               actions: 'recordLearnerRestart',
               meta: { rule: 'S13' },
             },
@@ -183,7 +183,7 @@ export const etcdRegion = memberSetup.createStateConfig({
         },
       },
     },
-    stoppingStalled: {
+    abortingStuckStart: {
       description: 'Stops an etcd that does not serve, to retry a learner or fall back.',
       invoke: {
         id: 'rouseEtcd',
@@ -223,7 +223,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       tags: ['danger'],
       after: { restartBackoff: decideAgain },
     },
-    undoingLaunch: {
+    undoingIncompleteStart: {
       description: 'etcd exited before it wrote anything. Undoes the launch on disk (S7).',
       invoke: {
         id: 'takeLaunchBack',
@@ -258,7 +258,7 @@ export const etcdRegion = memberSetup.createStateConfig({
       },
       {
         guard: { type: 'launchIsUnused', params: ({ event }) => event.reason.kind },
-        target: '.undoingLaunch',
+        target: '.undoingIncompleteStart',
         actions: withField('recordExit', 'reason'),
         meta: { rule: 'S7' },
       },

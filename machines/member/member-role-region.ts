@@ -142,7 +142,7 @@ export const memberRoleRegion = memberSetup.createStateConfig({
       },
     },
     voter: {
-      entry: 'recordSettled',
+      entry: 'markMemberRegistered',
       description: 'The member is a voter, and its identity and the cluster record are saved.',
       invoke: [
         {

@@ -145,6 +145,6 @@ export function recordSettleError(
   return { failedSettles: failedSettles + 1, send: [message('error.reported', error)] };
 }
 
-export function recordSettled(): MemberUpdate {
+export function markMemberRegistered(): MemberUpdate {
   return { failedSettles: 0, send: [message('member.settled')] };
 }

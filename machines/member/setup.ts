@@ -45,7 +45,7 @@ import {
   desiredStateHasChanged,
   growsFromOne,
   hasCaughtUp,
-  recordSettled,
+  markMemberRegistered,
   recordSettleError,
 } from './member-role.ts';
 import {
@@ -165,7 +165,7 @@ export const memberSetup = chartSetup({
     beginLaunch,
     recordLearnerRestart,
     recordStopForRestart,
-    recordSettled,
+    markMemberRegistered,
     recordServed,
     forgetEtcd,
   },

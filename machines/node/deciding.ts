@@ -160,14 +160,14 @@ export const deciding = nodeSetup.createStateConfig({
         { guard: 'decisionAsks', target: 'awaitingOperator' },
         { guard: 'decisionRefuses', target: 'addressMissing' },
         { guard: 'removalIsUnconfirmed', target: 'confirmingRemoval' },
-        { guard: 'storesAreCompared', target: 'awaitingSameSnapshots' },
-        { guard: 'isStandbyOfOtherCluster', target: 'recordingStandby', meta: { rule: 'S2' } },
+        { guard: 'storesAreCompared', target: 'snapshotListsDiffer' },
+        { guard: 'isStandbyOfOtherCluster', target: 'becomingStandbyNode', meta: { rule: 'S2' } },
       ],
       after: {
         bootstrapTimeout: { guard: 'nodesAreMissing', target: 'peersOverdue' },
       },
     },
-    recordingStandby: {
+    becomingStandbyNode: {
       description:
         'Records that this node is a standby for a cluster that it does not belong to (S2).',
       invoke: {
@@ -207,7 +207,7 @@ export const deciding = nodeSetup.createStateConfig({
         },
       },
     },
-    awaitingSameSnapshots: {
+    snapshotListsDiffer: {
       description: 'The nodes see different snapshots. Waits in case an upload is in progress.',
       always: [{ guard: 'storesAreNoLongerCompared', target: 'gatheringFacts' }],
       after: {

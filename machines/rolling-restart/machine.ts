@@ -98,10 +98,10 @@ const active = chart.createStateConfig({
       description: 'Checks whether etcd exited while this node held the restart lock.',
       always: [
         { guard: 'etcdWasStopped', target: 'restarting', meta: { rule: 'S14' } },
-        { target: 'watching' },
+        { target: 'idle' },
       ],
     },
-    watching: {
+    idle: {
       description: 'No restart is due.',
       entry: 'becomeIdle',
       exit: 'becomeBusy',
@@ -117,7 +117,7 @@ const active = chart.createStateConfig({
     isolatedByOldCa: {
       description: 'etcd has no quorum and trusts outdated CAs. Will restart without the lock.',
       tags: ['danger'],
-      always: { guard: 'etcdIsNotCutOff', target: 'watching' },
+      always: { guard: 'etcdIsNotCutOff', target: 'idle' },
       after: {
         cutOffPause: { target: 'restarting', actions: 'restartWithoutLock', meta: { rule: 'S14' } },
       },
@@ -129,7 +129,7 @@ const active = chart.createStateConfig({
         src: 'fetchEtcd',
         input: ({ context }) => binaryRequest(context),
         onDone: {
-          target: 'watching',
+          target: 'idle',
           actions: withOutput('recordBinary'),
         },
         onError: {
@@ -145,7 +145,7 @@ const active = chart.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => snapshotBeforeChange(context),
         onDone: {
-          target: 'watching',
+          target: 'idle',
           actions: [withOutput('send snapshot.taken'), 'recordUpgradeSnapshot'],
         },
         onError: {
@@ -158,7 +158,7 @@ const active = chart.createStateConfig({
     downgradingData: {
       description: 'etcd downgrades its data, so that the earlier version can read it.',
       // Otherwise the downgrade would start again after it was cancelled.
-      always: { guard: 'downgradeIsCancelled', target: 'watching' },
+      always: { guard: 'downgradeIsCancelled', target: 'idle' },
       invoke: {
         id: 'lowerStorage',
         src: 'lowerStorage',
@@ -204,7 +204,7 @@ const active = chart.createStateConfig({
       description: 'Transfers leadership, restarts etcd, and waits until it serves again.',
       always: [
         { guard: 'lockIsLost', target: 'retrying' },
-        { guard: 'stoppedWithoutLock', target: 'watching' },
+        { guard: 'stoppedWithoutLock', target: 'idle' },
         { guard: 'newVersionHasServed', target: 'verifyingNewVersion', meta: { rule: 'S23' } },
         { guard: 'restartedEtcdServes', target: 'releasingLock', meta: { rule: 'S14' } },
       ],
@@ -224,7 +224,7 @@ const active = chart.createStateConfig({
         id: 'yieldTurn',
         src: 'yieldTurn',
         input: ({ context }) => releaseRequest(context),
-        onDone: { target: 'watching' },
+        onDone: { target: 'idle' },
         onError: {
           target: 'retrying',
           actions: withError('recordRestartError'),
@@ -234,7 +234,7 @@ const active = chart.createStateConfig({
     retrying: {
       description:
         'The lock is busy, a safety rule forbids the restart, or a step failed. Retries.',
-      after: { certificateRetry: { target: 'watching' } },
+      after: { certificateRetry: { target: 'idle' } },
     },
   },
 });

@@ -83,7 +83,7 @@ function migrateFormat1({ context, value }: Checkpoint): NodeContext {
     states.some((active) => matchesState({ active }, chartState(chart, value)));
   const inactive = isIn('certificates', 'blocked') ? 'blocked' : 'idle';
   const activity = isIn('certificates', 'renewing', 'rotatingCa') ? 'working' : inactive;
-  const isUnderWay = !isIn('rolling-restart', 'watching');
+  const isUnderWay = !isIn('rolling-restart', 'idle');
   return {
     ...context,
     certificates: { reading, fault, activity },

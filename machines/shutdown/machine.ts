@@ -295,8 +295,12 @@ const active = chart.createStateConfig({
           ...because('S16', 'a graceful stop of e2d also stops etcd'),
         }),
         onDone: [
-          { guard: 'launchNeverServed', target: 'undoingLaunch' },
-          { guard: 'stopIsToBeReported', target: 'reportingStop', meta: { rule: 'S29' } },
+          { guard: 'launchNeverServed', target: 'undoingIncompleteStart' },
+          {
+            guard: 'stopIsToBeReported',
+            target: 'recordingStopInBackupStore',
+            meta: { rule: 'S29' },
+          },
           { guard: 'backupIsUnfinished', target: 'finishingBackup', meta: { rule: 'S30' } },
           { target: 'leavingGossip' },
         ],
@@ -307,7 +311,7 @@ const active = chart.createStateConfig({
       },
       after: { stopDeadline: { target: 'leavingGossip' } },
     },
-    reportingStop: {
+    recordingStopInBackupStore: {
       description: 'Reports in the backup store that this member has stopped (S29).',
       // A claim that is still being retried would void the new report.
       entry: 'send shutdown.reporting',
@@ -345,7 +349,7 @@ const active = chart.createStateConfig({
       },
       after: { shutdownRecordDeadline: { target: 'leavingGossip', meta: { rule: 'S19' } } },
     },
-    undoingLaunch: undoLaunchState('#shutdown.active.leavingGossip'),
+    undoingIncompleteStart: undoLaunchState('#shutdown.active.leavingGossip'),
     leavingGossip: {
       description: 'Tells the other nodes that this node is leaving gossip on purpose.',
       invoke: {
@@ -380,14 +384,14 @@ const active = chart.createStateConfig({
             src: 'stopEtcd',
             input: { graceMs: 0, ...because('S16', 'e2d received a second stop request') },
             onDone: [
-              { guard: 'launchNeverServed', target: 'undoingLaunch' },
+              { guard: 'launchNeverServed', target: 'undoingIncompleteStart' },
               { target: '#shutdown.active.done' },
             ],
             onError: { target: '#shutdown.active.done' },
           },
           after: { leaveDeadline: { target: '#shutdown.active.done' } },
         },
-        undoingLaunch: undoLaunchState('#shutdown.active.done'),
+        undoingIncompleteStart: undoLaunchState('#shutdown.active.done'),
       },
     },
   },

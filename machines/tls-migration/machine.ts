@@ -24,9 +24,9 @@ const chart = chartSetup({
  */
 const active = chart.createStateConfig({
   description: 'Keeps this member’s listed URL schemes in sync with its configuration.',
-  initial: 'watching',
+  initial: 'idle',
   states: {
-    watching: {
+    idle: {
       description: 'The member list needs no update.',
       always: [
         { guard: 'listingIsNew', target: 'savingProgress' },
@@ -40,7 +40,7 @@ const active = chart.createStateConfig({
         src: 'rememberListing',
         input: ({ context }) => listingRequest(context),
         onDone: {
-          target: 'watching',
+          target: 'idle',
           actions: withOutput('recordListing'),
         },
         onError: {
@@ -70,11 +70,11 @@ const active = chart.createStateConfig({
       description: 'Waits for the member list to show the new URLs, and retries if it does not.',
       // A node that restarts at once for the next step must know that this step is complete.
       always: { guard: 'listingIsNew', target: 'savingProgress' },
-      after: { relistRetry: { target: 'watching' } },
+      after: { relistRetry: { target: 'idle' } },
     },
     retrying: {
       description: 'The step failed. Retries after a pause.',
-      after: { relistRetry: { target: 'watching' } },
+      after: { relistRetry: { target: 'idle' } },
     },
   },
 });

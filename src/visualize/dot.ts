@@ -1,4 +1,3 @@
-import type { LifecyclePath } from '../../machines/lifecycle/decision.ts';
 import type { Chart, ChartState, ChartTransition } from './chart.ts';
 import {
   ACTIVE,
@@ -10,7 +9,14 @@ import {
   palettes,
   QUIET,
 } from './colours.ts';
-import { arrowText, bodyLines, internalTransitions, transitionText, wrapped } from './labels.ts';
+import {
+  bodyLines,
+  internalTransitions,
+  pathChoiceText,
+  pictureText,
+  transitionText,
+  wrapped,
+} from './labels.ts';
 import { type Arrow, type Box, drawPicture, type Picture, pathTo, type View } from './picture.ts';
 
 /** Renders a chart in Graphviz's DOT language, for `dot -Tsvg`. */
@@ -39,18 +45,6 @@ const GRAPH = [
   `node [shape=box, style="rounded,filled", fontname="${FONT}", fontsize=11, height=0.4]`,
   `edge [fontname="${FONT}", fontsize=10.5, arrowsize=0.75]`,
 ];
-
-/** When the supervisor chooses each path, by the guard of its transition. */
-const pathChoices: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    'restart-existing': 'has its data',
-    'register-address': 'has data, new address',
-    join: 'new to a running cluster',
-    'remove-dead-then-rejoin': 'member lost its data',
-    'bootstrap-new': 'no cluster, no backup',
-    'restore-from-snapshot': 'cluster lost, or rollback',
-  } satisfies Record<LifecyclePath, string>).map(([path, text]) => [`decidedTo(${path})`, text]),
-);
 
 /** Pads a label away from its arrow. */
 const NO_BREAK = '\u00a0';
@@ -106,7 +100,7 @@ function describe({ state }: Box): readonly string[] {
 
 /** Returns the child charts or effects that a state runs. A brief box shows nothing else. */
 function invokedLines({ invokes }: ChartState): readonly string[] {
-  const names = invokes.map(({ src }) => src).join(', ');
+  const names = invokes.map(({ id }) => id).join(', ');
   return names === '' ? [] : wrapped(names, BODY_COLUMNS + 8);
 }
 
@@ -142,7 +136,7 @@ function writeArrow({ arrow, index, boxes, brief }: ArrowContext): string {
   const [start, end] = [pathTo(from, boxes), pathTo(to, boxes)];
   const isBack = isBackEdge(start, end, boxes);
   const [tail, head] = isBack ? [end, start] : [start, end];
-  const label = [...new Set(brief ? transitions.flatMap(briefText) : transitions.map(arrowText))]
+  const label = [...new Set(brief ? transitions.flatMap(briefText) : transitions.map(pictureText))]
     .flatMap((text) => wrapped(text, ARROW_COLUMNS))
     .map((line) => `${NO_BREAK}${line}${NO_BREAK}\n`)
     .join('');
@@ -186,7 +180,7 @@ function isBackEdge(start: Path, end: Path, boxes: readonly Box[]): boolean {
  * colours mark errors and delays.
  */
 function briefText({ kind, trigger, guard }: ChartTransition): readonly string[] {
-  const choice = guard === null ? undefined : pathChoices.get(guard);
+  const choice = pathChoiceText(guard);
   if (choice !== undefined) return [choice];
   return kind === 'event' ? [trigger] : [];
 }

@@ -1,4 +1,33 @@
+import type { LifecyclePath } from '../../machines/lifecycle/decision.ts';
 import type { ChartState, ChartTransition } from './chart.ts';
+
+/** When the supervisor chooses each path, by the guard of its transition. */
+const pathChoices: ReadonlyMap<string, string> = new Map([
+  ['isAdmitted', 'already added as learner'],
+  ...Object.entries({
+    'restart-existing': 'has its data',
+    'register-address': 'has data, new address',
+    join: 'new to a running cluster',
+    'remove-dead-then-rejoin': 'member lost its data',
+    'bootstrap-new': 'no cluster, no backup',
+    'restore-from-snapshot': 'cluster lost, or rollback',
+  } satisfies Record<LifecyclePath, string>).map(
+    ([path, text]) => [`decidedTo(${path})`, text] as const,
+  ),
+]);
+
+/** Returns the plain words for a guard that chooses a path, or undefined for any other guard. */
+export function pathChoiceText(guard: string | null): string | undefined {
+  return pathChoices.get(guard ?? '');
+}
+
+/** Returns an arrow's label in a picture: `arrowText`, with plain words for the choice of a path. */
+export function pictureText(transition: ChartTransition): string {
+  const choice = pathChoiceText(transition.guard);
+  return arrowText(
+    choice === undefined ? transition : { ...transition, trigger: choice, guard: null },
+  );
+}
 
 /** Returns an arrow's label, `event [guard] (S11)`. A guarded `always` shows no event. */
 export function arrowText({ kind, trigger, guard, rules }: ChartTransition): string {
@@ -20,7 +49,7 @@ export function transitionText(transition: ChartTransition): string {
 export function bodyLines(state: ChartState): readonly string[] {
   return [
     ...state.entry.map((action) => `entry / ${action}`),
-    ...state.invokes.map(({ src }) => `do / ${src}`),
+    ...state.invokes.map(({ id }) => `do / ${id}`),
     ...state.exit.map((action) => `exit / ${action}`),
   ];
 }

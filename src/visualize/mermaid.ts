@@ -1,6 +1,6 @@
 import type { Chart, ChartTransition } from './chart.ts';
 import { ACTIVE, ACTIVE_PARENT_FILL, colourOf, INK, palettes } from './colours.ts';
-import { arrowText } from './labels.ts';
+import { pictureText } from './labels.ts';
 import { type Arrow, type Box, drawPicture, pathTo, type View } from './picture.ts';
 
 /** Writes a chart as a Mermaid `stateDiagram-v2`, one line for each transition. */
@@ -71,7 +71,7 @@ function placeArrow(
   const text = (transition: ChartTransition): string =>
     [
       ...(start === from ? [] : [`${keyOf(from)} ·`]),
-      arrowText(transition),
+      pictureText(transition),
       ...(end === to ? [] : [`→ ${keyOf(to)}`]),
     ].join(' ');
   const arrow = `${idOf(start)} --> ${idOf(end)}`;

@@ -18,14 +18,20 @@ function readState(node: AnyStateNode): ChartState {
     initial: node.type === 'compound' ? firstTarget(node) : null,
     entry: node.entry.filter(isAuthoredAction).map(nameOfAction),
     exit: node.exit.filter(isAuthoredAction).map(nameOfAction),
-    invokes: node.invoke.map(({ id, src }) => ({
-      id: plainName(id),
-      src: typeof src === 'string' ? plainName(src) : '(anonymous)',
-    })),
+    invokes: node.invoke.map(readInvoke),
     transitions: readTransitions(node),
     states: Object.values(node.states).map((child) => readState(child)),
     meta: node.meta ?? null,
   };
+}
+
+/**
+ * Event logs name an actor by its id, so every view does. An id that XState generated, such as
+ * `0.door.open`, means nothing to a reader, and the actor's source replaces it.
+ */
+function readInvoke({ id, src }: { readonly id: string; readonly src: unknown }) {
+  const source = typeof src === 'string' ? plainName(src) : '(anonymous)';
+  return { id: /^\d+\./.test(id) ? source : plainName(id), src: source };
 }
 
 /**
@@ -68,7 +74,7 @@ export function resolvedTransitions(node: AnyStateNode): readonly ResolvedTransi
 
 /** Describes each of the `resolvedTransitions`, in the same order. */
 export function readTransitions(node: AnyStateNode): readonly ChartTransition[] {
-  const actors = new Map(node.invoke.map(({ id, src }) => [id, src]));
+  const actors = new Map(node.invoke.map((invoke) => [invoke.id, readInvoke(invoke).id]));
   const read = (transition: ResolvedTransition, trigger: Trigger): ChartTransition => ({
     source: idOf(node),
     ...trigger,
@@ -94,12 +100,11 @@ interface Trigger {
 function triggerOf(
   eventType: string,
   stateId: string,
-  actors: ReadonlyMap<string, unknown>,
+  actors: ReadonlyMap<string, string>,
 ): Trigger {
   const internal = /^xstate\.(after|done\.state|done\.actor|error\.actor|snapshot)\.(.+)$/;
   const [, family, subject = ''] = internal.exec(eventType) ?? [];
-  const actor = actors.get(subject);
-  const actorName = plainName(typeof actor === 'string' ? actor : subject);
+  const actorName = actors.get(subject) ?? plainName(subject);
   switch (family) {
     case 'after':
       return { kind: 'delay', trigger: `after ${delayName(subject, stateId)}` };

@@ -21,7 +21,7 @@ export function renderStateTable(chart: Chart): string {
     state.kind,
     escapeCell(state.description ?? ''),
     code(state.tags),
-    code(state.invokes.map(({ src }) => src)),
+    code(state.invokes.map(({ id }) => id)),
   ]);
   return table(['State', 'Kind', 'Meaning', 'Tags', 'Runs'], rows);
 }
@@ -44,7 +44,7 @@ function rowOf(chart: Chart, transition: ChartTransition): readonly string[] {
 function effectsOf(chart: Chart, transition: ChartTransition): string {
   const entered = transition.targets.flatMap((target) => enteredBy(chart, transition, target));
   const actions = [...transition.actions, ...entered.flatMap(({ entry }) => entry)];
-  const runs = entered.flatMap(({ invokes }) => invokes.map(({ src }) => src));
+  const runs = entered.flatMap(({ invokes }) => invokes.map(({ id }) => id));
   return [
     ...(actions.length === 0 ? [] : [code(actions)]),
     ...(runs.length === 0 ? [] : [`runs ${code(runs)}`]),

@@ -25,7 +25,7 @@ function planIsOver(context: BootstrapContext): boolean {
   return context.identity.plan === null && !decidedTo(context, 'bootstrap-new');
 }
 
-function stepPlan(context: BootstrapContext) {
+function chooseNextStep(context: BootstrapContext) {
   return nextPlanStep(context, null);
 }
 
@@ -33,22 +33,22 @@ const chart = chartSetup({
   context: bootstrapContext,
   invokes: ['writeIdentity'],
   guards: { planIsOver, planStepIs, planIsLaunched },
-  actions: { launchFromPlan, stepPlan },
+  actions: { launchFromPlan, chooseNextStep },
   delays: { planRetry: planRetryMs },
 });
 
 /** A two-phase commit over gossip. Each step is written to disk before it is announced. */
 const active = chart.createStateConfig({
   description: 'Agrees with all required nodes on one plan for a new cluster (S7).',
-  initial: 'agreeingOnPlan',
-  on: { 'restoreRequest.accepted': { target: '.agreeingOnPlan', meta: { rule: 'S7' } } },
+  initial: 'agreeingOnInitialMembers',
+  on: { 'restoreRequest.accepted': { target: '.agreeingOnInitialMembers', meta: { rule: 'S7' } } },
   states: {
-    agreeingOnPlan: {
+    agreeingOnInitialMembers: {
       description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
-      entry: ['send decision.outdated', 'stepPlan'],
+      entry: ['send decision.outdated', 'chooseNextStep'],
       on: {
         'gossip.changed': {
-          actions: ['send decision.outdated', 'stepPlan'],
+          actions: ['send decision.outdated', 'chooseNextStep'],
         },
       },
       always: [
@@ -60,44 +60,44 @@ const active = chart.createStateConfig({
         },
         {
           guard: { type: 'planStepIs', params: 'acknowledge' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'commit' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'launch' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S7' },
         },
         {
           guard: { type: 'planStepIs', params: 'release' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S7' },
         },
       ],
-      after: { planRetry: { target: 'agreeingOnPlan', reenter: true } },
+      after: { planRetry: { target: 'agreeingOnInitialMembers', reenter: true } },
     },
-    savingPlan: {
+    savingAgreement: {
       description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'writeIdentity',
         src: 'writeIdentity',
         input: ({ context }) => savePlanStepRequest(context),
         onDone: {
-          target: 'planSaved',
+          target: 'agreementSaved',
           actions: withOutput('send identity.written'),
         },
         onError: {
-          target: 'agreeingOnPlan',
+          target: 'agreeingOnInitialMembers',
           actions: withError('send error.reported'),
         },
       },
     },
-    planSaved: {
+    agreementSaved: {
       description: 'The step is saved. Starts etcd, or continues with the next step.',
       always: [
         {
@@ -106,7 +106,7 @@ const active = chart.createStateConfig({
           actions: 'launchFromPlan',
           meta: { rule: 'S7' },
         },
-        { target: 'agreeingOnPlan' },
+        { target: 'agreeingOnInitialMembers' },
       ],
     },
   },

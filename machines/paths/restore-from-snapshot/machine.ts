@@ -30,7 +30,7 @@ const active = restoreSetup.createStateConfig({
   initial: 'checkingIfSnapshotNeeded',
   on: {
     'restoreRequest.accepted': {
-      target: '.agreeingOnPlan',
+      target: '.agreeingOnSnapshotAndMembers',
       actions: 'forgetChoice',
       meta: { rule: 'S4' },
     },
@@ -39,20 +39,20 @@ const active = restoreSetup.createStateConfig({
     checkingIfSnapshotNeeded: {
       description: 'Checks whether a running cluster must be backed up first.',
       always: [
-        { guard: 'planIsLaunched', target: 'droppingOldPlan', meta: { rule: 'S4' } },
+        { guard: 'planIsLaunched', target: 'discardingOldAgreement', meta: { rule: 'S4' } },
         { guard: 'copyLacksEtcd', target: 'downloadingEtcd', meta: { rule: 'S2' } },
         { guard: 'rollbackIsRequested', target: 'takingSnapshot', meta: { rule: 'S2' } },
-        { target: 'agreeingOnPlan' },
+        { target: 'agreeingOnSnapshotAndMembers' },
       ],
     },
-    droppingOldPlan: {
+    discardingOldAgreement: {
       description: 'Drops a completed plan, because the cluster that it created is lost.',
       invoke: {
         id: 'forgetPlan',
         src: 'writeIdentity',
         input: ({ context }) => dropPlanRequest(context),
         onDone: {
-          target: 'planSaved',
+          target: 'agreementSaved',
           actions: withOutput('send identity.written'),
         },
         onError: onFailed,
@@ -91,7 +91,7 @@ const active = restoreSetup.createStateConfig({
         src: 'takeSnapshot',
         input: ({ context }) => lastBackupRequest(context),
         onDone: {
-          target: 'agreeingOnPlan',
+          target: 'agreeingOnSnapshotAndMembers',
           actions: [withOutput('send snapshot.taken'), 'recordLastCheck'],
         },
         onError: onFailed,
@@ -106,13 +106,13 @@ const active = restoreSetup.createStateConfig({
         },
       },
     },
-    agreeingOnPlan: {
+    agreeingOnSnapshotAndMembers: {
       description: 'Reads the other nodes’ view of the plan, and chooses the next step.',
-      entry: ['send decision.outdated', 'stepPlan'],
+      entry: ['send decision.outdated', 'chooseNextStep'],
       invoke: watchServingEtcd,
       on: {
         'etcd.exited': whenEtcdExits,
-        'gossip.changed': { actions: 'stepPlan' },
+        'gossip.changed': { actions: 'chooseNextStep' },
       },
       always: [
         {
@@ -130,8 +130,8 @@ const active = restoreSetup.createStateConfig({
         { guard: { type: 'planStepIs', params: 'choose' }, target: 'choosingSnapshot' },
         { guard: { type: 'planStepIs', params: 'fetch' }, target: 'prefetchingSnapshot' },
         { guard: 'rollbackNeedsConfirmation', target: 'confirmingRollback', meta: { rule: 'S2' } },
-        { guard: 'proposalIsOwn', target: 'savingPlan', meta: { rule: 'S4' } },
-        { guard: 'plannedSnapshotIsStaged', target: 'savingPlan', meta: { rule: 'S4' } },
+        { guard: 'proposalIsOwn', target: 'savingAgreement', meta: { rule: 'S4' } },
+        { guard: 'plannedSnapshotIsStaged', target: 'savingAgreement', meta: { rule: 'S4' } },
         {
           guard: { type: 'planStepIs', params: 'acknowledge' },
           target: 'stagingData',
@@ -139,7 +139,7 @@ const active = restoreSetup.createStateConfig({
         },
         {
           guard: { type: 'planStepIs', params: 'release' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S4' },
         },
         { guard: 'boundSnapshotIsNotStaged', target: 'stagingData', meta: { rule: 'S4' } },
@@ -147,12 +147,12 @@ const active = restoreSetup.createStateConfig({
         { guard: 'lossIsUnconfirmed', target: 'confirmingClusterLost', meta: { rule: 'S2' } },
         {
           guard: { type: 'planStepIs', params: 'commit' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S4' },
         },
         {
           guard: { type: 'planStepIs', params: 'launch' },
-          target: 'savingPlan',
+          target: 'savingAgreement',
           meta: { rule: 'S4' },
         },
         {
@@ -163,7 +163,11 @@ const active = restoreSetup.createStateConfig({
         },
       ],
       after: {
-        planRetry: { target: 'agreeingOnPlan', reenter: true, actions: 'fetchAgainIfUnusable' },
+        planRetry: {
+          target: 'agreeingOnSnapshotAndMembers',
+          reenter: true,
+          actions: 'fetchAgainIfUnusable',
+        },
       },
     },
     choosingSnapshot: {
@@ -175,7 +179,7 @@ const active = restoreSetup.createStateConfig({
           src: 'chooseSnapshot',
           input: ({ context }) => choiceRequest(context),
           onDone: {
-            target: 'agreeingOnPlan',
+            target: 'agreeingOnSnapshotAndMembers',
             actions: { type: 'recordChoice', params: ({ event }) => event.output.choice },
             meta: { rule: 'S4' },
           },
@@ -191,14 +195,14 @@ const active = restoreSetup.createStateConfig({
         src: 'fetchAhead',
         input: ({ context }) => fetchRequest(context),
         onDone: {
-          target: 'agreeingOnPlan',
+          target: 'agreeingOnSnapshotAndMembers',
           actions: [
             'recordFetched',
             { type: 'recordUsableSnapshot', params: ({ event }) => event.output.fit },
           ],
         },
         onError: {
-          target: 'agreeingOnPlan',
+          target: 'agreeingOnSnapshotAndMembers',
           actions: ['recordFetched', withError('send error.reported')],
         },
       },
@@ -219,7 +223,7 @@ const active = restoreSetup.createStateConfig({
               meta: { rule: 'S15' },
             },
             {
-              target: 'agreeingOnPlan',
+              target: 'agreeingOnSnapshotAndMembers',
               actions: { type: 'recordStaged', params: ({ event }) => event.output.planId },
             },
           ],
@@ -252,34 +256,34 @@ const active = restoreSetup.createStateConfig({
         src: 'vouchForOrder',
         input: ({ context }) => confirmationRequest(context),
         onDone: {
-          target: 'agreeingOnPlan',
+          target: 'agreeingOnSnapshotAndMembers',
           actions: { type: 'recordConfirmation', params: ({ event }) => event.output.planId },
           meta: { rule: 'S2' },
         },
         onError: onFailed,
       },
     },
-    savingPlan: {
+    savingAgreement: {
       description: 'Writes the step to disk, so that a crash cannot undo this node’s promise.',
       invoke: {
         id: 'pinRestore',
         src: 'writeIdentity',
         input: ({ context }) => savePlanStepRequest(context),
         onDone: {
-          target: 'planSaved',
+          target: 'agreementSaved',
           actions: withOutput('send identity.written'),
         },
         onError: onFailed,
       },
     },
-    planSaved: {
+    agreementSaved: {
       description: 'The step is saved. Installs the staged data, or continues with the next step.',
       always: [
         { guard: 'rollbackNeedsFlush', target: 'uploadingChanges', meta: { rule: 'S30' } },
         { guard: 'replacedEtcdMayRun', target: 'stoppingOldEtcd', meta: { rule: 'S4' } },
         { guard: 'planIsLaunched', target: 'installingData', meta: { rule: 'S4' } },
         { guard: 'rebuildIsProposed', target: 'checkingForOtherRecovery', meta: { rule: 'S15' } },
-        { target: 'agreeingOnPlan' },
+        { target: 'agreeingOnSnapshotAndMembers' },
       ],
     },
     checkingForOtherRecovery: {
@@ -292,7 +296,7 @@ const active = restoreSetup.createStateConfig({
         id: 'confirmLoss',
         src: 'confirmLoss',
         input: ({ context }) => lossRequest(context),
-        onDone: { target: 'agreeingOnPlan', actions: 'recordLastCheck' },
+        onDone: { target: 'agreeingOnSnapshotAndMembers', actions: 'recordLastCheck' },
         onError: [
           {
             guard: 'rebuildIsProposed',

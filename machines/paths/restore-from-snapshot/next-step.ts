@@ -7,7 +7,7 @@ import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-request
 import { nextPlanStep, planIsLaunched } from '../plan-steps.ts';
 import type { RestoreContext, RestoreUpdate } from './context.ts';
 
-export function stepPlan(context: RestoreContext): RestoreUpdate {
+export function chooseNextStep(context: RestoreContext): RestoreUpdate {
   const { choice, hasFetched, order } = context;
   const update = nextPlanStep(context, { choice, hasFetched, order });
   // The cluster keeps accepting writes while this node waits, so it needs a new final snapshot

@@ -7,6 +7,7 @@ import { launchFromPlan, planIsLaunched, planRetryMs, planStepIs } from '../plan
 import { restoreContext } from './context.ts';
 import {
   boundSnapshotIsNotStaged,
+  chooseNextStep,
   commitNeedsSnapshot,
   copyHasEtcd,
   copyLacksEtcd,
@@ -25,7 +26,6 @@ import {
   rollbackNeedsConfirmation,
   rollbackNeedsFlush,
   rollbackWaitsForOthers,
-  stepPlan,
 } from './next-step.ts';
 import {
   failForMissingBinary,
@@ -94,7 +94,7 @@ export const restoreSetup = chartSetup({
     recordStaged,
     forgetChoice,
     failForMissingBinary,
-    stepPlan,
+    chooseNextStep,
     failForOtherNodes,
     fetchAgainIfUnusable,
     recordLastCheck,

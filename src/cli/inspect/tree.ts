@@ -1,5 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import { plainName } from '../../../machines/plain-names.ts';
+import { backgroundEffects, plainName } from '../../../machines/plain-names.ts';
 import { type ChartState, withDescendants } from '../../visualize/chart.ts';
 import { colourOf, type StateColour } from '../../visualize/colours.ts';
 import { ownCharts } from '../../visualize/own-charts.ts';
@@ -117,12 +117,15 @@ function detailLines(
 ): readonly string[] {
   const inChart = actors.filter(({ chart = supervisor }) => chart === name);
   const effects = inChart
-    .filter(({ kind }) => kind === 'effect')
+    .filter(({ kind, id }) => kind === 'effect' && !backgroundEffects.has(id))
     .map(({ id, src, sinceMs, reason }) => {
       const why = reason === null ? '' : `: ${reason.sentence} (${reason.rule})`;
       const label = id === src ? plainName(id) : `${plainName(id)} (${plainName(src)})`;
       return `effect ${label} for ${ageText(sinceMs)}${why}`;
     });
+  const background = inChart
+    .filter(({ id }) => backgroundEffects.has(id))
+    .map(({ id }) => plainName(id));
   const observers = inChart
     .filter(({ kind }) => kind === 'observer')
     .map(({ id, sinceMs }) => `${plainName(id)} ${ageText(sinceMs)}`);
@@ -136,8 +139,9 @@ function detailLines(
   const inner = { ...screen, columns: screen.columns - prefix.length };
   const wrap = (text: string, style: Style) => paragraph(inner, text, { hang: 2, style });
   const observing = observers.length === 0 ? [] : [`observers ${observers.join(', ')}`];
+  const alwaysOn = background.length === 0 ? [] : [`always running: ${background.join(', ')}`];
   return [
-    ...[...effects, ...observing, ...delays].flatMap((text) => wrap(text, 'dim')),
+    ...[...effects, ...alwaysOn, ...observing, ...delays].flatMap((text) => wrap(text, 'dim')),
     ...(error ? wrap(`last error, ${ageText(error.ageMs)} ago: ${error.message}`, 'red') : []),
   ].map((text) => `${prefix}${text}`);
 }

@@ -1,6 +1,6 @@
 // The text part of the page: the cluster's status, the backups, and the node's state.
 
-import { plainName } from '../../../machines/plain-names.ts';
+import { backgroundEffects, plainName } from '../../../machines/plain-names.ts';
 import type { ChartDescription, StateDescription } from '../protocol.ts';
 import { backupVerdict, rangeTable, rangeTimeline } from './backups.ts';
 import { byId, type Content, element, fill, pair } from './elements.ts';
@@ -192,8 +192,9 @@ export class Panel {
           'li',
           element(
             'span',
-            splitCamelCase(plainName(src)),
-            id === src ? null : element('small', plainName(id)),
+            splitCamelCase(plainName(id)),
+            id === src ? null : element('small', plainName(src)),
+            backgroundEffects.has(id) ? element('small', 'always running') : null,
             reason ? element('small', `${reason.rule}: ${reason.sentence}`) : null,
           ),
           sinceMs === null

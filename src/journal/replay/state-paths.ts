@@ -1,3 +1,4 @@
+import { currentId } from '../../../machines/renamed-states.ts';
 import { statesNamed } from '../../../machines/state-names.ts';
 import { leavesOf } from '../../../machines/state-path.ts';
 
@@ -51,7 +52,7 @@ type StateIds = readonly [string, ...string[]];
 /** A name that no child chart has belongs to the supervisor, or to an older release. */
 function idsOf(publicName: string): StateIds {
   const [first, ...others] = statesNamed(publicName).filter((id) => chartOf(id) !== 'node');
-  return [first ?? `node.${publicName}`, ...others];
+  return [first ?? currentId(`node.${publicName}`), ...others];
 }
 
 function chartOf(id: string): string {

@@ -60,7 +60,7 @@ test('every recorded effect and timer has a plain name of its own', () => {
 test.each([
   ['thinStore', 'pruneSnapshots'],
   ['surveyHost', 'checkDisks'],
-  ['hearsay', 'gossipDelay'],
+  ['hearsay', 'peerUpdatesWait'],
 ])('%s is explained as %s, and keeps its id in JSON', (id, name) => {
   for (const word of [id, name]) {
     const found = findTopics(word, topicsOf(ownCharts()));

@@ -60,8 +60,8 @@ describe('reading a machine', () => {
 
   test('shows the outcomes of an actor, timeouts and eventless transitions', () => {
     expect(stateOf('door.opening').transitions.map(({ trigger }) => trigger)).toEqual([
-      'done: openLatch',
-      'error: openLatch',
+      'done: latch',
+      'error: latch',
     ]);
     const swinging = stateOf('door.open.leaf.swinging');
     expect(swinging.transitions.map(({ trigger }) => trigger).sort()).toEqual([

@@ -82,7 +82,7 @@ describe('Mermaid', () => {
     expect(text).toContain(
       '  door_locked --> door_opening: key.turned [keyFits and not isJammed] (S7)\n',
     );
-    expect(text).toContain('  door_opening --> door_open: done openLatch\n');
+    expect(text).toContain('  door_opening --> door_open: done latch\n');
     expect(text).toContain('  door_open --> door_barred: swinging · after 20 ms\n');
     expect(text).toContain('  door_any --> door_barred: alarm.raised (S1, S2)\n');
   });
@@ -102,7 +102,7 @@ describe('the tables', () => {
     const rows = renderTransitionTable(door).trimEnd().split('\n').slice(2);
     expect(rows).toHaveLength(10);
     expect(rows[1]).toBe(
-      '| `locked` | `key.turned` | `keyFits and not isJammed` | `opening` | runs `openLatch` | S7 | The key is the proof. |',
+      '| `locked` | `key.turned` | `keyFits and not isJammed` | `opening` | runs `latch` | S7 | The key is the proof. |',
     );
     expect(rows[2]).toBe(
       '| `locked` | `door.pushed` |  | stays | `countPush`, `ring(low)` |  |  |',

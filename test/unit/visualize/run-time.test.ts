@@ -50,12 +50,17 @@ describe('the bundled diagrams', () => {
     for (const path of paths) expect(svg.replaceAll('&#45;', '-')).toContain(`>${path}</text>`);
   });
 
-  test('of the supervisor say when each path is chosen', async () => {
-    const arrows = (await readPicture('node'))
+  test.each(['node', 'deciding'])('of %s say when each path is chosen', async (name) => {
+    const arrows = (await readPicture(name))
       .split('<g ')
-      .filter((group) => group.includes('[decidedTo('));
-    expect(arrows).toHaveLength(6);
-    for (const arrow of arrows) expect(arrow).toMatch(/<text[^>]*>[^<]*\w+ \w+/);
+      .filter((group) => /\[(decidedTo\(|isAdmitted)/.test(group));
+    expect(arrows).toHaveLength(7);
+    for (const arrow of arrows) expect(arrow).toMatch(/<text[^>]*>[^<[]*\w+ \w+/);
+  });
+
+  test('name an effect as replay does', async () => {
+    expect(await readPicture('shutdown')).toMatch(/<text[^>]*>[^<]*takeLastSnapshot/);
+    expect(await readPicture('shutdown')).toMatch(/<text[^>]*>[^<]*uploadLastChanges/);
   });
 
   test('of the parts of the member fit on one screen', async () => {
@@ -145,7 +150,7 @@ describe('the Graphviz source', () => {
 
   test('clips arrows at the edge of a cluster, and reverses those that lead back', () => {
     expect(dot).toMatch(/"door.opening" -> "door.open.leaf.still\.\(initial\)" .*lhead="cluster_/);
-    expect(dot).toMatch(/"door.locked" -> "door.opening" .*error: openLatch.*dir="back"/);
+    expect(dot).toMatch(/"door.locked" -> "door.opening" .*error: latch.*dir="back"/);
   });
 
   test('escapes quotes and backslashes', () => {

@@ -18,16 +18,14 @@ cluster c1 · leader a · quorum held for 1h
 etcd 3.6.14 healthy, pid 4343, member ma · e2d 0.1.0, pid 4242
 
 node                 ● active.running                  1h
-│    effect deleteExpiredData for 1h: data that was moved aside must not fill up the disk (S3)
+│    always running: deleteExpiredData
 │    observers observePeers 1h, detectE2dStalls 1h
 ├─ member            ● etcd.up.healthy                 1h
 │                    ● quorum.held                     1h
 │                    ● role.voter                      1h
 │                    ● hangCheck.responsive            1h
 │                    ● splitBrainCheck.noOtherCluster  1h
-│    effect keepClusterRecord for 1h: a client may delete or overwrite the cluster record (S22)
-│    effect saveRaftIndex for 1h: the raft log position reveals an older copy of the disk (S2)
-│    effect publishCertificateStatus for 1h: a CA rotation must not lock out any node (S18)
+│    always running: watchClusterRecordInEtcd, saveRaftIndex, publishCertificateStatus
 │    observers watchEtcd 1h, observeEtcd 1h, observeMembers 1h
 ├─ membership        ● memberSuspected                 4s
 ├─ backup            ● snapshots.idle                  1h
@@ -35,10 +33,10 @@ node                 ● active.running                  1h
 │                    ● changeLog.idle                  1h
 ├─ certificates      ● watching                        1h
 │    observers observeCertificates 1h
-├─ rolling-restart   ● watching                        1h
+├─ rolling-restart   ● idle                            1h
 ├─ restore-requests  ● idle                            1h
 ├─ defrag            ● idle                            1h
-├─ tls-migration     ● watching                        1h
+├─ tls-migration     ● idle                            1h
 ├─ k8s-endpoints     ● idle                            1h
 └─ control-store     ● idle                            1h
 
@@ -80,9 +78,7 @@ etcd 3.6.14 stopped, member ma · e2d
 
 node
      ● …awaitingOperator.blocked  5s
-     effect deleteExpiredData for 5s:
-       data that was moved aside must
-       not fill up the disk (S3)
+     always running: deleteExpiredData
      observers observePeers 5s,
        detectE2dStalls 5s, checkDisks
        5s, findRunningCluster 5s,

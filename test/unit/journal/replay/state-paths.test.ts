@@ -20,7 +20,7 @@ test.each([
   [
     'active.running.certificates.watching',
     'active.running.certificates.asking',
-    'rolling-restart.watching',
+    'rolling-restart.idle',
     'rolling-restart.acquiringLock',
   ],
   [
@@ -29,6 +29,7 @@ test.each([
     'certificates.renewing',
     'certificates.watching',
   ],
+  ['active.deciding.surveying', 'active.yielding', 'deciding.gatheringFacts', 'stoppingStaleEtcd'],
   ['stopped', 'stopped', '', ''],
 ])('from %s to %s', (before, after, from, to) => {
   expect(changeOf(before, after)).toEqual({ from, to });
