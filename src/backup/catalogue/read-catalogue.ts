@@ -12,6 +12,7 @@ import { withLaterChanges } from '../chain/list-change-logs.ts';
 import type { Bounds, OpenStore, StoredObject } from '../store/object-store.ts';
 import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
 import { CachedObjectListing } from './cached-object-listing.ts';
+import { withCheckedWrites } from './checked-writes.ts';
 import { inParallel } from './in-parallel.ts';
 import {
   DATA_FILE,
@@ -112,11 +113,17 @@ export class Catalogue {
   readonly #storeMarkers: ObjectReader<StoreMarker>;
   readonly #verifyIdentity: VerifyStoreIdentity;
   readonly #cachedListing: CachedObjectListing;
+  /** The marker at the last check. Undefined before the first check, and after a rejection. */
+  #acceptedMark: Listing['mark'] | undefined;
 
-  /** Listing fails if `verifyIdentity` rejects the backup store. */
-  constructor(store: OpenStore, verifyIdentity: VerifyStoreIdentity = async () => null) {
-    this.store = store;
-    this.#verifyIdentity = verifyIdentity;
+  /** Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. */
+  constructor(store: OpenStore, verifyIdentity?: VerifyStoreIdentity) {
+    const check = (bounds: Bounds) => this.#requireSameStore(bounds);
+    this.store =
+      store.canBeUnmounted && verifyIdentity !== undefined
+        ? { ...store, objects: withCheckedWrites(store.objects, check) }
+        : store;
+    this.#verifyIdentity = verifyIdentity ?? (async () => null);
     this.#cachedListing = new CachedObjectListing(store.objects);
     this.#records = new ObjectReader(store.objects, snapshotRecordSchema);
     this.#restoreTests = new ObjectReader(store.objects, restoreTestSchema);
@@ -188,6 +195,16 @@ export class Catalogue {
     ).mark;
   }
 
+  /** S1: rejects if the marker has changed and this is no longer the expected backup store. */
+  async #requireSameStore(bounds: Bounds): Promise<void> {
+    const accepted = this.#acceptedMark;
+    // Without a marker to compare, the directory refuses a disk other than the one last listed.
+    if (accepted === null) return;
+    this.#storeMarkers.keepOnly(new Set());
+    const marker = await this.#storeMarkers.read({ key: STORE_MARKER_FILE, sizeBytes: 0 }, bounds);
+    if (!marker.ok || marker.value.id !== accepted?.id) await this.mark(bounds);
+  }
+
   async #verifyMarker(
     objects: readonly StoredObject[],
     bounds: Bounds,
@@ -199,7 +216,15 @@ export class Catalogue {
       const found = await this.store.objects.list(metaKey(id), bounds);
       return found.some(({ key }) => key === metaKey(id));
     };
-    return { mark, remembered: await this.#verifyIdentity(mark, hasSnapshot) };
+    try {
+      const remembered = await this.#verifyIdentity(mark, hasSnapshot);
+      this.#acceptedMark = mark;
+      return { mark, remembered };
+    } catch (error) {
+      this.#acceptedMark = undefined;
+      this.#storeMarkers.keepOnly(new Set());
+      throw error;
+    }
   }
 
   async #readDirectory(directory: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {

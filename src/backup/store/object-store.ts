@@ -88,6 +88,8 @@ export interface OpenStore {
    * show. Resolves to their count. Absent if the backup store cannot have any.
    */
   readonly cleanUp?: (nowMs: number, bounds: Bounds) => Promise<number>;
+  /** True for a directory, where an unmount puts other content at the same path. */
+  readonly canBeUnmounted?: boolean;
 }
 
 export interface SingleObject {

@@ -58,7 +58,7 @@ export function openFileStore(path: string, options: FileStoreOptions = {}): Ope
     absolute,
     options.link === undefined ? link : withCallLimit(options.link),
   );
-  return { objects, single: (bounds) => singleFile(absolute, bounds) };
+  return { objects, single: (bounds) => singleFile(absolute, bounds), canBeUnmounted: true };
 }
 
 class FileStore implements ObjectStore {

@@ -53,8 +53,8 @@ test('a bare mount point is not the store that was used there, and takes nothing
   const { share, node, open, catalogue } = await nodeWithKnownStore();
   await rename(share, `${share}.away`);
   await mkdir(share);
-  const late = catalogue.store.objects.create('late', bodyOf('x'), bounds());
-  await expect(late).rejects.toThrow('its disk was mounted or unmounted');
+  const write = () => catalogue.store.objects.create('late', bodyOf('x'), bounds());
+  await expect(write()).rejects.toThrow('lacks the marker file');
   const markerPath = await markerPathOf(node);
   for (const one of [catalogue, open()]) {
     await expect(one.list(bounds())).rejects.toMatchObject({
@@ -63,17 +63,33 @@ test('a bare mount point is not the store that was used there, and takes nothing
     });
     await expect(one.mark(bounds())).rejects.toThrow('Check that its disk or share is mounted');
   }
+  await expect(write(), 'after a listing').rejects.toThrow('lacks the marker file');
+  const control = catalogue.store.objects.replace('control/x', 'x', bounds());
+  await expect(control).rejects.toThrow('lacks the marker file');
   expect(await readdir(share)).toEqual([]);
   await rm(share, { recursive: true });
   await rename(`${share}.away`, share);
+  await write();
   expect((await open().list(bounds())).mark).not.toBeNull();
 });
 
+test('a write does not count if the marker is gone when it ends', async () => {
+  const { share, catalogue } = await nodeWithKnownStore();
+  async function* body() {
+    await rm(join(share, STORE_MARKER_FILE));
+    yield Buffer.from('x');
+  }
+  const write = catalogue.store.objects.create('late', body(), bounds());
+  await expect(write).rejects.toThrow('lacks the marker file');
+});
+
 test('a different backup store at the same path is refused until the node’s record is removed', async () => {
-  const { share, node, open } = await nodeWithKnownStore();
+  const { share, node, open, catalogue } = await nodeWithKnownStore();
   await rm(share, { recursive: true });
   await mkdir(share);
   await markStore(openFileStore(share).objects, bounds());
+  const write = catalogue.store.objects.create('late', bodyOf('x'), bounds());
+  await expect(write).rejects.toMatchObject({ code: 'E2D_STORE_STRANGE' });
   await expect(open().list(bounds())).rejects.toThrow(
     'is not the backup store that this node used before',
   );
