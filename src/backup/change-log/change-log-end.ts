@@ -11,6 +11,17 @@ export class ChangeLogEndedError extends Error {
   }
 }
 
+/** A change log that lacks the segment after a revision, although it has later objects. */
+export interface ChangeLogGap {
+  readonly snapshotId: string;
+  readonly afterRevision: number;
+}
+
+/** The backup store has lost the segment after `revision`. */
+export function missingSegmentError(revision: number): ChangeLogEndedError {
+  return new ChangeLogEndedError(`the segment after revision ${revision} is missing`, revision);
+}
+
 /** etcd's history differs from the stored one: the cluster was rolled back. */
 export class ChangeLogDivergedError extends ChangeLogEndedError {}
 

@@ -10,6 +10,7 @@ import {
   ChangeLogEndedError,
   ChangeLogSupersededError,
   changeLogEndReason,
+  missingSegmentError,
 } from './change-log-end.ts';
 import type { ChangeSpool } from './change-spool.ts';
 import { CoverageWatch } from './coverage-watch.ts';
@@ -55,6 +56,8 @@ export class ChangeLog {
   readonly #stopController = new AbortController();
   #running: Promise<unknown> | null = null;
   #session: LogSession | null = null;
+  /** The last revision before a gap that a listing has shown. */
+  #gapAfter: number | null = null;
 
   constructor(deps: ChangeLogDeps) {
     this.#deps = deps;
@@ -108,6 +111,13 @@ export class ChangeLog {
     }
   }
 
+  /** S24: ends this change log, because no revision after this one can be restored. */
+  endAtGap(revision: number): void {
+    this.#gapAfter = revision;
+    this.#deps.spool.lost.add(this.snapshotId);
+    this.#update({ ended: missingSegmentError(revision).message, restorableUpTo: revision });
+  }
+
   async recordIdle(signal: AbortSignal): Promise<void> {
     await this.#session?.coverage.finish(signal);
   }
@@ -134,7 +144,8 @@ export class ChangeLog {
   }
 
   #restoreLimitOf(error: unknown): Pick<LogState, 'restorableUpTo'> {
-    if (this.#deps.spool.lost.has(this.snapshotId)) return { restorableUpTo: this.storedRevision };
+    if (this.#deps.spool.lost.has(this.snapshotId))
+      return { restorableUpTo: this.#gapAfter ?? this.storedRevision };
     const restorableUpTo = error instanceof ChangeLogEndedError ? error.restorableUpTo : undefined;
     return restorableUpTo === undefined ? {} : { restorableUpTo };
   }

@@ -8,7 +8,7 @@ import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { ObjectStore } from '../store/object-store.ts';
 import { BackgroundCompaction } from './background-compaction.ts';
 import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
-import { changeLogEndReason } from './change-log-end.ts';
+import { type ChangeLogGap, changeLogEndReason } from './change-log-end.ts';
 import { ChangeSpool } from './change-spool.ts';
 import { EarlyChangeLog } from './early-change-log.ts';
 import { findLatestLogBase } from './find-log-to-continue.ts';
@@ -153,6 +153,11 @@ export class ContinuousBackup {
   /** Notes a snapshot that was just taken from the cluster, and from which a log can start. */
   noteSnapshot(snapshot: KnownSnapshot): void {
     this.#newest = snapshot;
+  }
+
+  /** Notes a gap that a listing has shown. It ends that change log, if this node writes it. */
+  noteGap({ snapshotId, afterRevision }: ChangeLogGap): void {
+    if (snapshotId === this.followedId) this.#log?.endAtGap(afterRevision);
   }
 
   async #storeLast(previous: Promise<unknown>, signal: AbortSignal, owner: LogOwner | undefined) {

@@ -7,7 +7,7 @@ import type { Listing } from '../catalogue/read-catalogue.ts';
 import { listChangeLog } from '../chain/change-log-layout.ts';
 import type { StoreView } from '../snapshots/open-snapshots.ts';
 import type { Bounds } from '../store/object-store.ts';
-import { ChangeLogEndedError } from './change-log-end.ts';
+import { ChangeLogEndedError, missingSegmentError } from './change-log-end.ts';
 
 const checkIntervalMs = 60_000;
 /** Listing a day of segments takes about twenty requests. */
@@ -43,11 +43,7 @@ export async function watchChangeLog(
       if (clock.nowMs() - log.listedMs < listIntervalMs) continue;
       const { end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
       log.listedMs = clock.nowMs();
-      if (end.revision >= stored) continue;
-      throw new ChangeLogEndedError(
-        `the segment after revision ${end.revision} is missing`,
-        end.revision,
-      );
+      if (end.revision < stored) throw missingSegmentError(end.revision);
     } catch (error) {
       // S1: a backup store error does not show that anything is missing. The uploader reports it.
       if (error instanceof ChangeLogEndedError) throw error;

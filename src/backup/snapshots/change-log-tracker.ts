@@ -7,6 +7,7 @@ import { parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
 import { type E2dEntry, latestHistory } from '../../../machines/backup/snapshot-order.ts';
 import { lineageDirectory } from '../chain/change-log-layout.ts';
 import { listLatestChangeLogs } from '../chain/list-change-logs.ts';
+import type { ChangeLogGap } from '../change-log/change-log-end.ts';
 import type { Bounds, ObjectStore } from '../store/object-store.ts';
 
 /** The last of the stored changes of a cluster. */
@@ -66,6 +67,16 @@ export class ChangeLogTracker {
     return this.#extents.get(snapshotId);
   }
 
+  /** Returns the confirmed gap at which a snapshot's change log stops, or null. */
+  gapIn(snapshotId: string): ChangeLogGap | null {
+    const afterRevision = this.#lastRevisionOf(snapshotId);
+    return this.#gaps.has(`${snapshotId} ${afterRevision}`) ? { snapshotId, afterRevision } : null;
+  }
+
+  #lastRevisionOf(snapshotId: string): number {
+    return this.#extents.get(snapshotId)?.revision ?? parseSnapshotId(snapshotId)?.revision ?? 0;
+  }
+
   /** Returns the gaps that these names reveal. */
   #applyListing(found: readonly { readonly key: string }[]): ReadonlySet<string> {
     const gaps = new Set<string>();
@@ -78,7 +89,7 @@ export class ChangeLogTracker {
         segment ?? (idle && { first: idle.revision + 1, last: idle.revision, seenMs: idle.atMs });
       if (name === null) continue;
       this.#lastKey = key;
-      const { revision = parseSnapshotId(id)?.revision ?? 0 } = this.#extents.get(id) ?? {};
+      const revision = this.#lastRevisionOf(id);
       if (name.first > revision + 1) gaps.add(`${id} ${revision}`);
       else if (name.last >= revision) {
         this.#extents.set(id, { revision: name.last, coveredMs: name.seenMs });

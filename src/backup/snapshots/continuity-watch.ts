@@ -8,6 +8,7 @@ import {
 import type { ChangesReport } from '../../../machines/status-report.ts';
 import type { Clock } from '../../clock/clock.ts';
 import type { Listing } from '../catalogue/read-catalogue.ts';
+import type { ChangeLogGap } from '../change-log/change-log-end.ts';
 import type { Bounds } from '../store/object-store.ts';
 import { anyEtcdVersion, BackupReader } from './backup-reader.ts';
 import type { StoreView } from './open-snapshots.ts';
@@ -57,18 +58,18 @@ export class ContinuityWatch {
     };
   }
 
-  /** Lists the lineage's change logs again, if that is due. */
+  /** Lists the change logs again, if that is due. Returns a gap found in the followed one. */
   async refresh(
     store: StoreView,
     listing: Listing,
     { lineage, signal }: Bounds & { readonly lineage: string },
-  ): Promise<void> {
+  ): Promise<ChangeLogGap | null> {
     const followedId = this.#followedId();
     const snapshots = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
-    if (followedId === null || !snapshots.some(({ id }) => id === followedId)) return;
+    if (followedId === null || !snapshots.some(({ id }) => id === followedId)) return null;
     const [atMs, snapshotsKey, last] = [this.#clock.nowMs(), keyOf(snapshots), this.#reading];
     const isCurrent = last?.snapshotsKey === snapshotsKey && atMs < last.atMs + last.pauseMs;
-    if (isCurrent && !this.isOutdated) return;
+    if (isCurrent && !this.isOutdated) return null;
     const backup = new BackupReader(store, listing, signal);
     await backup.listLogs(lineage);
     const requester = { lineages: [lineage], isLineageCertain: true, etcdVersion: anyEtcdVersion };
@@ -84,6 +85,9 @@ export class ContinuityWatch {
     const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
     const reachableFrom = unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs);
     this.#reading = { followedId, snapshotsKey, atMs, pauseMs, reachableFrom, gaps };
+    const log = backup.contents.logs.get(followedId);
+    if (!log?.breaks.some(({ kind }) => kind === 'missing')) return null;
+    return { snapshotId: followedId, afterRevision: log.end.revision };
   }
 }
 

@@ -73,6 +73,7 @@ export class StoreManager implements SnapshotManager {
     this.#watch = new StoreWatch(deps, {
       open,
       continuity: this.#continuity,
+      onGap: (gap) => changes.noteGap(gap),
       remember: (record) => memory.remember(record),
     });
     this.health = new BackupHealth(deps.clock, this.#watch);

@@ -17,6 +17,7 @@ import { pollUntilAborted } from '../../clock/polling.ts';
 import type { SnapshotConfig } from '../../config/node-config.ts';
 import { E2dError, textOf } from '../../errors/e2d-error.ts';
 import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
+import type { ChangeLogGap } from '../change-log/change-log-end.ts';
 import { ChangeLogTracker, type ChangesEnd } from './change-log-tracker.ts';
 import type { ContinuityWatch } from './continuity-watch.ts';
 import type { StoreView } from './open-snapshots.ts';
@@ -92,6 +93,7 @@ interface StoreWatchDeps extends ClusterProbes {
 interface WatchedStore {
   readonly open: () => Promise<StoreView>;
   readonly continuity?: ContinuityWatch;
+  readonly onGap?: (gap: ChangeLogGap) => void;
   /** Records the newest snapshot on this machine. */
   readonly remember: (record: SnapshotRecord) => Promise<void>;
 }
@@ -246,6 +248,9 @@ export class StoreWatch {
         : await this.#logTracker.refresh(catalogue.store.objects, snapshots, { signal });
     this.#lastRead = { own: snapshots, changes, atMs: clock.nowMs() };
     this.#points = { lineage, atMs: startedMs, ...restorePointsOf(snapshots, this.#logTracker) };
+    for (const gap of snapshots.flatMap(({ id }) => this.#logTracker.gapIn(id) ?? [])) {
+      this.#store.onGap?.(gap);
+    }
     const nowMs = clock.wallTime().getTime();
     this.#rollbackWarning = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
     this.#successorWarning = successorWarning(currentLineage(entries, lineage), lineage);
@@ -261,7 +266,9 @@ export class StoreWatch {
       const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
       await this.#store.remember({ ...newest.record, revision });
     }
-    await this.#store.continuity?.refresh(store, listing, { lineage, signal });
+    // The tracker lists only new names, so only this listing shows the loss of an older segment.
+    const olderGap = await this.#store.continuity?.refresh(store, listing, { lineage, signal });
+    if (olderGap) this.#store.onGap?.(olderGap);
   }
 }
 

@@ -1,8 +1,11 @@
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
 import { segmentFilesIn } from '../../../../src/backup/change-log/segment-files.ts';
+import { ContinuityWatch } from '../../../../src/backup/snapshots/continuity-watch.ts';
 import { type ManagerDeps, StoreManager } from '../../../../src/backup/snapshots/manager.ts';
-import { systemClock } from '../../../../src/clock/clock.ts';
+import { type Clock, systemClock } from '../../../../src/clock/clock.ts';
+import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
 import { BackupFixture, nights } from '../../../support/built-backup.ts';
 import { load } from '../../config/machine.ts';
 import { buildRestoreTest } from '../catalogue/build-entries.ts';
@@ -70,4 +73,54 @@ test.each([
   );
   await manager.runRestoreTest(records[5].id, signal);
   expect(store.objects.keys.some((key) => key.includes(records[0].id))).toBe(!isPruned);
+});
+
+/** Runs a thousand times faster than real time, and stops before the hourly listing is due. */
+function fastClock(): Clock {
+  const startMs = systemClock.nowMs();
+  let elapsedMs = 0;
+  return {
+    ...systemClock,
+    nowMs: () => startMs + Math.min(elapsedMs, 3_000_000),
+    setTimeout: (run, delayMs) => {
+      const dueMs = elapsedMs + delayMs;
+      const onDue = () => {
+        elapsedMs = Math.max(elapsedMs, dueMs);
+        run();
+      };
+      return systemClock.setTimeout(onDue, delayMs / 1_000);
+    },
+  };
+}
+
+test.each([
+  ['new segments', 121, 120],
+  ['segments that were listed before', 106, 105],
+])('S24: a gap in %s ends the change log at the next check', async (_, lost, restorableUpTo) => {
+  const built = new BackupFixture();
+  const snapshot = built.snapshot(100);
+  await built.log(snapshot, 115);
+  const files = { ...segmentFilesIn('/nonexistent'), clear: async () => undefined };
+  const manager = await managerOf(built, {}, { clock: fastClock(), files });
+  const onRead = vi.fn(
+    ({ signal }: { signal: AbortSignal }) =>
+      new Promise((_, reject) => signal.addEventListener('abort', reject)),
+  );
+  const endpoint = { linearizableRead: onRead } as unknown as EtcdEndpoint;
+  let followed: FollowedChanges | undefined;
+  manager.followChanges(snapshot.id, endpoint).subscribe((latest) => {
+    followed = latest;
+  });
+  await vi.waitFor(() => expect(onRead).toHaveBeenCalled(), { timeout: 20_000 });
+  await built.log(snapshot, 130);
+  // A long change log is listed in full only once an hour.
+  if (lost > 115) vi.spyOn(ContinuityWatch.prototype, 'refresh').mockResolvedValue(null);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const remember = vi.spyOn(manager.memory, 'remember');
+  if (lost > 115) await built.lose(built.segmentKey(snapshot, lost));
+  manager.startWatching();
+  await vi.waitFor(() => expect(remember).toHaveBeenCalled(), { timeout: 20_000 });
+  if (lost <= 115) await built.lose(built.segmentKey(snapshot, lost));
+  const ended = `the segment after revision ${restorableUpTo} is missing`;
+  await expect.poll(() => followed, { timeout: 20_000 }).toMatchObject({ ended, restorableUpTo });
 });
