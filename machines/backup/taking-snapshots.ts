@@ -8,6 +8,7 @@ import {
   changeLogIsSufficient,
   recentReplacements,
   replacementReason,
+  whyChangeLogEnded,
 } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { noBackup, type SnapshotFacts } from './facts.ts';
@@ -79,6 +80,7 @@ export function logIsSuperseded(_: BackupContext, { isSuperseded }: FollowedChan
 
 const firstSnapshotMs = 250;
 const scheduleCheckMs = 10_000;
+const urgentRetryMs = 20_000;
 const longestRetryMs = 300_000;
 
 /**
@@ -95,8 +97,17 @@ export function snapshotPauseMs(context: BackupContext): number {
   return intervalMs - (sinceMs % intervalMs);
 }
 
+/**
+ * Unprotected writes must not wait minutes for a backup store that has recovered (S30). So the
+ * backoff ends at the snapshot interval, or earlier if the change log needs a snapshot to start.
+ */
 export function snapshotRetryMs(context: BackupContext): number {
-  return backoffMs(context.backup.failures, [2_000, longestRetryMs], context);
+  const { settings, backup, changes } = context;
+  const isLogging = changes?.followed !== undefined && whyChangeLogEnded(context) === null;
+  const isUrgent = changeLogIsEnabled(context) && (!isLogging || changes.followed?.isStuck);
+  const intervalMs = isUrgent ? 0 : (settings.snapshots?.intervalMs ?? 0);
+  const limitMs = Math.min(Math.max(intervalMs, urgentRetryMs), longestRetryMs);
+  return backoffMs(backup.failures, [2_000, limitMs], context);
 }
 
 /** A node that takes over the backups may continue the change log instead of taking a snapshot. */

@@ -251,8 +251,14 @@ describe('snapshots', () => {
     expect(run.context.backup).toMatchObject({ failures: 1, fault: { code: 'E2D_STORE_FULL' } });
   });
 
-  test('are retried with exponential backoff, up to a limit', () => {
-    const run = leader().elapse('snapshotPause');
+  test.each([
+    [{ intervalMs: 3_600_000 }, 300_000],
+    [{ intervalMs: 60_000 }, 60_000],
+    [{ intervalMs: 5_000 }, 20_000],
+    [{ backupDelayMs: 5_000 }, 20_000],
+  ])('S30: with %j, are retried with a backoff of up to %i ms', (flags, limitMs) => {
+    const run = settledVoter(settings('a', { snapshots: { ...snapshots, ...flags } }));
+    run.elapse('snapshotPause');
     const pauses = Array.from({ length: 10 }, () => {
       run.fails('takeSnapshot', 'E2D_STORE_UNREACHABLE');
       expect(run.state).toContain('backup.failing');
@@ -261,7 +267,7 @@ describe('snapshots', () => {
       return pauseMs;
     });
     expect(pauses.slice(0, 3)).toEqual([2_000, 4_000, 8_000]);
-    expect(pauses.at(-1)).toBe(300_000);
+    expect(pauses.at(-1)).toBe(limitMs);
     run.done('takeSnapshot', taken);
     expect(run.context.backup).toMatchObject({ failures: 0, fault: null });
   });
