@@ -45,8 +45,8 @@ VOLUME /data
 # Clients, peers, gossip.
 EXPOSE 2379 2380 7980/tcp 7980/udp
 
-# On SIGTERM, e2d needs time to transfer leadership and stop etcd. Give `docker stop` at least
-# --time 60, and run the container with --init.
+# On SIGTERM, e2d needs time to stop etcd and finish the backup. Run the container with
+# --stop-timeout 300 and --init.
 STOPSIGNAL SIGTERM
 # The container is unhealthy only if it cannot serve clients, not if another member is down.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \

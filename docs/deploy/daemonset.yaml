@@ -67,8 +67,8 @@ spec:
       hostNetwork: true
       # Use the machine's DNS settings, because etcd may start before cluster DNS.
       dnsPolicy: Default
-      # Allows time to transfer leadership, stop etcd and leave gossip.
-      terminationGracePeriodSeconds: 90
+      # Allows time to transfer leadership, stop etcd and finish the backup in a slow store.
+      terminationGracePeriodSeconds: 300
       serviceAccountName: e2d
       securityContext:
         # Lets e2d, and no other user, read its keys.

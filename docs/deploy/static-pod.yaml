@@ -19,8 +19,8 @@ spec:
   hostNetwork: true
   priority: 2000001000
   priorityClassName: system-node-critical
-  # Allows time to transfer leadership, stop etcd and leave gossip.
-  terminationGracePeriodSeconds: 90
+  # Allows time to transfer leadership, stop etcd and finish the backup in a slow store.
+  terminationGracePeriodSeconds: 300
   securityContext:
     # kubeadm's keys belong to root.
     runAsUser: 0

@@ -82,5 +82,5 @@ export function finishRequest(
 /** The time for the upload just before etcd stops. The rest follows from its database. */
 export const lastChangesDeadlineMs = 10_000;
 
-/** The effect has a shorter deadline, so that it can say which revisions it has not stored. */
-export const finishDeadlineMs = 45_000;
+/** The effect's steps end sooner, so that it can say which revisions it has not stored. */
+export const finishDeadlineMs = 90_000;

@@ -29,7 +29,7 @@ import {
   withQuorumProbe,
 } from './decisions.ts';
 
-/** With the other steps, this stays within the 90 s after which systemd and Kubernetes kill. */
+/** All deadlines of this chart together must fit into the stop timeouts in `docs/deploy`. */
 const uploadDeadlineMs = 45_000;
 
 const chart = chartSetup({

@@ -28,9 +28,13 @@ type Request = NodeEffects['finishBackup']['input'];
 
 /** A backup store that does not answer must not hold up a stop or a rollback for long. */
 const listingTimeoutMs = 10_000;
-const uploadTimeoutMs = 42_000;
+/** Includes the listings before and after the upload. */
+const changeLogTimeoutMs = 40_000;
+const snapshotTimeoutMs = 45_000;
 /** Long enough for the remaining members to elect a leader. */
 const quorumTimeoutMs = 2_500;
+/** The longest that `finishBackup` waits for the backup store and the other members. */
+export const longestFinishMs = changeLogTimeoutMs + quorumTimeoutMs + snapshotTimeoutMs;
 
 /**
  * S30: stores what the backup lacks of a member whose etcd has stopped. A member has applied every
@@ -49,11 +53,8 @@ export async function finishBackup(
   const onStored = (revision: number) => {
     storedRevision = revision;
   };
-  const signal = deadline(uploadTimeoutMs, cancelled, resources.clock);
-  const problem = await Promise.race([
-    storeLastWrites(data, { resources, host, request, signal, onStored }),
-    rejectOnAbort(signal),
-  ]).catch(textOf);
+  const finishing = { resources, host, request, signal: cancelled, onStored };
+  const problem = await storeLastWrites(data, finishing).catch(textOf);
   cancelled.throwIfAborted();
   const { revision } = data;
   return { revision, possibleRevision, storedRevision, ...(problem !== null && { problem }) };
@@ -82,6 +83,23 @@ interface Finishing {
  */
 async function storeLastWrites(data: StoppedData, finishing: Finishing): Promise<string | null> {
   const { resources, host, request, signal } = finishing;
+  const outcome = await within(changeLogTimeoutMs, finishing, (step) => continueLog(data, step));
+  if ('problem' in outcome) return outcome.problem;
+  if (await anyMemberServes({ ...request, clusterId: data.clusterId }, resources, signal)) {
+    return 'Other members still serve, and will back them up.';
+  }
+  await within(snapshotTimeoutMs, finishing, (step) =>
+    host.saveStoppedData(outcome.snapshotBase, step.signal),
+  );
+  finishing.onStored(data.revision);
+  return null;
+}
+
+async function continueLog(
+  data: StoppedData,
+  finishing: Finishing,
+): Promise<{ readonly problem: string | null } | { readonly snapshotBase: SnapshotBase }> {
+  const { resources, host, request, signal } = finishing;
   let end = await readEnd(finishing);
   if (end === null) {
     const listing = await (await host.open(signal)).catalogue.list({ signal });
@@ -90,17 +108,19 @@ async function storeLastWrites(data: StoppedData, finishing: Finishing): Promise
       { ...data, ...request },
       listing,
     );
-    if (first === null) return 'The backup store has no snapshot of this cluster.';
-    return saveUnlessServed(data, first, finishing);
+    if (first === null) return { problem: 'The backup store has no snapshot of this cluster.' };
+    return { snapshotBase: first };
   }
   // S6: after an interrupted restore, the data directory may already hold the new lineage.
   if (!end.newest.record.members.some(({ id }) => data.memberIds.includes(id))) {
-    return 'The data belongs to another cluster than the newest snapshot of its lineage.';
+    return {
+      problem: 'The data belongs to another cluster than the newest snapshot of its lineage.',
+    };
   }
   if (data.revision > end.revision) {
     const endpoint = stoppedLogSource(data, host.history);
     const owner = { lineage: request.lineage, endpoint };
-    // The snapshot below makes up for a failure, or reports a broken backup store.
+    // The snapshot makes up for a failure, or reports a broken backup store.
     await requireBackupStore(resources.host)
       .storeChanges(signal, { areLast: true, owner })
       .catch(() => signal.throwIfAborted());
@@ -112,26 +132,25 @@ async function storeLastWrites(data: StoppedData, finishing: Finishing): Promise
     data.revision > end.revision ||
     (data.revision === end.revision && !end.isRestorable) ||
     (hasOtherChanges && (await host.needsSnapshotAfter(raftIndex)));
-  return needsSnapshot ? saveUnlessServed(data, end.newest, finishing) : null;
+  return needsSnapshot ? { snapshotBase: end.newest } : { problem: null };
 }
 
-async function saveUnlessServed(data: StoppedData, base: SnapshotBase, finishing: Finishing) {
-  const { resources, host, request, signal } = finishing;
-  if (await anyMemberServes({ ...request, clusterId: data.clusterId }, resources, signal)) {
-    return 'Other members still serve, and will back them up.';
-  }
-  await host.saveStoppedData(base, signal);
-  finishing.onStored(data.revision);
-  return null;
-}
-
-async function readEnd({ resources, host, request, signal, onStored }: Finishing) {
-  const bounded = deadline(listingTimeoutMs, signal, resources.clock);
-  const read = async () =>
-    readBackupEnd(await host.open(bounded), request.lineage, { signal: bounded });
-  const end = await Promise.race([read(), rejectOnAbort(bounded)]);
-  if (end?.isRestorable) onStored(end.revision);
+async function readEnd(finishing: Finishing) {
+  const end = await within(listingTimeoutMs, finishing, async ({ host, request, signal }) =>
+    readBackupEnd(await host.open(signal), request.lineage, { signal }),
+  );
+  if (end?.isRestorable) finishing.onStored(end.revision);
   return end;
+}
+
+/** Runs a step with its own deadline, and rejects then even if the step ignores its signal. */
+function within<Result>(
+  timeoutMs: number,
+  finishing: Finishing,
+  step: (bounded: Finishing) => Promise<Result>,
+): Promise<Result> {
+  const signal = deadline(timeoutMs, finishing.signal, finishing.resources.clock);
+  return Promise.race([step({ ...finishing, signal }), rejectOnAbort(signal)]);
 }
 
 /** A member that answers a linearizable read has all writes of the members that have stopped. */

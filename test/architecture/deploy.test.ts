@@ -4,12 +4,16 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { finishDeadlineMs } from '../../machines/backup/lifetime.ts';
+import { shutdown } from '../../machines/shutdown/machine.ts';
 import { etcdUnit } from '../../src/adoption/etcd-unit.ts';
 import { parseStoreUrl } from '../../src/backup/store/store-url.ts';
 import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
 import { longestGapMs } from '../../src/config/cron.ts';
 import { options } from '../../src/config/options.ts';
 import { etcdArguments } from '../../src/etcd/flags/etcd-arguments.ts';
+import { stopGraceMs } from '../../src/node/node-settings.ts';
+import { longestFinishMs } from '../../src/shutdown/finish-backup.ts';
 import { backupManifestSchema, manifestSchema } from '../support/kubernetes-shapes.ts';
 import { load } from '../unit/config/machine.ts';
 import { projectFiles, readFiles, readProjectFile } from './project-files.ts';
@@ -25,6 +29,28 @@ test('deployment files set only variables that e2d reads', () => {
       .map(([name]) => `${path}: ${name}`),
   );
   expect(unknown).toEqual([]);
+});
+
+test('S30: every stop timeout outlasts a stop in which each step reaches its deadline', () => {
+  const { states, implementations } = shutdown.machine;
+  const context = { settings: { stopGraceMs } };
+  const deadlinesMs = Object.entries(states['active']?.states ?? {})
+    // A launch that is undone has served nothing, so it skips the backup.
+    .filter(([name]) => name !== 'undoingLaunch')
+    .flatMap(([, state]) => Object.keys(state.config.after ?? {}))
+    .map((name) => implementations.delays[name])
+    .map((delay) => (typeof delay === 'function' ? delay({ context } as never, undefined) : delay));
+  const longestS = deadlinesMs.reduce((sum: number, ms) => sum + Number(ms), 0) / 1000;
+  expect(longestFinishMs).toBeLessThan(finishDeadlineMs);
+  expect(readProjectFile('docs/operations/shutdown.md')).toContain(`at most ${longestS} s.`);
+
+  const timeout =
+    /(?:TimeoutStopSec=|terminationGracePeriodSeconds: |--stop-timeout |SIGTERM\. Allow )(\d+)/g;
+  const timeouts = readFiles(/^Dockerfile$|^(docs|src)\//).flatMap(({ path, text }) =>
+    [...text.matchAll(timeout)].map(([, seconds]) => ({ path, seconds: Number(seconds) })),
+  );
+  expect(timeouts.length).toBeGreaterThanOrEqual(7);
+  expect(timeouts.filter(({ seconds }) => seconds <= longestS)).toEqual([]);
 });
 
 describe('the Dockerfile', () => {
