@@ -6,7 +6,6 @@ import {
 } from '../../../machines/backup/change-log.ts';
 import type { SnapshotFacts } from '../../../machines/backup/facts.ts';
 import { estimateRestoreTime } from '../../../machines/backup/restore-time.ts';
-import { timeOfName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type {
@@ -107,18 +106,11 @@ function changesReport(
       failures: changes?.failures ?? 0,
       fault: changes?.fault?.message ?? null,
       ended,
-      reachableFrom: changeLogStartTime(context),
       ...continuity,
       // Nothing after the end of a change log can be restored until the next snapshot.
-      ...(ended !== null && { reachableFrom: null }),
+      reachableFrom: ended === null ? (continuity?.reachableFrom ?? null) : null,
     },
   };
-}
-
-/** Returns the start of the current change log. It is used until the planner has seen that log. */
-function changeLogStartTime({ changes }: NodeContext): string | null {
-  const takenAtMs = timeOfName(changes?.followed?.snapshotId ?? '');
-  return takenAtMs === null ? null : utcSeconds(takenAtMs);
 }
 
 function restoreTestReport({ proof }: SnapshotFacts, clock: AgeClock): RestoreTestReport | null {

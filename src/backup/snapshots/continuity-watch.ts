@@ -72,23 +72,32 @@ export class ContinuityWatch {
     if (isCurrent && !this.isOutdated) return null;
     const backup = new BackupReader(store, listing, signal);
     await backup.listLogs(lineage);
-    const requester = { lineages: [lineage], isLineageCertain: true, etcdVersion: anyEtcdVersion };
-    const { unbrokenFromMs, gaps } = continuityOf(
-      { lineage, snapshots },
-      backup.contents,
-      backup.requester(requester),
-    );
+    const { reachableFrom, gaps } = continuityIn(backup, lineage);
     const names = [...backup.contents.logs.values()].reduce(
       (sum, { listed, coverage }) => sum + listed.length + coverage.length,
       0,
     );
     const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
-    const reachableFrom = unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs);
     this.#reading = { followedId, snapshotsKey, atMs, pauseMs, reachableFrom, gaps };
     const log = backup.contents.logs.get(followedId);
     if (!log?.breaks.some(({ kind }) => kind === 'missing')) return null;
     return { snapshotId: followedId, afterRevision: log.end.revision };
   }
+}
+
+/**
+ * Returns the time since which every revision of a lineage can be restored, and the gaps before it.
+ * The lineage's change logs must have been listed.
+ */
+export function continuityIn(backup: BackupReader, lineage: string, contents = backup.contents) {
+  const snapshots = latestHistory(snapshotsByLineage(contents.entries).get(lineage) ?? []);
+  const requester = { lineages: [lineage], isLineageCertain: true, etcdVersion: anyEtcdVersion };
+  const { unbrokenFromMs, gaps } = continuityOf(
+    { lineage, snapshots },
+    contents,
+    backup.requester(requester),
+  );
+  return { reachableFrom: unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs), gaps };
 }
 
 function keyOf(snapshots: readonly E2dEntry[]): string {

@@ -6,7 +6,6 @@ import {
   type RetentionPlan,
   type RetentionRequest,
   segmentsToRead,
-  type Verdict,
 } from '../../../machines/backup/retention.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { parseSnapshotId, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
@@ -20,6 +19,7 @@ import { listChangeLogs, removeChangeLog, withLaterChanges } from '../chain/list
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import type { Bounds, ObjectStore, StoredObject } from '../store/object-store.ts';
 import { BackupReader } from './backup-reader.ts';
+import { continuityIn } from './continuity-watch.ts';
 
 export interface PruneRequest extends Omit<RetentionRequest, 'entries'> {
   /** Without its key, a change log cannot replace any snapshot, so more are kept. */
@@ -51,7 +51,7 @@ export interface PruneReport {
   readonly locked: readonly Removal[];
   /** Problems found while listing. The affected directories are skipped, and therefore kept. */
   readonly problems: readonly string[];
-  /** The earliest restore point of continuous backup. Absent if there is no change log. */
+  /** Since when every revision can be restored. Absent without a change log, or if it ends in a gap. */
   readonly reachableFrom?: string;
   /** The earlier lineages that the plan also covers. Absent if there are none. */
   readonly ancestors?: readonly string[];
@@ -76,7 +76,7 @@ export async function pruneStore(
   const ownLogs = await listChangeLogs(objects, lineage, { signal });
   const listing = await catalogue.list({ signal });
   const { entries, names } = listing;
-  const { plan, changeLogs, ancestors, problems } = await planPruning(
+  const { plan, backup, changeLogs, ancestors, problems } = await planPruning(
     catalogue,
     { listing, ownLogs },
     request,
@@ -86,7 +86,7 @@ export async function pruneStore(
     ...(await findAbandonedUploads(listing, objects, request)),
   ].map(removalOf);
   const extent = {
-    ...earliestRestorePoint(plan, entries, new Set(changeLogs.keys())),
+    ...(ownLogs.size > 0 && earliestRestorePoint(plan, backup, lineage)),
     ...(ancestors.length > 0 && { ancestors }),
   };
   if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...extent };
@@ -174,6 +174,7 @@ async function planPruning(
   const waiting = `Earlier lineages are kept until lineage ${lineage} has passed a restore test, and all snapshots can be read (S6).`;
   return {
     plan,
+    backup,
     changeLogs,
     ancestors,
     problems: [...listing.problems, ...(isWaiting ? [waiting] : [])],
@@ -198,17 +199,18 @@ function descentLinks(
     .reverse();
 }
 
-/** Returns the time of the oldest snapshot whose change log is kept. */
+/** Returns what status will report once the plan has been carried out. */
 function earliestRestorePoint(
   { verdicts, unchained }: RetentionPlan,
-  entries: readonly SnapshotEntry[],
-  idsWithLog: ReadonlySet<string>,
+  backup: BackupReader,
+  lineage: string,
 ): Pick<PruneReport, 'reachableFrom'> {
-  const keepsChangeLog = ({ id, keep }: Verdict) =>
-    keep && idsWithLog.has(id) && !unchained.includes(id);
-  const oldestId = verdicts.filter(keepsChangeLog).at(-1)?.id;
-  const reachableFrom = entries.find(({ id }) => id === oldestId)?.takenAt;
-  return reachableFrom === undefined ? {} : { reachableFrom };
+  const expired = new Set(verdicts.filter(({ keep }) => !keep).map(({ id }) => id));
+  const entries = backup.contents.entries.filter(({ id }) => !expired.has(id));
+  const logs = new Map(backup.contents.logs);
+  for (const id of [...expired, ...unchained]) logs.delete(id);
+  const { reachableFrom } = continuityIn(backup, lineage, { ...backup.contents, entries, logs });
+  return reachableFrom === null ? {} : { reachableFrom };
 }
 
 /**

@@ -72,10 +72,9 @@ describe('pruning', () => {
     const prunable = [segment(oldest, '1'), segment(oldest, '2'), segment(gone, '1')];
     // The change log of the newest snapshot started an hour ago, the previous one two hours ago.
     const policy = { ...keepNothing, hourlyMs: HOUR_MS / 2 };
-    const { reachableFrom, removed } = await prune(store, { policy });
+    const { removed } = await prune(store, { policy });
     expect(removed.map(({ id }) => id)).toEqual([oldest.id]);
     expect(store.keys.filter((key) => key.startsWith('e2d.chain/'))).toEqual(kept.sort());
-    expect(reachableFrom).toBe(middle.takenAt);
     const removals = store.calls.filter((call) => call.startsWith('remove e2d.chain'));
     expect(removals).toEqual([prunable[1], prunable[0], prunable[2]].map((key) => `remove ${key}`));
   });

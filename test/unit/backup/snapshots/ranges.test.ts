@@ -3,6 +3,7 @@ import { historiesOfLineage } from '../../../../machines/backup/histories.ts';
 import { rangesOf } from '../../../../machines/backup/planner/ranges.ts';
 import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
 import { ContinuityWatch } from '../../../../src/backup/snapshots/continuity-watch.ts';
+import { pruneStore } from '../../../../src/backup/snapshots/prune.ts';
 import { describeEarliestPoint } from '../../../../src/cli/snapshot/status-lines.ts';
 import { BackupFixture, second } from '../../../support/built-backup.ts';
 
@@ -90,4 +91,25 @@ test('S24: status promises no revision whose backup key is missing', async () =>
   const planFor = (revision: number) => backup.plan({ kind: 'revision', revision }, seeker);
   expect(await planFor(15)).toMatchObject({ kind: 'refusal', reason: 'key' });
   expect(await planFor(25)).toMatchObject({ kind: 'plan', revision: 25 });
+});
+
+test.each([
+  ['the oldest change log that it keeps', 100, 3_600_000, 10],
+  ['the range after a gap', 23, 3_600_000, 100],
+  ['no change log that it removes', 100, 5_000, 100],
+])('H6: like status, pruning reports %s', async (_, firstLogEnd, hourlyMs, from) => {
+  const store = new BackupFixture();
+  await store.log(store.snapshot(10), firstLogEnd);
+  await store.log(store.snapshot(100), 200);
+  await store.log(store.snapshot(200), 300);
+  const followed = store.snapshot(300);
+  await store.log(followed, 305);
+  const policy = { allMs: 0, hourlyMs, dailyMs: 0, count: null };
+  const request = { lineage: 'oak', policy, nowMs: second(300), signal };
+  const { reachableFrom } = await pruneStore(store.view.catalogue, request);
+  expect(reachableFrom).toBe(utcSeconds(second(from)));
+  const { view } = store;
+  const watch = new ContinuityWatch({ nowMs: () => 0 }, () => followed.id);
+  await watch.refresh(view, await view.catalogue.list({ signal }), request);
+  expect(watch.report()?.reachableFrom).toBe(reachableFrom);
 });
