@@ -3,8 +3,8 @@ import { effect, observer } from '../runtime/declare.ts';
 import type {
   FinishedBackup,
   PruneResult,
+  RestoreTestResult,
   RestoreTestStatus,
-  SnapshotRestoreTest,
   StoredChanges,
   TakenSnapshot,
 } from './snapshot-facts.ts';
@@ -55,7 +55,7 @@ export const backupActors = {
   readProofs: effect<{ readonly lineage: string }, RestoreTestStatus>(
     'Reads which snapshots were restore-tested, and when.',
   ),
-  proveSnapshot: effect<{ readonly snapshotId: string }, SnapshotRestoreTest>(
+  proveSnapshot: effect<{ readonly snapshotId: string }, RestoreTestResult>(
     'Restores a snapshot into a scratch etcd, verifies its data, and measures the time.',
   ),
 

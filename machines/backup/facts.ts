@@ -27,6 +27,8 @@ export interface SnapshotFacts {
   readonly proofFault: ErrorInfo | null;
   /** How many snapshots in a row had to be replaced soon after they were taken. */
   readonly replacements?: number;
+  /** Set by a restore test that allows pruning of earlier lineages, until that pruning starts. */
+  readonly ancestorsMayExpire?: true;
 }
 
 /** The state of the change log that this node writes. */

@@ -3,7 +3,7 @@ import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogEndsSoon } from './change-log.ts';
 import type { BackupContext, BackupUpdate } from './context.ts';
 import { snapshotsAreOurs } from './responsibility.ts';
-import type { RestoreTestStatus, SnapshotRestoreTest } from './snapshot-facts.ts';
+import type { RestoreTestResult, RestoreTestStatus } from './snapshot-facts.ts';
 import { withSnapshotFacts } from './taking-snapshots.ts';
 
 export function restoreTestsAreOurs(context: BackupContext): boolean {
@@ -61,9 +61,14 @@ export function recordRestoreTests(
 
 export function recordRestoreTest(
   context: BackupContext,
-  restoreTest: SnapshotRestoreTest,
+  { ancestorsMayExpire, ...restoreTest }: RestoreTestResult,
 ): BackupUpdate {
-  return withSnapshotFacts(context, { proof: restoreTest, toProve: null, proofFault: null });
+  return withSnapshotFacts(context, {
+    proof: restoreTest,
+    toProve: null,
+    proofFault: null,
+    ...(ancestorsMayExpire && { ancestorsMayExpire }),
+  });
 }
 
 export function recordRestoreTestError(context: BackupContext, error: ErrorInfo): BackupUpdate {

@@ -28,6 +28,8 @@ import {
   restoreTestsAreOurs,
 } from './restore-tests.ts';
 import {
+  ancestorsMayExpire,
+  beginPruningAncestors,
   forgetSnapshots,
   logIsSuperseded,
   pruningIsDue,
@@ -62,6 +64,7 @@ export const backupSetup = chartSetup({
     logIsSuperseded,
     snapshotIsDue,
     pruningIsDue,
+    ancestorsMayExpire,
     storeIsFull,
     restoreTestsAreOurs,
     restoreTestIsDue,
@@ -78,6 +81,7 @@ export const backupSetup = chartSetup({
     recordSnapshotError,
     recordStoredChanges,
     recordChangesError,
+    beginPruningAncestors,
     recordPruning,
     recordRestoreTests,
     recordRestoreTestError,

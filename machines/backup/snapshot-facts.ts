@@ -124,6 +124,12 @@ export interface SnapshotRestoreTest
   readonly snapshotId: string;
 }
 
+/** A restore test that has just finished. */
+export interface RestoreTestResult extends SnapshotRestoreTest {
+  /** Set if the test passed and `--snapshot-prune-ancestors` is on (S6). */
+  readonly ancestorsMayExpire?: true;
+}
+
 /** The lineage's latest restore test, and its newest snapshot, which is the next to be tested. */
 export interface RestoreTestStatus {
   readonly latest: SnapshotRestoreTest | null;

@@ -25,6 +25,12 @@ export const snapshotsRegion = backupSetup.createStateConfig({
         { guard: 'snapshotsAreNotOurs', target: 'idle' },
         { guard: 'votersHaveChanged', target: 'taking', meta: { rule: 'S2' } },
         { guard: 'snapshotIsToBeReplaced', target: 'newSnapshotNeeded', meta: { rule: 'S6' } },
+        {
+          guard: 'ancestorsMayExpire',
+          target: 'pruning',
+          actions: 'beginPruningAncestors',
+          meta: { rule: 'S6' },
+        },
       ],
       on: {
         'changes.followed': {

@@ -64,6 +64,16 @@ export function pruningIsDue({ backup: { last, thinnedAtMs } }: BackupContext): 
   return thinnedAtMs === null || last?.isOneTooMany === true || sinceMs >= prunePauseMs;
 }
 
+/** Pruning normally follows a snapshot, but a cluster that stops every night may take no other. */
+export function ancestorsMayExpire({ backup }: BackupContext): boolean {
+  return backup.ancestorsMayExpire === true;
+}
+
+export function beginPruningAncestors(context: BackupContext): BackupUpdate {
+  const { ancestorsMayExpire: _, ...backup } = context.backup;
+  return { backup };
+}
+
 /** Pruning expired snapshots may free the space that the next one needs. */
 export function storeIsFull({ backup }: BackupContext): boolean {
   return backup.fault?.code === 'E2D_STORE_FULL';

@@ -2,8 +2,8 @@ import type { Observable } from 'rxjs';
 import type {
   FollowedChanges,
   PruneResult,
+  RestoreTestResult,
   RestoreTestStatus,
-  SnapshotRestoreTest,
   StoredChanges,
   StoreReading,
   TakenSnapshot,
@@ -39,7 +39,7 @@ export interface SnapshotManager {
   ): Promise<StoredChanges | null>;
   prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
   restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
-  runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest>;
+  runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult>;
   /**
    * Opens the backup store for its control files, after verifying that it is the right one (S1).
    */

@@ -3,8 +3,8 @@ import type { Observable } from 'rxjs';
 import type {
   FollowedChanges,
   PruneResult,
+  RestoreTestResult,
   RestoreTestStatus,
-  SnapshotRestoreTest,
   StoredChanges,
   StoreReading,
   TakenSnapshot,
@@ -166,8 +166,15 @@ export class StoreManager implements SnapshotManager {
     const listed = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
     // S28: a gap in the change log does not show in the listing, but `latest` is refused for it.
     const isPlanned = listed.fact !== 'ambiguous' && listing.entries.length > 0;
+    const backup = BackupReader.of(snapshots, listing, { signal });
+    // The point is only advice, so the reading is valid without it.
+    const withoutPoint = (error: unknown) => {
+      signal.throwIfAborted();
+      this.#deps.onProblem(`Cannot check the change log for gaps: ${textOf(error)}`);
+      return null;
+    };
     const point = isPlanned
-      ? await pointInsteadOfLatest(BackupReader.of(snapshots, listing, { signal }), requester)
+      ? await pointInsteadOfLatest(backup, requester).catch(withoutPoint)
       : null;
     const reading = { ...listed, ...(point && { point }) };
     if (!snapshots.config.controlStore) return reading;
@@ -250,23 +257,16 @@ export class StoreManager implements SnapshotManager {
     return restoreTestStatus([...base, ...ownSnapshots], this.#deps.clock.wallTime());
   }
 
-  async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<SnapshotRestoreTest> {
-    const { config, onProblem } = this.#deps;
+  async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult> {
     const opened = await this.open();
     this.#underTestId = snapshotId;
     const result = await this.#deps.runRestoreTest(snapshotId, opened, signal).finally(() => {
       if (this.#underTestId === snapshotId) this.#underTestId = null;
     });
-    if (result.outcome !== 'proven' || !config.retention.prunesAncestors) return result;
-    // Pruning normally follows a snapshot, but a cluster that stops every night may take no other.
-    try {
-      const lineage = await this.#deps.lineage();
-      if (lineage !== null) await this.prune(lineage, signal);
-    } catch (error) {
-      signal.throwIfAborted();
-      onProblem(textOf(error));
-    }
-    return result;
+    const { prunesAncestors } = this.#deps.config.retention;
+    return result.outcome === 'proven' && prunesAncestors
+      ? { ...result, ancestorsMayExpire: true }
+      : result;
   }
 }
 

@@ -307,6 +307,19 @@ export const walks: Readonly<Record<string, () => ChartRun>> = {
         statuses: { ma: status('a'), mb: status('b') },
       }),
     ),
+  'a restore test lets earlier lineages expire': () =>
+    settledVoter(settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 60_000 } }))
+      .elapse('proofPause')
+      .done('readProofs', { latest: null, ageMs: null, newestId: 's1' })
+      .done('proveSnapshot', {
+        snapshotId: 's1',
+        outcome: 'proven',
+        sentence: 'It passed.',
+        provenAt: '2026-01-01T00:00:00Z',
+        rtoMs: 10,
+        ancestorsMayExpire: true,
+      })
+      .done('thinStore', { atMs: 0, kept: 1, removed: 1, refusal: null }),
   'a store is full': () =>
     settledVoter(settings('a', { snapshots }))
       .elapse('snapshotPause')

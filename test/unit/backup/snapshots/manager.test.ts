@@ -71,7 +71,11 @@ test.each([
       runRestoreTest: async (snapshotId) => ({ ...buildRestoreTest(outcome), snapshotId }),
     },
   );
-  await manager.runRestoreTest(records[5].id, signal);
+  const { ancestorsMayExpire = false } = await manager.runRestoreTest(records[5].id, signal);
+  expect(ancestorsMayExpire).toBe(isPruned);
+  expect(store.objects.keys.some((key) => key.includes(records[0].id))).toBe(true);
+  // The backup chart does this.
+  if (ancestorsMayExpire) await manager.prune('l5', signal);
   expect(store.objects.keys.some((key) => key.includes(records[0].id))).toBe(!isPruned);
 });
 
@@ -123,4 +127,18 @@ test.each([
   if (lost <= 115) await built.lose(built.segmentKey(snapshot, lost));
   const ended = `the segment after revision ${restorableUpTo} is missing`;
   await expect.poll(() => followed, { timeout: 20_000 }).toMatchObject({ ended, restorableUpTo });
+});
+
+test('a reading succeeds although the change log cannot be listed for advice', async () => {
+  const built = new BackupFixture();
+  await built.log(built.snapshot(100), 115);
+  const list = built.objects.list.bind(built.objects);
+  built.objects.list = (prefix, bounds) =>
+    prefix.startsWith('e2d.chain/oak/')
+      ? Promise.reject(new Error('denied'))
+      : list(prefix, bounds);
+  const problems: string[] = [];
+  const manager = await managerOf(built, {}, { onProblem: (message) => problems.push(message) });
+  expect(await manager.read(['oak'], signal)).toMatchObject({ fact: 'snapshot' });
+  expect(problems).toEqual([expect.stringContaining('denied')]);
 });

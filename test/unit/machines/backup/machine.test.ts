@@ -318,6 +318,24 @@ describe('restore tests', () => {
     expect(run.context.backup).toMatchObject({ proof, toProve: null });
   });
 
+  test('S6: lead to one pruning if ancestors may expire, which waits for another pruning', () => {
+    const passes = (run: ChartRun, result: object = { ancestorsMayExpire: true }) =>
+      run
+        .elapse('proofPause')
+        .done('readProofs', restoreTests(null))
+        .done('proveSnapshot', { ...proof, ...result });
+    expect(passes(backedUp(), {}).running).not.toContain('thinStore');
+    const run = passes(backedUp()).done('thinStore', { ...pruned, refusal: 'Too many.' });
+    expect(run.context.backup.thinning?.refusal).toBe('Too many.');
+    expect(run.context.backup.proof).toEqual(proof);
+    expect(run.running).not.toContain('thinStore');
+    expect(passes(run).fails('thinStore').running).not.toContain('thinStore');
+
+    const busy = passes(leader().elapse('snapshotPause').done('takeSnapshot', taken));
+    expect(busy.done('thinStore', pruned).running).toContain('thinStore');
+    expect(busy.done('thinStore', pruned).running).not.toContain('thinStore');
+  });
+
   test('are checked for often enough, and are completed even if leadership moves', () => {
     expect(leader().delayOf('proofPause')).toBe(600_000);
     const hourly = settings('a', { snapshots: { ...snapshots, verifyIntervalMs: 60_000 } });
