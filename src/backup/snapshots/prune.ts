@@ -51,7 +51,7 @@ export interface PruneReport {
   readonly locked: readonly Removal[];
   /** Problems found while listing. The affected directories are skipped, and therefore kept. */
   readonly problems: readonly string[];
-  /** Since when every revision can be restored. Absent without a change log, or if it ends in a gap. */
+  /** Since when every revision can be restored. Absent without a change log or at a final gap. */
   readonly reachableFrom?: string;
   /** The earlier lineages that the plan also covers. Absent if there are none. */
   readonly ancestors?: readonly string[];
