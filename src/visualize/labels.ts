@@ -21,7 +21,7 @@ export function pathChoiceText(guard: string | null): string | undefined {
   return pathChoices.get(guard ?? '');
 }
 
-/** Returns an arrow's label in a picture: `arrowText`, with plain words for the choice of a path. */
+/** Like `arrowText`, but with plain words for the choice of a path. */
 export function pictureText(transition: ChartTransition): string {
   const choice = pathChoiceText(transition.guard);
   return arrowText(
