@@ -1,4 +1,5 @@
 import { changeLogIsEnabled } from '../../../machines/backup/change-log.ts';
+import { standsInForLeader } from '../../../machines/backup/responsibility.ts';
 import type { NodeContext } from '../../../machines/context.ts';
 import { largest } from '../../../machines/largest.ts';
 import { ownStatus, peersReportingQuorum, quorumIsHeld } from '../../../machines/member/status.ts';
@@ -102,7 +103,7 @@ export class BackupHealth {
     const nowMs = this.#clock.nowMs();
     const isOverLimit = behindMs !== null && behindMs > limitMs;
     // The node that writes the backup knows which writes it has not stored.
-    const isWriting = this.#writerSinceMs !== null && behindMs !== null && behindMs > 0;
+    const isWriting = this.#isInformedWriter(context) && behindMs !== null && behindMs > 0;
     const isOwnBacklog = isWriting && (isOverLimit || !this.#store.failure()?.isWrongStore);
     const missing =
       (isOverLimit ? null : this.#unseenRevision(context)) ??
@@ -121,6 +122,20 @@ export class BackupHealth {
       unknown: unknown(missing, sinceMs),
       ...(isExpected && sinceMs > limitMs && { isUnknownTooLong: true }),
     };
+  }
+
+  /**
+   * Tells whether this node writes the backup, and has read or written the backup store since it
+   * took over. Until then, it does not know how much its predecessor has stored.
+   */
+  #isInformedWriter(context: NodeContext): boolean {
+    const sinceMs = this.#writerSinceMs;
+    if (sinceMs === null) return false;
+    const read = this.#lastRead();
+    // A leader must report a backup store that has never worked.
+    if (read === null && !standsInForLeader(context)) return true;
+    const contacts = [read, context.backup.last, context.changes?.stored, this.#followed];
+    return contacts.some((contact) => contact && contact.atMs >= sinceMs);
   }
 
   /** Returns why the cluster may have writes that this node has not seen, or null. */
@@ -170,7 +185,8 @@ export class BackupHealth {
     const seenMs = this.#observations[index]?.atMs;
     if (seenMs === undefined) return { ...baseReport, behindMs: 0 };
     // Another node may have stored more since the last read, unless the backup was failing then.
-    const isBackupWriter = nowMs - (this.#writerSinceMs ?? nowMs) >= takeoverMs;
+    const isBackupWriter =
+      nowMs - (this.#writerSinceMs ?? nowMs) >= takeoverMs && this.#isInformedWriter(context);
     const isAsOfLastRead =
       !isBackupWriter && read !== null && !read.isOverdue && read.atMs - seenMs <= limitMs;
     const checkedAgoMs = isAsOfLastRead ? nowMs - read.atMs : 0;

@@ -8,8 +8,8 @@ import {
 } from '../../../../src/backup/reports/snapshot-status.ts';
 import type { RestorePoints, StoreFailure } from '../../../../src/backup/snapshots/store-watch.ts';
 import { describeBackup } from '../../../../src/cli/snapshot/status-lines.ts';
-import { settings, status } from '../../../support/builders.ts';
-import { probed, settledVoter } from '../../../support/chart-run.ts';
+import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
+import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 
 const snapshotsOnly = { intervalMs: 60_000, verifyIntervalMs: null, presumeLostAfterMs: null };
 const continuous = { ...snapshotsOnly, backupDelayMs: 5_000, fullIntervalMs: 86_400_000 };
@@ -219,6 +219,27 @@ test('S24: an idle cluster is not up to date while its backup store cannot be re
   expect(describeBackup({ snapshots: shown() })).toBe(
     'unknown for 15s (this node cannot read the backup store: Access denied)',
   );
+});
+
+test('S24: a follower that takes over during an outage does not trust its last reading', () => {
+  const { run, at, reads, failsToRead, report, shown, log } = node({ leaderId: 'mb' });
+  reads(900);
+  at(1, 901);
+  at(50, 950);
+  failsToRead('Not found.');
+  const peers = ['b', 'c'].map((name) => peer(name, { snapshotsFail: true }));
+  const members = ['a', 'b', 'c'].map((name) => member(name));
+  run.send({ type: 'gossip.changed', atMs: 50_000, peers });
+  run.send(observed(50_000, { members, statuses: statuses('a') })).elapse('standInPause');
+  at(55, 955);
+  expect(shown()?.state).not.toBe('idle');
+  expect([at(70, 970), log]).toEqual([null, []]);
+  expect(describeBackup({ snapshots: shown() })).toBe(
+    'unknown for 20s (this node cannot read the backup store: Not found)',
+  );
+  at(95, 995);
+  expect([report().isUnknownTooLong, log]).toEqual([true, ['backup.behind']]);
+  expect(describeBackup({ snapshots: shown() })).toMatch(/^unknown for 45s/);
 });
 
 test('a cluster without a backup store says so', () => {
