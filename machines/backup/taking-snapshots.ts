@@ -170,6 +170,8 @@ export function recordPruning(context: BackupContext, thinning: PruneResult): Ba
 }
 
 /** A restore starts a new lineage, which has no snapshots yet (S5). */
-export function forgetSnapshots(): BackupUpdate {
-  return { backup: noBackup };
+export function forgetSnapshots({ changes }: BackupContext): BackupUpdate {
+  if (changes === undefined) return { backup: noBackup };
+  const { stored: _, ...rest } = changes;
+  return { backup: noBackup, changes: rest };
 }

@@ -1,5 +1,5 @@
 import { backupAwaitsRegistration } from '../../../machines/backup/lifetime.ts';
-import type { FinishedBackup } from '../../../machines/backup/snapshot-facts.ts';
+import type { FinishedBackup, StoredChanges } from '../../../machines/backup/snapshot-facts.ts';
 import { etcdIsNotRunning } from '../../../machines/member/status.ts';
 import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import type { DriverEntry } from '../../runtime/effects.ts';
@@ -45,8 +45,11 @@ export function finalSnapshotLogEvents(): (step: Step) => readonly LogEvent[] {
 }
 
 function finalChangesLogEvent({ event, snapshot }: Step): LogEvent | null {
-  const { stored, fault } = snapshot.context.changes ?? {};
-  if (event.type === 'xstate.done.actor.storeLastChanges' && stored !== undefined) {
+  const { fault } = snapshot.context.changes ?? {};
+  if (event.type === 'xstate.done.actor.storeLastChanges') {
+    // The context may still have an earlier upload.
+    const stored: StoredChanges | null = event['output'];
+    if (stored === null) return null;
     const message = `the backup has all writes up to revision ${stored.revision}. Stopping now`;
     return { level: 'info', news: 'snapshot.last', rule: 'S6', sentence: message };
   }

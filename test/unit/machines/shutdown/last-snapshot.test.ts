@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { StoredChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import { forgetSnapshots } from '../../../../machines/backup/taking-snapshots.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
 import { finalSnapshotLogEvents } from '../../../../src/backup/reports/final-snapshot-log-events.ts';
@@ -124,4 +126,25 @@ test('the log names the snapshot that was taken', () => {
   expect(logEventsOf({ snapshot: run.snapshot, event: run.events.at(-1) ?? stop })).toMatchObject([
     { level: 'info', sentence: expect.stringContaining('s1 (revision 900)') },
   ]);
+});
+
+test('the log names the revision of the last upload, never that of an earlier one', () => {
+  const earlier = { snapshotId: 's0', revision: 381, atMs: 0 };
+  const { snapshot } = alone();
+  const context = { ...snapshot.context, changes: { failures: 0, stored: earlier } };
+  const logged = (output: StoredChanges | null) =>
+    finalSnapshotLogEvents()({
+      snapshot: { ...snapshot, context, matches: () => false },
+      event: { type: 'xstate.done.actor.storeLastChanges', output },
+    });
+  expect(logged({ ...earlier, revision: 1300 })).toMatchObject([
+    { sentence: expect.stringContaining('up to revision 1300') },
+  ]);
+  expect(logged(null)).toEqual([]);
+});
+
+test('S5: a restore forgets the uploads of the old lineage', () => {
+  const changes = { failures: 0, stored: { snapshotId: 's0', revision: 381, atMs: 0 } };
+  const update = forgetSnapshots({ ...alone().snapshot.context, changes });
+  expect(update.changes).toEqual({ failures: 0 });
 });
