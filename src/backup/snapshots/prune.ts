@@ -92,16 +92,11 @@ export async function pruneStore(
   if (dryRun) return { plan, removed: toRemove, failed: [], locked: [], problems, ...extent };
   const removed: Removal[] = [];
   const failed: Removal[] = [];
-  const locked: Removal[] = [];
-  if (plan.refusal === null) {
-    const orphans = [...ownLogs.keys()].filter((id) => !names.includes(id));
-    for (const id of [...plan.unchained, ...orphans]) {
-      await removeChangeLog(objects, changeLogs.get(id) ?? [], { signal }).catch((error) => {
-        if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_LOCKED') throw error;
-        locked.push({ id, reason: textOf(error) });
-      });
-    }
-  }
+  const orphans = [...ownLogs.keys()].filter((id) => !names.includes(id));
+  const unneededLogs = plan.refusal === null ? [...plan.unchained, ...orphans] : [];
+  const locked = await removeChangeLogs(unneededLogs, (id) =>
+    removeChangeLog(objects, changeLogs.get(id) ?? [], { signal }),
+  );
   // A change log is younger than its snapshot, so it is locked for longer. It needs the snapshot.
   const isUnlocked = ({ id }: Removal) => !locked.some((one) => one.id === id);
   let unreachable = false;
@@ -136,6 +131,21 @@ export async function pruneStore(
     }
   }
   return { plan, removed, failed, locked, problems, ...extent };
+}
+
+/** Returns the change logs that the backup store has locked against removal. */
+async function removeChangeLogs(
+  ids: readonly string[],
+  remove: (id: string) => Promise<unknown>,
+): Promise<Removal[]> {
+  const locked: Removal[] = [];
+  for (const id of ids) {
+    await remove(id).catch((error) => {
+      if (!(error instanceof E2dError) || error.code !== 'E2D_STORE_LOCKED') throw error;
+      locked.push({ id, reason: textOf(error) });
+    });
+  }
+  return locked;
 }
 
 /** Reads what the restore planner needs to see, and plans the retention. */

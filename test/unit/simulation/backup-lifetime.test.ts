@@ -67,7 +67,7 @@ test.each([true, false])(
   },
 );
 
-/** Writes until a write is acknowledged and `isDue` holds, and then sends SIGTERM to all at once. */
+/** Writes until a write is acknowledged and `isDue` holds, and then stops all nodes at once. */
 async function stopEarly(run: Run, machines: readonly SimulatedMachine[], isDue = () => true) {
   const { world } = run;
   const write = async (machine: SimulatedMachine) => {
