@@ -23,8 +23,8 @@ const otherCommands = [
   ...['pki/status', 'restore/recover', 'restore/restore', 'snapshot/get', 'snapshot/list'],
   ...['snapshot/prune', 'snapshot/restore-keys', 'snapshot/save', 'snapshot/verify'],
 ].map((name) => `cli/${name}`);
-const node = ['cli/commands/run', 'log/create-log', 'node/run'];
-const peers = ['peers/real-peers', 'discovery/finder'];
+const node = ['cli/commands/run', 'base/log/create-log', 'node/run'];
+const peers = ['cluster/peers/real-peers', 'adapters/discovery/finder'];
 
 /**
  * Each chunk holds the modules that every one of its lists imports, except those in an earlier
@@ -35,12 +35,12 @@ const chunks = {
   'command-line': [['cli/run-cli']],
   shared: [shortCommands, [...node, ...peers]],
   'short-commands': [shortCommands],
-  common: [[...otherCommands, 'disk/missing-disk', 'node/last-exit'], node],
+  common: [[...otherCommands, 'cluster/disk/missing-disk', 'node/last-exit'], node],
   node: [node],
   peers: [peers],
   'backup-common': [otherCommands, ['node/backup-code']],
   backup: [['node/backup-code']],
-  'etcd-client': [['etcd/client/vendor']],
+  'etcd-client': [['adapters/etcd/client/vendor']],
 };
 
 /** @returns {import('rolldown').CodeSplittingGroup[]} */
@@ -146,7 +146,7 @@ async function bundle() {
     input: {
       main: 'src/cli/main.ts',
       'code-cache': 'src/cli/code-cache.ts',
-      'campaign-worker': 'src/simulation/campaign-worker.ts',
+      'campaign-worker': 'src/tools/simulation/campaign-worker.ts',
     },
     cwd: root,
     platform: 'node',
@@ -200,7 +200,7 @@ async function bundleLibrary() {
  * The server offers every file in the output directory, so stale ones are removed.
  */
 async function buildPage() {
-  const source = join(root, 'src/inspect-page/page');
+  const source = join(root, 'src/tools/inspect-page/page');
   const target = join(root, 'dist/inspect-page');
   const bundled = await rolldown({
     input: join(source, 'main.ts'),

@@ -18,28 +18,30 @@ const mockingTests = readdirSync(join(import.meta.dirname, 'test/unit'), { recur
  * other integration test is part of `npm run test:integration`.
  */
 const faultTests = [
-  '{adoption,docs,kubernetes,linearizability,packaging,recovery,shadow}/*',
+  '{docs,kubernetes,linearizability,packaging}/*',
+  'cluster/{adoption,recovery}/*',
+  'node/shadow/*',
   'cli/snapshot-restore',
   'e2db/failover',
-  'inspect-page/{for-everybody,recorded-logs}',
+  'tools/inspect-page/{for-everybody,recorded-logs}',
   'lifecycle/!(bootstrap|five-paths|single|lost-disk)',
-  'pki/{life-of-certificates,missed-rotation,rotate}',
-  'restore/*',
-  'restore/offline/{check-data,copy-for-version,replay-versions}',
-  'snapshots/changes/{hours,story}',
-  'snapshots/store/real-servers',
-  'snapshots/taking/*',
+  'cluster/certificates/{life-of-certificates,missed-rotation,rotate}',
+  'cluster/restore/*',
+  'cluster/restore/offline/{check-data,copy-for-version,replay-versions}',
+  'cluster/backup/change-log/{hours,story}',
+  'adapters/object-stores/real-servers',
+  'cluster/backup/snapshots/*',
   'tls/!(refusals)',
-  'users/{cluster,versions}',
+  'adapters/etcd/users/{cluster,versions}',
 ].map((pattern) => `test/integration/${pattern}.test.ts`);
 
 /** The only test of `npm test` that starts etcd. */
 const pathsTest = 'test/integration/lifecycle/five-paths.test.ts';
 
 /** This test uses both cores and measures latency, so no cluster may run alongside it. */
-const floodTest = 'test/integration/gossip/flood.test.ts';
+const floodTest = 'test/integration/adapters/gossip/flood.test.ts';
 
-const simulationTests = ['test/{,unit/}simulation/**/*.test.ts'];
+const simulationTests = ['test/{,unit/tools/}simulation/**/*.test.ts'];
 
 /** Vitest sets up projects before the root, so a project with its own setup lists this first. */
 const isolation = 'test/support/isolation.ts';

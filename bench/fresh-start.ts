@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { killAllIn, signal } from '../src/playground/processes.ts';
+import { killAllIn, signal } from '../src/tools/playground/processes.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';
 import { childEnvironment } from '../test/support/test-node.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { isRunning, killAndWait, signal } from '../src/playground/processes.ts';
+import { isRunning, killAndWait, signal } from '../src/tools/playground/processes.ts';
 import { EtcdGateway } from '../test/support/etcd-gateway.ts';
 import { type HealthyView, healthyView } from '../test/support/healthy-view.ts';
 import { LoopbackBlock } from '../test/support/loopback.ts';

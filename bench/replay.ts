@@ -8,13 +8,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import type { StoredRevision } from '../machines/backup/change-log-segments.ts';
-import { replayChanges } from '../src/backup/restore/offline/replay-changes.ts';
-import { readDatabaseEnd } from '../src/etcd/data-dir/database-end.ts';
-import { asPreRelease } from '../test/integration/restore/offline/pre-release.ts';
+import { readDatabaseEnd } from '../src/adapters/etcd/data-dir/database-end.ts';
+import { replayChanges } from '../src/cluster/restore/offline/replay-changes.ts';
+import { asPreRelease } from '../test/integration/cluster/restore/offline/pre-release.ts';
 import {
   binaries as released,
   takeSnapshot,
-} from '../test/integration/restore/offline/snapshots.ts';
+} from '../test/integration/cluster/restore/offline/snapshots.ts';
 import { startEtcdCluster } from '../test/support/etcd-launcher.ts';
 import { measureAlternately, parseRuns, printTable } from './compare.ts';
 

@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { Etcd3 } from 'etcd3';
 import type { StoredEvent, StoredRevision } from '../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../machines/backup/snapshot-record.ts';
-import { openFileStore } from '../src/backup/store/directory/store.ts';
+import { openFileStore } from '../src/adapters/object-stores/directory/store.ts';
 import { BusyLog } from '../test/support/busy-backup.ts';
 import { callE2dJson } from '../test/support/call-e2d.ts';
 import { TestCluster } from '../test/support/cluster.ts';

@@ -1,5 +1,5 @@
-import { drawScenario, type Scenario } from '../src/simulation/draw.ts';
-import { runScenario } from '../src/simulation/run-scenario.ts';
+import { drawScenario, type Scenario } from '../src/tools/simulation/draw.ts';
+import { runScenario } from '../src/tools/simulation/run-scenario.ts';
 import { median } from './compare.ts';
 
 /** Measures how much faster than real time a simulated cluster runs, with and without faults. */

@@ -5,10 +5,10 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { snapshotSourceOf } from '../src/backup/snapshots/member-snapshot-source.ts';
-import { openStore } from '../src/backup/store/open-store.ts';
-import { saveSnapshot } from '../src/backup/taking/save-snapshot.ts';
-import { createEtcdEndpoint } from '../src/etcd/client/create-endpoint.ts';
+import { createEtcdEndpoint } from '../src/adapters/etcd/client/create-endpoint.ts';
+import { openStore } from '../src/adapters/object-stores/open-store.ts';
+import { snapshotSourceOf } from '../src/cluster/backup/snapshots/member-snapshot-source.ts';
+import { saveSnapshot } from '../src/cluster/backup/snapshots/save-snapshot.ts';
 
 const [etcdUrl = '', storeUrl = '', s3Endpoint = null] = process.argv.slice(2);
 const accessKey = { id: 'bench', secret: 'bench-secret' };

@@ -4,8 +4,8 @@
  */
 import type { ClientHttp2Session } from 'node:http2';
 import { setTimeout as pause } from 'node:timers/promises';
-import { dialHttp2, grpcRequest } from '../src/etcd/client/grpc-over-http2.ts';
-import { signal } from '../src/playground/processes.ts';
+import { dialHttp2, grpcRequest } from '../src/adapters/etcd/client/grpc-over-http2.ts';
+import { signal } from '../src/tools/playground/processes.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { type Measurement, measureAlternately, parseRuns, printTable } from './compare.ts';
 import { syncDisk } from './disk.ts';

@@ -3,8 +3,8 @@
  * watches each member for ten seconds before it continues with the next.
  */
 import { versionTrialMs } from '../machines/rolling-restart/progress.ts';
-import { cacheDirOf } from '../src/etcd/binaries/cache.ts';
-import { locateEtcd } from '../src/etcd/binaries/locate.ts';
+import { cacheDirOf } from '../src/adapters/etcd/binaries/cache.ts';
+import { locateEtcd } from '../src/adapters/etcd/binaries/locate.ts';
 import { TestCluster } from '../test/support/cluster.ts';
 import { runE2d } from '../test/support/test-node.ts';
 import { measureAlternately, parseRuns, printTable } from './compare.ts';

@@ -1,9 +1,9 @@
 import type { BackupFacts } from './backup/facts.ts';
 import type { CertificateFacts } from './certificates/facts.ts';
-import type { ControlStoreFacts } from './control-store/facts.ts';
+import type { ControlStoreFacts } from './control-files/facts.ts';
 import type { DefragFacts } from './defrag/facts.ts';
 import type { EndpointFacts } from './k8s-endpoints/facts.ts';
-import type { MemberFacts } from './member/facts.ts';
+import type { MemberFacts } from './local-member/facts.ts';
 import type { SupervisorFacts } from './node/facts.ts';
 import type { RestoreFacts } from './paths/restore-from-snapshot/facts.ts';
 import type { RestartFacts } from './rolling-restart/facts.ts';

@@ -1,9 +1,9 @@
 import { backupActors } from './backup/effects.ts';
 import { certificateActors } from './certificates/effects.ts';
-import { controlStoreActors } from './control-store/effects.ts';
+import { controlStoreActors } from './control-files/effects.ts';
 import { defragActors } from './defrag/effects.ts';
 import { k8sEndpointsActors } from './k8s-endpoints/effects.ts';
-import { memberActors } from './member/effects.ts';
+import { memberActors } from './local-member/effects.ts';
 import { membershipActors } from './membership/effects.ts';
 import { nodeActors } from './node/effects.ts';
 import { restoreActors } from './paths/restore-from-snapshot/effects.ts';

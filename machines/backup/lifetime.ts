@@ -1,5 +1,5 @@
 import type { Identity } from '../facts.ts';
-import { etcdIsNotRunning } from '../member/status.ts';
+import { etcdIsNotRunning } from '../local-member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 import { changeLogIsEnabled, type NodeView } from './change-log.ts';
 import type { BackupContext } from './context.ts';

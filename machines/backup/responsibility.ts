@@ -1,6 +1,6 @@
 import type { ClusterView } from '../context.ts';
 import type { Peer } from '../facts.ts';
-import { isResponsibleNode, isSettled, ownStatus } from '../member/status.ts';
+import { isResponsibleNode, isSettled, ownStatus } from '../local-member/status.ts';
 import { isNodeOfMember } from '../quorum.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { ControlCommand } from '../control-store/control-files.ts';
+import type { ControlCommand } from '../control-files/control-files.ts';
 import type { MemberId } from '../facts.ts';
 import type { CleanShutdown } from '../shutdown/facts.ts';
 import type { RestoreTestRecord, SnapshotRecord } from './snapshot-record.ts';

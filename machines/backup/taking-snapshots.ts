@@ -1,5 +1,5 @@
 import type { ErrorInfo } from '../facts.ts';
-import { ownStatus } from '../member/status.ts';
+import { ownStatus } from '../local-member/status.ts';
 import { votersKeyOf } from '../quorum.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';

@@ -1,5 +1,5 @@
 import type { ErrorInfo, MemberId } from '../facts.ts';
-import { isResponsibleNode, isSettled, observedPause } from '../member/status.ts';
+import { isResponsibleNode, isSettled, observedPause } from '../local-member/status.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { ownDueRemoval } from '../membership/due-removal.ts';
 import { servingVoters } from '../membership/liveness.ts';

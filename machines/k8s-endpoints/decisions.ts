@@ -1,7 +1,7 @@
 import { clusterView } from '../context.ts';
 import { ancestorsOf } from '../lifecycle/ancestry.ts';
-import { rivalsAreAlive } from '../member/other-clusters.ts';
-import { isResponsibleNode } from '../member/status.ts';
+import { rivalsAreAlive } from '../local-member/other-clusters.ts';
+import { isResponsibleNode } from '../local-member/status.ts';
 import { healthyVoters, votersOf } from '../quorum.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';

@@ -1,6 +1,6 @@
 import { clusterView } from '../context.ts';
 import { formatExactDuration } from '../durations.ts';
-import { isResponsibleNode, observedPause, ownStatus } from '../member/status.ts';
+import { isResponsibleNode, observedPause, ownStatus } from '../local-member/status.ts';
 import { leaderStatus, learnersOf, memberName } from '../quorum.ts';
 import { nextSettings } from '../rolling-restart/next-settings.ts';
 import { allRunAsRequested } from '../rolling-restart/progress.ts';

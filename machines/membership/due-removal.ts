@@ -1,6 +1,6 @@
 import type { ClusterView } from '../context.ts';
 import { desiredStateIn } from '../desired-state.ts';
-import { isResponsibleNode, observedPause } from '../member/status.ts';
+import { isResponsibleNode, observedPause } from '../local-member/status.ts';
 import type { MembershipChange } from './evidence.ts';
 import type { MembershipView } from './refuse-useless-removal.ts';
 import { departingMember } from './size.ts';

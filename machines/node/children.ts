@@ -1,9 +1,9 @@
 import { backup } from '../backup/machine.ts';
 import { certificates } from '../certificates/machine.ts';
-import { controlStore } from '../control-store/machine.ts';
+import { controlStore } from '../control-files/machine.ts';
 import { defrag } from '../defrag/machine.ts';
 import { k8sEndpoints } from '../k8s-endpoints/machine.ts';
-import { member } from '../member/machine.ts';
+import { member } from '../local-member/machine.ts';
 import { membership } from '../membership/machine.ts';
 import { bootstrapNew } from '../paths/bootstrap-new/machine.ts';
 import { clearData } from '../paths/clear-data/machine.ts';

@@ -3,7 +3,7 @@ import type { NodeContext } from '../context.ts';
 import type { HostCheck, OwnData } from '../disk-facts.ts';
 import type { ErrorInfo } from '../facts.ts';
 import { withoutNeedlessRestore } from '../lifecycle/rollback.ts';
-import { firstLaunchNeverServed } from '../member/status.ts';
+import { firstLaunchNeverServed } from '../local-member/status.ts';
 import { message } from '../messages.ts';
 import type { MachinePlacement } from '../probe-facts.ts';
 import type { SupervisorContext, SupervisorUpdate } from './context.ts';

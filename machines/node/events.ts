@@ -1,6 +1,6 @@
 import type { FollowedChanges, StoreReading } from '../backup/snapshot-facts.ts';
 import type { CertificateReading } from '../certificates/facts.ts';
-import type { ControlReading } from '../control-store/control-files.ts';
+import type { ControlReading } from '../control-files/control-files.ts';
 import type { HostCheck } from '../disk-facts.ts';
 import type { EtcdExitReason } from '../exit-facts.ts';
 import type {

@@ -4,7 +4,7 @@ import type { ClusterRecord, Identity } from '../facts.ts';
 import { descentOf, lineageOfNode } from '../lifecycle/ancestry.ts';
 import type { ClusterQuery } from '../lifecycle/choose-cluster.ts';
 import { isBoundByRollback } from '../lifecycle/rollback.ts';
-import { ownStatus } from '../member/status.ts';
+import { ownStatus } from '../local-member/status.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';
 
 /**

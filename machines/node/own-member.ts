@@ -1,5 +1,5 @@
 import type { ClusterRecord, EtcdLaunch, Identity } from '../facts.ts';
-import { isMisplaced } from '../member/status.ts';
+import { isMisplaced } from '../local-member/status.ts';
 import type { ChangeOutcome } from '../membership/effects.ts';
 import { type Messages, message } from '../messages.ts';
 import { memberAt } from '../quorum.ts';

@@ -1,7 +1,7 @@
 import { raise } from 'xstate';
-import { acceptApproval, restoreIsApproved } from '../control-store/approval.ts';
-import { restartBoundsMs } from '../member/exits.ts';
-import { forgetEtcd } from '../member/observations.ts';
+import { acceptApproval, restoreIsApproved } from '../control-files/approval.ts';
+import { restartBoundsMs } from '../local-member/exits.ts';
+import { forgetEtcd } from '../local-member/observations.ts';
 import {
   approvalIsAllowed,
   cancellationIsAllowed,

@@ -1,7 +1,7 @@
 import { clusterView } from '../context.ts';
 import type { ErrorInfo, Peer } from '../facts.ts';
 import { proposesToReplace } from '../lifecycle/rollback.ts';
-import { quorumIsHeld } from '../member/status.ts';
+import { quorumIsHeld } from '../local-member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';
 import { because, type EffectInput } from '../runtime/effect-input.ts';

@@ -1,5 +1,5 @@
 import { etcdHasOutdatedCas, renewalIsDue, rotationHasWork } from '../certificates/decisions.ts';
-import { isSettled, quorumIsHeld } from '../member/status.ts';
+import { isSettled, quorumIsHeld } from '../local-member/status.ts';
 import { backoffMs } from '../runtime/backoff.ts';
 import type { RestartContext } from './context.ts';
 import type { RestartLockOutcome } from './effects.ts';

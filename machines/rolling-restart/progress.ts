@@ -1,7 +1,7 @@
 import type { ClusterView, NodeContext } from '../context.ts';
 import type { ClusterDesiredState, EtcdSettings } from '../desired-state.ts';
 import type { EtcdLaunch, Member, Peer } from '../facts.ts';
-import { ownStatus } from '../member/status.ts';
+import { ownStatus } from '../local-member/status.ts';
 import { healthyVoters, isNodeOfMember, memberName } from '../quorum.ts';
 import type { RestartReport } from '../status-report.ts';
 import { hasDowngrade, minorOf, versionConflictOfMember } from '../versions/version-conflicts.ts';

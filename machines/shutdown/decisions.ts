@@ -5,7 +5,12 @@ import { type ClusterView, clusterView } from '../context.ts';
 import type { HostCheck } from '../disk-facts.ts';
 import type { NodeEffects, NodeObservers } from '../effects.ts';
 import type { Peer } from '../facts.ts';
-import { etcdIsNotRunning, firstLaunchNeverServed, isSettled, isVoter } from '../member/status.ts';
+import {
+  etcdIsNotRunning,
+  firstLaunchNeverServed,
+  isSettled,
+  isVoter,
+} from '../local-member/status.ts';
 import type { OwnProbe } from '../probe-facts.ts';
 import { healthyVoters, isNodeOfMember, quorumOf, votersOf } from '../quorum.ts';
 import { type ContextOf, defineContext } from '../runtime/chart-context.ts';

@@ -1,8 +1,8 @@
 import { finishDeadlineMs, finishRequest, lastChangesDeadlineMs } from '../backup/lifetime.ts';
 import { lastSnapshotRequest } from '../backup/snapshot-inputs.ts';
-import { handOverDeadlineMs } from '../member/launch.ts';
-import { recordRequest, settledIdentityRequest } from '../member/member-role.ts';
-import { etcdIsNotRunning } from '../member/status.ts';
+import { handOverDeadlineMs } from '../local-member/launch.ts';
+import { recordRequest, settledIdentityRequest } from '../local-member/member-role.ts';
+import { etcdIsNotRunning } from '../local-member/status.ts';
 import { undoLaunchRequest } from '../node/identities.ts';
 import { type Chart, chartSetup, supervised } from '../runtime/chart-setup.ts';
 import { because } from '../runtime/effect-input.ts';

@@ -1,5 +1,5 @@
 import { type ClusterView, clusterView } from '../context.ts';
-import { ownMember, ownStatus, quorumIsHeld } from '../member/status.ts';
+import { ownMember, ownStatus, quorumIsHeld } from '../local-member/status.ts';
 import { changeRequest } from '../membership/change-inputs.ts';
 import { noFailedChanges } from '../membership/change-results.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../runtime/chart-context.ts';

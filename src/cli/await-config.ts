@@ -1,12 +1,12 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import type { HostEnvironment } from '../config/host-environment.ts';
-import type { CommandLine } from '../config/load-config.ts';
-import { missingAddress } from '../config/missing-address.ts';
-import type { NodeConfig } from '../config/node-config.ts';
-import { hasNodeData } from '../config/node-data.ts';
-import type { Paths } from '../config/paths.ts';
-import { markerPathOf } from '../disk/machine-marker.ts';
-import { E2dError } from '../errors/e2d-error.ts';
+import type { HostEnvironment } from '../base/config/host-environment.ts';
+import type { CommandLine } from '../base/config/load-config.ts';
+import { missingAddress } from '../base/config/missing-address.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import { hasNodeData } from '../base/config/node-data.ts';
+import type { Paths } from '../base/config/paths.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
+import { markerPathOf } from '../cluster/disk/machine-marker.ts';
 import { loadNodeConfig } from './load-node-config.ts';
 
 const firstPauseMs = 250;

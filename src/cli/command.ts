@@ -1,5 +1,5 @@
-import type { CommandLine } from '../config/load-config.ts';
-import type { Option } from '../config/option.ts';
+import type { CommandLine } from '../base/config/load-config.ts';
+import type { Option } from '../base/config/option.ts';
 import type { Terminal } from './output/terminal.ts';
 
 /** A command definition. It is all that help, completion and argument parsing need. */

@@ -10,11 +10,11 @@ import {
   text,
   toggle,
   toggleWith,
-} from '../config/kinds.ts';
-import { option } from '../config/option.ts';
-import { optionOf, options } from '../config/options.ts';
-import { codes } from '../errors/codes.ts';
-import { scriptNames } from '../playground/story-names.ts';
+} from '../base/config/kinds.ts';
+import { option } from '../base/config/option.ts';
+import { optionOf, options } from '../base/config/options.ts';
+import { codes } from '../base/errors/codes.ts';
+import { scriptNames } from '../tools/playground/story-names.ts';
 import { adoptCommands } from './adopt/commands.ts';
 import { remoteFlags } from './client/remote-node.ts';
 import { clusterCommands } from './cluster/commands.ts';

@@ -1,8 +1,8 @@
-import { duration, toggle } from '../config/kinds.ts';
-import type { Group, Option } from '../config/option.ts';
-import { option } from '../config/option.ts';
-import type { OptionName } from '../config/options.ts';
-import { optionOf } from '../config/options.ts';
+import { duration, toggle } from '../base/config/kinds.ts';
+import type { Group, Option } from '../base/config/option.ts';
+import { option } from '../base/config/option.ts';
+import type { OptionName } from '../base/config/options.ts';
+import { optionOf } from '../base/config/options.ts';
 
 type Flags = Readonly<Record<string, Option>>;
 

@@ -1,5 +1,5 @@
-import { E2dError } from '../errors/e2d-error.ts';
-import type { EtcdError } from '../etcd/client/etcd-error.ts';
+import type { EtcdError } from '../adapters/etcd/client/etcd-error.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
 
 /** Converts a failed etcd request into an error for the operator. */
 export function etcdFailedError(error: EtcdError): E2dError {

@@ -1,6 +1,6 @@
-import type { Option } from '../config/option.ts';
-import { optionNames, optionOf, variableOf } from '../config/options.ts';
-import { wrapped } from '../visualize/labels.ts';
+import type { Option } from '../base/config/option.ts';
+import { optionNames, optionOf, variableOf } from '../base/config/options.ts';
+import { wrapped } from '../tools/visualize/labels.ts';
 import type { Command } from './command.ts';
 
 const lineWidth = 100;

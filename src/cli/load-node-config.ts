@@ -1,18 +1,18 @@
 import { isIP } from 'node:net';
-import { isUnspecified } from '../config/address.ts';
-import type { HostEnvironment } from '../config/host-environment.ts';
-import { listenerNames, reachableAddresses, seedHosts } from '../config/hosts.ts';
+import type { QuerySource } from '../adapters/discovery/own-address.ts';
+import { readIdentity } from '../adapters/etcd/data-dir/identity-file.ts';
+import { isUnspecified } from '../base/config/address.ts';
+import type { HostEnvironment } from '../base/config/host-environment.ts';
+import { hostOf } from '../base/config/host-of.ts';
+import { listenerNames, reachableAddresses, seedHosts } from '../base/config/hosts.ts';
 import {
   type CommandLine,
   type LoadOptions,
   loadConfig,
   loadValues,
-} from '../config/load-config.ts';
-import type { NodeConfig } from '../config/node-config.ts';
-import type { QuerySource } from '../discovery/own-address.ts';
-import { E2dError } from '../errors/e2d-error.ts';
-import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { hostOf } from '../runtime/host-of.ts';
+} from '../base/config/load-config.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
 
 export interface LoadingOptions extends LoadOptions {
   /** Replaces the function that queries a discovery source. */
@@ -62,7 +62,7 @@ export async function loadNodeConfig(
     return config;
   }
   const { methods, doToken } = config.discovery;
-  const { findOwnAddress } = await import('../discovery/own-address.ts');
+  const { findOwnAddress } = await import('../adapters/discovery/own-address.ts');
   const found = await findOwnAddress({
     own: [...new Set([config.host, ...own])],
     // Seeds may be DNS names, so they are resolved like any other discovery source.

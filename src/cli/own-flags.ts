@@ -1,9 +1,9 @@
-import { badConfig } from '../config/bad-config.ts';
-import { mustBe, toggle } from '../config/kinds.ts';
-import type { Option } from '../config/option.ts';
-import { findOption, optionOf } from '../config/options.ts';
-import type { E2dError } from '../errors/e2d-error.ts';
-import { quoteRejected } from '../errors/redact-text.ts';
+import { badConfig } from '../base/config/bad-config.ts';
+import { mustBe, toggle } from '../base/config/kinds.ts';
+import type { Option } from '../base/config/option.ts';
+import { findOption, optionOf } from '../base/config/options.ts';
+import type { E2dError } from '../base/errors/e2d-error.ts';
+import { quoteRejected } from '../base/errors/redact-text.ts';
 import type { Command, Invocation } from './command.ts';
 
 type CommandFlags = Pick<Invocation, 'command' | 'flags'>;

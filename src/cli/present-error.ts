@@ -1,6 +1,6 @@
-import { codes } from '../errors/codes.ts';
-import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { sanitizeLines } from '../errors/sanitize.ts';
+import { codes } from '../base/errors/codes.ts';
+import { E2dError, textOf } from '../base/errors/e2d-error.ts';
+import { sanitizeLines } from '../base/errors/sanitize.ts';
 
 /**
  * Formats an error for the operator: the message, then the remedy on the next line. `verbose` adds

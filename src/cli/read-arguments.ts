@@ -1,9 +1,9 @@
-import type { CommandLine } from '../config/load-config.ts';
-import type { Option } from '../config/option.ts';
-import type { RawOption } from '../config/raw-values.ts';
-import { didYouMean } from '../config/suggest.ts';
-import { deprecationWarning } from '../config/variables.ts';
-import { truncateText } from '../errors/sanitize.ts';
+import type { CommandLine } from '../base/config/load-config.ts';
+import type { Option } from '../base/config/option.ts';
+import type { RawOption } from '../base/config/raw-values.ts';
+import { didYouMean } from '../base/config/suggest.ts';
+import { deprecationWarning } from '../base/config/variables.ts';
+import { truncateText } from '../base/errors/sanitize.ts';
 
 /** A parsed command line, with its positional arguments. */
 export interface ReadArguments extends CommandLine {

@@ -1,8 +1,8 @@
 import { cac } from 'cac';
-import { toggle } from '../config/kinds.ts';
-import { didYouMean } from '../config/suggest.ts';
-import { explainDiskError } from '../errors/disk-errors.ts';
-import { E2dError } from '../errors/e2d-error.ts';
+import { toggle } from '../base/config/kinds.ts';
+import { didYouMean } from '../base/config/suggest.ts';
+import { explainDiskError } from '../base/errors/disk-errors.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
 import type { Command, Invocation } from './command.ts';
 import { commands } from './commands.ts';
 import { commonFlags } from './common-flags.ts';

@@ -1,10 +1,10 @@
-import { type HostEnvironment, realHostEnvironment } from '../config/host-environment.ts';
-import { loadValues } from '../config/load-config.ts';
-import type { OptionValues } from '../config/options.ts';
-import { type ToleratedProblem, toleratedWarning } from '../config/raw-values.ts';
-import { E2dError } from '../errors/e2d-error.ts';
-import { sanitize } from '../errors/sanitize.ts';
-import { EtcdError } from '../etcd/client/etcd-error.ts';
+import { EtcdError } from '../adapters/etcd/client/etcd-error.ts';
+import { type HostEnvironment, realHostEnvironment } from '../base/config/host-environment.ts';
+import { loadValues } from '../base/config/load-config.ts';
+import type { OptionValues } from '../base/config/options.ts';
+import { type ToleratedProblem, toleratedWarning } from '../base/config/raw-values.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
+import { sanitize } from '../base/errors/sanitize.ts';
 import type { Command, Invocation } from './command.ts';
 import { etcdFailedError } from './etcd-failed.ts';
 import { helpOf } from './own-flags.ts';

@@ -1,5 +1,5 @@
-import type { DriverOptions } from '../runtime/driver.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+import type { NodeResources } from '../cluster/shared/resources.ts';
+import type { DriverOptions } from './driver/driver.ts';
 import { createEffects } from './effects.ts';
 import type { Host } from './host.ts';
 import { createObservers } from './observers.ts';

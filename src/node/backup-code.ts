@@ -1,5 +1,6 @@
 /** The code that only a node with a backup store needs. Other nodes do not load it. */
-export { realBackupHost } from '../backup/snapshots/backup-host.ts';
-export { StoreManager } from '../backup/snapshots/manager.ts';
-export { revisionOf } from '../backup/snapshots/store-watch.ts';
-export { realShutdownHost } from '../shutdown/real-shutdown-host.ts';
+
+export { StoreManager } from '../cluster/backup/manager.ts';
+export { realBackupHost } from '../cluster/backup/real-backup-host.ts';
+export { revisionOf } from '../cluster/backup/store-watch.ts';
+export { realShutdownHost } from '../cluster/shutdown/real-shutdown-host.ts';

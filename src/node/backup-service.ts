@@ -1,13 +1,17 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { TakenSnapshot } from '../../machines/backup/snapshot-facts.ts';
-import { backupNameOf, backupsIn, refuseEncrypted } from '../backup/snapshots/backup-names.ts';
-import { readStored } from '../backup/snapshots/fetch-snapshot.ts';
-import type { OpenSnapshots } from '../backup/snapshots/open-snapshots.ts';
-import type { StreamedResponse } from '../control/line-exchange.ts';
-import { authenticate } from '../control/remote-server.ts';
-import type { RemoteCaller } from '../control/roles.ts';
-import { E2dError, textWithRemedy } from '../errors/e2d-error.ts';
+import { E2dError, textWithRemedy } from '../base/errors/e2d-error.ts';
+import {
+  backupNameOf,
+  backupsIn,
+  refuseEncrypted,
+} from '../cluster/backup/listing/backup-names.ts';
+import type { OpenSnapshots } from '../cluster/backup/open-snapshots.ts';
+import { readStored } from '../cluster/backup/snapshots/fetch-snapshot.ts';
+import type { StreamedResponse } from './admin-api/line-exchange.ts';
+import { authenticate } from './admin-api/remote-server.ts';
+import type { RemoteCaller } from './admin-api/roles.ts';
 import { httpResponse } from './http-text.ts';
 
 /** A node's backup store, and how to take a snapshot into it. */

@@ -1,5 +1,5 @@
-import { definitionHash } from '../visualize/definition-hash.ts';
-import { ownCharts } from '../visualize/own-charts.ts';
+import { definitionHash } from './chart-model/definition-hash.ts';
+import { ownCharts } from './chart-model/own-charts.ts';
 
 /** Injected by `build.js`. It is undefined when running from source. */
 declare const chartHashOfBuild: string;

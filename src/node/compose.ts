@@ -6,21 +6,21 @@ import { announcementOf } from '../../machines/node/announcement.ts';
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { votersOf } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
-import { hostPort } from '../config/address.ts';
-import type { EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import { withOwnEtcd } from '../etcd/client/own-endpoint.ts';
-import type { EtcdProcess } from '../etcd/process/etcd-process.ts';
-import { FormerMembers } from '../peers/former-members.ts';
-import { Driver, type DriverOptions } from '../runtime/driver.ts';
-import type { NodeGossip } from '../runtime/gossip.ts';
-import { hostOf } from '../runtime/host-of.ts';
+import type { EndpointPool } from '../adapters/etcd/client/endpoint-pool.ts';
+import { withOwnEtcd } from '../adapters/etcd/client/own-endpoint.ts';
+import type { EtcdProcess } from '../adapters/etcd/process/etcd-process.ts';
+import { hostPort } from '../base/config/address.ts';
+import { hostOf } from '../base/config/host-of.ts';
+import { FormerMembers } from '../cluster/peers/former-members.ts';
+import type { NodeGossip } from '../cluster/shared/gossip.ts';
 import {
   memberListUrls,
   membersProbeEveryMs,
   ownProbeEveryMs,
   probeIntervalFor,
-} from '../runtime/probe-intervals.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+} from '../cluster/shared/probe-intervals.ts';
+import type { NodeResources } from '../cluster/shared/resources.ts';
+import { Driver, type DriverOptions } from './driver/driver.ts';
 import type { Host, ReadOnlyHost } from './host.ts';
 
 /** The dependencies of a node. The host and the network may be real or simulated. */

@@ -1,23 +1,23 @@
-import { peersReportingQuorum } from '../../machines/member/status.ts';
+import { peersReportingQuorum } from '../../machines/local-member/status.ts';
 import { votersOf } from '../../machines/quorum.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { isSecure } from '../../machines/schemes.ts';
+import { createEndpointPool, type EndpointPool } from '../adapters/etcd/client/endpoint-pool.ts';
+import { readTlsFile } from '../adapters/x509/read-tls-file.ts';
+import { systemClock } from '../base/clock/clock.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import type { Log } from '../base/log/create-log.ts';
 import {
   type CertificateRejectionWatch,
   watchCertificateRejection,
-} from '../certificates/certificate-rejection.ts';
-import { FileCertificateManager, type KnownMembers } from '../certificates/manager.ts';
-import { RotationFollower } from '../certificates/rotation/follow-rotation.ts';
-import { nodeFilesOf } from '../certificates/rotation/node-files.ts';
-import { logAuthRejections } from '../certificates/user-registration.ts';
-import { CertificateWatch } from '../certificates/watch.ts';
-import { systemClock } from '../clock/clock.ts';
-import type { NodeConfig } from '../config/node-config.ts';
-import { createEndpointPool, type EndpointPool } from '../etcd/client/endpoint-pool.ts';
-import type { Log } from '../log/create-log.ts';
-import { localDialOverrides } from '../member/local-dial-overrides.ts';
-import { ownVoter } from '../member/own-voter.ts';
-import { readTlsFile } from '../pki/read-tls-file.ts';
+} from '../cluster/certificates/certificate-rejection.ts';
+import { FileCertificateManager, type KnownMembers } from '../cluster/certificates/manager.ts';
+import { RotationFollower } from '../cluster/certificates/rotation/follow-rotation.ts';
+import { nodeFilesOf } from '../cluster/certificates/rotation/node-files.ts';
+import { logAuthRejections } from '../cluster/certificates/user-registration.ts';
+import { CertificateWatch } from '../cluster/certificates/watch.ts';
+import { localDialOverrides } from '../cluster/local-member/local-dial-overrides.ts';
+import { ownVoter } from '../cluster/local-member/own-voter.ts';
 
 export interface ConnectionDeps {
   readonly log: Log;

@@ -1,6 +1,6 @@
-import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { ignoreAuthError } from '../etcd/client/etcd-error.ts';
-import { clusterRecordKey } from '../etcd/membership/keys.ts';
+import type { EtcdEndpoint } from '../adapters/etcd/client/endpoint.ts';
+import { ignoreAuthError } from '../adapters/etcd/client/etcd-error.ts';
+import { clusterRecordKey } from '../adapters/etcd/e2d-keys/keys.ts';
 
 /** Conditions of the local etcd. Each one implies the one before. */
 export type EtcdCondition = 'answers' | 'has quorum' | 'leads';

@@ -1,5 +1,5 @@
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
-import { E2dError } from '../errors/e2d-error.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
 
 /**
  * Returns the error that a failed node exits with: the refusal and its rule, or else the last

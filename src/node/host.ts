@@ -1,12 +1,12 @@
-import type { ReadOnlySnapshotHost, SnapshotHost } from '../backup/host.ts';
-import type { RestoreHost } from '../backup/restore/host.ts';
-import type { CertificateHost, ReadOnlyCertificateHost } from '../certificates/host.ts';
-import type { DiskHost, ReadOnlyDiskHost } from '../disk/host.ts';
-import type { EtcdHost } from '../member/host.ts';
-import type { LockHost } from '../membership/host.ts';
-import type { PeersHost } from '../peers/host.ts';
-import type { HasShutdownHost } from '../shutdown/shutdown-host.ts';
-import type { TlsMigrationHost } from '../tls-migration/host.ts';
+import type { ReadOnlySnapshotHost, SnapshotHost } from '../cluster/backup/host.ts';
+import type { CertificateHost, ReadOnlyCertificateHost } from '../cluster/certificates/host.ts';
+import type { DiskHost, ReadOnlyDiskHost } from '../cluster/disk/host.ts';
+import type { EtcdHost } from '../cluster/local-member/host.ts';
+import type { LockHost } from '../cluster/membership/host.ts';
+import type { PeersHost } from '../cluster/peers/host.ts';
+import type { RestoreHost } from '../cluster/restore/host.ts';
+import type { HasShutdownHost } from '../cluster/shutdown/host.ts';
+import type { TlsMigrationHost } from '../cluster/tls-migration/host.ts';
 
 /**
  * The machine that a node runs on, as each subject declares it. The rest of a node is the same on

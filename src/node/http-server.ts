@@ -1,18 +1,18 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:tls';
 import type { StatusReport } from '../../machines/status-report.ts';
-import { systemClock } from '../clock/clock.ts';
-import { hostPort } from '../config/address.ts';
-import type { Endpoint } from '../config/node-config.ts';
-import { ConnectionLimiter } from '../control/connection-limiter.ts';
-import { serveRequest } from '../control/line-exchange.ts';
+import { systemClock } from '../base/clock/clock.ts';
+import { hostPort } from '../base/config/address.ts';
+import type { Endpoint } from '../base/config/node-config.ts';
+import { E2dError, textOf, textWithRemedy } from '../base/errors/e2d-error.ts';
+import { ConnectionLimiter } from './admin-api/connection-limiter.ts';
+import { serveRequest } from './admin-api/line-exchange.ts';
 import {
   type RemoteControlFiles,
   readRemoteFiles,
   reloadRenewedCertificates,
-} from '../control/remote-files.ts';
-import { commonTlsOptions as context } from '../control/remote-server.ts';
-import { E2dError, textOf, textWithRemedy } from '../errors/e2d-error.ts';
+} from './admin-api/remote-files.ts';
+import { commonTlsOptions as context } from './admin-api/remote-server.ts';
 import { type BackupDeps, handleBackupRequest } from './backup-service.ts';
 import type { EtcdCondition } from './etcd-condition.ts';
 import { httpResponse } from './http-text.ts';

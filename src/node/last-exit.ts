@@ -1,10 +1,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { codes } from '../errors/codes.ts';
-import { explainDiskError } from '../errors/disk-errors.ts';
-import { E2dError, textOf } from '../errors/e2d-error.ts';
-import { readSmallFile } from '../etcd/data-dir/small-file.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { readSmallFile } from '../adapters/etcd/data-dir/small-file.ts';
+import { codes } from '../base/errors/codes.ts';
+import { explainDiskError } from '../base/errors/disk-errors.ts';
+import { E2dError, textOf } from '../base/errors/e2d-error.ts';
+import { writeFileAtomically } from '../base/files/atomic-file.ts';
 
 /** Why the last e2d of a state dir exited, as it recorded itself. */
 export interface LastExitRecord {

@@ -1,5 +1,5 @@
 import type { MemberMetricsReport, SyncReport } from '../../machines/status-report.ts';
-import type { EtcdMetrics, Histogram } from '../etcd/client/endpoint.ts';
+import type { EtcdMetrics, Histogram } from '../adapters/etcd/client/endpoint.ts';
 
 const diskWindowMs = 120_000;
 export const electionWindowMs = 600_000;

@@ -1,13 +1,13 @@
 import type { NodeContext } from '../../machines/context.ts';
 import type { MemberId } from '../../machines/facts.ts';
-import { ownStatus, quorumIsHeld } from '../../machines/member/status.ts';
+import { ownStatus, quorumIsHeld } from '../../machines/local-member/status.ts';
 import { memberName } from '../../machines/quorum.ts';
 import type { MemberMetricsReport } from '../../machines/status-report.ts';
-import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/polling.ts';
-import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import type { Log } from '../log/create-log.ts';
-import type { LogEvent } from '../runtime/log-events.ts';
+import type { EtcdEndpoint } from '../adapters/etcd/client/endpoint.ts';
+import type { Clock } from '../base/clock/clock.ts';
+import { startPolling } from '../base/clock/polling.ts';
+import type { Log } from '../base/log/create-log.ts';
+import type { LogEvent } from '../cluster/shared/log-events.ts';
 import { MetricsHistory } from './metrics-history.ts';
 import { electionWarning, slowDiskWarning } from './reports/causes.ts';
 

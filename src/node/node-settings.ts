@@ -1,8 +1,8 @@
 import type { NodeSettings } from '../../machines/node/settings.ts';
 import { usualLagEntries } from '../../machines/quorum.ts';
-import { parseStoreUrl } from '../backup/store/store-url.ts';
-import { e2dVersion } from '../config/e2d-version.ts';
-import type { NodeConfig } from '../config/node-config.ts';
+import { e2dVersion } from '../base/config/e2d-version.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import { parseStoreUrl } from '../base/config/store-url.ts';
 
 /** How long a learner must stay close to the leader before it is promoted (S13). */
 const learnerSteadyMs = 100;

@@ -1,14 +1,14 @@
-import { backupObservers } from '../backup/observers.ts';
-import { observeCertificates } from '../certificates/observers.ts';
-import { observeControl } from '../control-store/observe-control.ts';
-import { surveyHost } from '../disk/observers.ts';
-import { memberObservers } from '../member/observers.ts';
-import { membershipObservers } from '../membership/observers.ts';
-import { observePeers } from '../peers/observers.ts';
-import type { Observers } from '../runtime/effects.ts';
-import { observeLoop } from '../runtime/observe-loop.ts';
-import type { NodeResources } from '../runtime/resources.ts';
-import { claimOnReturn } from '../shutdown/claim-on-return.ts';
+import { backupObservers } from '../cluster/backup/observers.ts';
+import { observeCertificates } from '../cluster/certificates/observers.ts';
+import { observeControl } from '../cluster/control-files/observe-control.ts';
+import { surveyHost } from '../cluster/disk/observers.ts';
+import { memberObservers } from '../cluster/local-member/observers.ts';
+import { membershipObservers } from '../cluster/membership/observers.ts';
+import { observePeers } from '../cluster/peers/observers.ts';
+import type { Observers } from '../cluster/shared/effects.ts';
+import type { NodeResources } from '../cluster/shared/resources.ts';
+import { claimOnReturn } from '../cluster/shutdown/claim-on-return.ts';
+import { observeLoop } from './driver/observe-loop.ts';
 import type { ReadOnlyHost } from './host.ts';
 
 export function createObservers(resources: NodeResources<ReadOnlyHost>): Observers {

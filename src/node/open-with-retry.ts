@@ -1,7 +1,7 @@
-import type { Clock } from '../clock/clock.ts';
-import { startPolling } from '../clock/polling.ts';
-import { E2dError, textOf } from '../errors/e2d-error.ts';
-import type { Log } from '../log/create-log.ts';
+import type { Clock } from '../base/clock/clock.ts';
+import { startPolling } from '../base/clock/polling.ts';
+import { E2dError, textOf } from '../base/errors/e2d-error.ts';
+import type { Log } from '../base/log/create-log.ts';
 
 interface Server {
   close(): Promise<void>;

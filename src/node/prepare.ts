@@ -14,12 +14,12 @@ import {
 import { desiredSizeOf } from '../../machines/membership/size.ts';
 import { beforeLaunch } from '../../machines/node/identities.ts';
 import type { Prepared } from '../../machines/node/prepared.ts';
-import { deadline } from '../clock/deadline.ts';
-import { explainDiskError } from '../errors/disk-errors.ts';
-import { E2dError } from '../errors/e2d-error.ts';
-import type { FoundEtcd } from '../member/host.ts';
-import { currentGossipState } from '../peers/peerless-etcds.ts';
-import type { NodeResources } from '../runtime/resources.ts';
+import { deadline } from '../base/clock/deadline.ts';
+import { explainDiskError } from '../base/errors/disk-errors.ts';
+import { E2dError } from '../base/errors/e2d-error.ts';
+import type { FoundEtcd } from '../cluster/local-member/host.ts';
+import { currentGossipState } from '../cluster/peers/peerless-etcds.ts';
+import type { NodeResources } from '../cluster/shared/resources.ts';
 import type { Host } from './host.ts';
 
 /**

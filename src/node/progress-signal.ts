@@ -1,6 +1,6 @@
-import type { Timers } from '../clock/clock.ts';
-import type { ControlParameters } from '../control/requests.ts';
-import type { DriverEntry } from '../runtime/effects.ts';
+import type { Timers } from '../base/clock/clock.ts';
+import type { DriverEntry } from '../cluster/shared/effects.ts';
+import type { ControlParameters } from './admin-api/requests.ts';
 
 /** Lets a command wait until this node has done or learned something, instead of polling it. */
 export class ProgressSignal {

@@ -1,20 +1,20 @@
 import { randomBytes } from 'node:crypto';
 import { asyncScheduler } from 'rxjs';
 import type { NodeSettings } from '../../machines/node/settings.ts';
-import { systemClock } from '../clock/clock.ts';
-import { e2dCommit } from '../config/e2d-version.ts';
-import type { NodeConfig } from '../config/node-config.ts';
-import { eventLogDirOf } from '../config/paths.ts';
-import { redactedConfig } from '../config/redact.ts';
-import { type Journal, openJournal } from '../journal/journal.ts';
-import type { Log } from '../log/create-log.ts';
-import type { GossipKeys } from '../peers/gossip-keys.ts';
+import { systemClock } from '../base/clock/clock.ts';
+import { e2dCommit } from '../base/config/e2d-version.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import { eventLogDirOf } from '../base/config/paths.ts';
+import { redactedConfig } from '../base/config/redact.ts';
+import type { Log } from '../base/log/create-log.ts';
+import type { GossipKeys } from '../cluster/peers/gossip-keys.ts';
 import { ownChartHash } from './chart-hash.ts';
+import { type Journal, openJournal } from './event-log/journal.ts';
 
 /** Loads the gossip keys. Null if gossip is not encrypted. */
 export async function openGossipKeys(config: NodeConfig, log: Log): Promise<GossipKeys | null> {
   if (config.gossipKeyFile === null && config.caKeyFile === null) return null;
-  const { GossipKeys } = await import('../peers/gossip-keys.ts');
+  const { GossipKeys } = await import('../cluster/peers/gossip-keys.ts');
   return GossipKeys.open(config, { scheduler: asyncScheduler, log });
 }
 

@@ -5,48 +5,48 @@ import {
   mayBeTooEarly,
   refuseRestoreRequest,
 } from '../../machines/restore-requests/refuse-request.ts';
-import { removeStaleScratch } from '../backup/restore/offline/scratch-directory.ts';
-import { clearRestoreTestDir } from '../backup/restore/restore-test-dir.ts';
-import { checkTls } from '../certificates/check-tls.ts';
-import { systemClock } from '../clock/clock.ts';
-import { deadline } from '../clock/deadline.ts';
-import type { NodeConfig } from '../config/node-config.ts';
-import { storeReportOf } from '../config/store-report.ts';
-import type { ControlMethods, ControlParameters } from '../control/requests.ts';
-import { type DatabaseUsageWatch, watchDatabaseUsage } from '../defrag/database-usage.ts';
-import type { OwnMachine } from '../discovery/own-machine.ts';
-import { markerLocationOf } from '../disk/machine-marker.ts';
-import { type MissingDisk, waitForDisk } from '../disk/missing-disk.ts';
-import { E2dError, textOf } from '../errors/e2d-error.ts';
-import type { EtcdEndpoint } from '../etcd/client/endpoint.ts';
-import { ensureDataDir } from '../etcd/data-dir/ensure-data-dir.ts';
-import { inspectDataDir } from '../etcd/data-dir/inspect-data-dir.ts';
-import { clusterRecordKey } from '../etcd/membership/keys.ts';
-import type { Log } from '../log/create-log.ts';
-import { compareMembers } from '../member/compare-members.ts';
-import type { GossipKeysReport } from '../peers/gossip-keys.ts';
-import type { PeerGossip } from '../peers/peer-gossip.ts';
-import type { RealPeersOptions } from '../peers/real-peers.ts';
-import { prepareWhileGossiping, type WaitOptions } from '../peers/wait-in-gossip.ts';
-import { preflightMethod } from '../rolling-restart/preflight/preflight-method.ts';
-import type { Driver } from '../runtime/driver.ts';
-import type { DriverEntry } from '../runtime/effects.ts';
-import { knownClientUrls } from '../runtime/probe-intervals.ts';
-import { ResourceStack } from '../runtime/resource-stack.ts';
-import type { NodeResources } from '../runtime/resources.ts';
-import { toErrorInfo } from '../runtime/to-error-data.ts';
-import { checkMigrationStep } from '../tls-migration/check-migration-step.ts';
+import type { OwnMachine } from '../adapters/discovery/own-machine.ts';
+import type { EtcdEndpoint } from '../adapters/etcd/client/endpoint.ts';
+import { ensureDataDir } from '../adapters/etcd/data-dir/ensure-data-dir.ts';
+import { inspectDataDir } from '../adapters/etcd/data-dir/inspect-data-dir.ts';
+import { clusterRecordKey } from '../adapters/etcd/e2d-keys/keys.ts';
+import { systemClock } from '../base/clock/clock.ts';
+import { deadline } from '../base/clock/deadline.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
+import { storeReportOf } from '../base/config/store-report.ts';
+import { E2dError, textOf } from '../base/errors/e2d-error.ts';
+import type { Log } from '../base/log/create-log.ts';
+import { checkTls } from '../cluster/certificates/check-tls.ts';
+import { type DatabaseUsageWatch, watchDatabaseUsage } from '../cluster/defrag/database-usage.ts';
+import { markerLocationOf } from '../cluster/disk/machine-marker.ts';
+import { type MissingDisk, waitForDisk } from '../cluster/disk/missing-disk.ts';
+import { compareMembers } from '../cluster/local-member/compare-members.ts';
+import type { GossipKeysReport } from '../cluster/peers/gossip-keys.ts';
+import type { PeerGossip } from '../cluster/peers/peer-gossip.ts';
+import type { RealPeersOptions } from '../cluster/peers/real-peers.ts';
+import { prepareWhileGossiping, type WaitOptions } from '../cluster/peers/wait-in-gossip.ts';
+import { removeStaleScratch } from '../cluster/restore/offline/scratch-directory.ts';
+import { clearRestoreTestDir } from '../cluster/restore/restore-test-dir.ts';
+import type { DriverEntry } from '../cluster/shared/effects.ts';
+import { knownClientUrls } from '../cluster/shared/probe-intervals.ts';
+import type { NodeResources } from '../cluster/shared/resources.ts';
+import { toErrorInfo } from '../cluster/shared/to-error-data.ts';
+import { checkMigrationStep } from '../cluster/tls-migration/check-migration-step.ts';
 import { activeNodeActors } from './actors.ts';
+import type { ControlMethods, ControlParameters } from './admin-api/requests.ts';
 import type { BackupDeps } from './backup-service.ts';
 import { type ComposedNode, composeNode } from './compose.ts';
 import { type Connections, openConnections } from './connections.ts';
 import type { NodeControl } from './control.ts';
+import type { Driver } from './driver/driver.ts';
+import { ResourceStack } from './driver/resource-stack.ts';
 import { checkCondition } from './etcd-condition.ts';
 import { failureOf } from './failure.ts';
 import type { Host } from './host.ts';
 import type { HttpNode } from './http-server.ts';
 import { MetricsWatch } from './metrics-watch.ts';
 import { settingsOf } from './node-settings.ts';
+import { preflightMethod } from './preflight-method.ts';
 import { ProgressSignal } from './progress-signal.ts';
 import { createRealHost, type RealHost, type RealHostDeps } from './real-host.ts';
 import { Inspection } from './reports/inspect.ts';
@@ -310,7 +310,7 @@ function clusterMethods(
   return {
     standing: () => readLogPosition(etcd),
     holdsKubernetes: async () =>
-      (await import('../kubernetes/holds-kubernetes.ts')).holdsKubernetes(etcd),
+      (await import('../adapters/kubernetes/holds-kubernetes.ts')).holdsKubernetes(etcd),
     members: ({ isBrief = false }) =>
       compareMembers(endpoints, knownClientUrls(driver.snapshot), { isBrief }),
   };
@@ -369,7 +369,7 @@ function restoreMethods(
 ): ControlMethods {
   return {
     restoreDisk: async () =>
-      (await import('../backup/restore/restore-disk.ts')).readRestoreDisk(dataDir),
+      (await import('../cluster/restore/restore-disk.ts')).readRestoreDisk(dataDir),
     store: (_, caller) => snapshots && storeReportOf(snapshots, process.env, caller.kind),
     obstacle: ({ order }) => ({
       sentence: restoreBlocker(driver, order),
@@ -415,7 +415,7 @@ async function meetPeers(
   identity: Identity,
   options: RealPeersOptions,
 ): Promise<PeerGossip> {
-  const { joinRealGossip } = await import('../peers/real-peers.ts');
+  const { joinRealGossip } = await import('../cluster/peers/real-peers.ts');
   return joinRealGossip(config, identity, options);
 }
 
@@ -429,15 +429,15 @@ function cloudOperations(log: Log, machine: OwnMachine | null): CloudOperations 
   return {
     ownPlace: () => machine?.place,
     publishEndpoints: async (request, signal) => {
-      const { keepService } = await import('../k8s-endpoints/kubernetes-service.ts');
+      const { keepService } = await import('../cluster/k8s-endpoints/kubernetes-service.ts');
       return keepService(request, { place: { env: process.env }, clock: systemClock }, signal);
     },
     awaitMachinesGone: async (machines, signal) => {
-      const { awaitMachinesGone } = await import('../discovery/machines-gone.ts');
+      const { awaitMachinesGone } = await import('../adapters/discovery/machines-gone.ts');
       return awaitMachinesGone(machines, { clock: systemClock, log }, signal);
     },
     isTerminated: async (machine, signal) => {
-      const { areTerminated } = await import('../discovery/aws.ts');
+      const { areTerminated } = await import('../adapters/discovery/aws.ts');
       return areTerminated([machine], signal);
     },
   };
@@ -456,7 +456,7 @@ async function identifyCloudMachine(
   if (isAwaited) {
     await control.waitFor({ sentence: 'it is looking up this machine in the cloud API.' }, config);
   }
-  const { findOwnMachine } = await import('../discovery/own-machine.ts');
+  const { findOwnMachine } = await import('../adapters/discovery/own-machine.ts');
   const waitOptions = { isAwaited, signal: stop.graceful };
   return findOwnMachine(methods, { ...waitOptions, clock: systemClock, log });
 }

@@ -1,6 +1,6 @@
-import type { NodeConfig } from '../config/node-config.ts';
-import { readIdentity } from '../etcd/data-dir/identity-file.ts';
-import { adoptEtcd } from '../etcd/process/adopt.ts';
+import { readIdentity } from '../adapters/etcd/data-dir/identity-file.ts';
+import { adoptEtcd } from '../adapters/etcd/process/adopt.ts';
+import type { NodeConfig } from '../base/config/node-config.ts';
 import { stopGraceMs } from './node-settings.ts';
 
 /**

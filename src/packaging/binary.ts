@@ -11,9 +11,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { deadline } from '../clock/deadline.ts';
-import { locateEtcd } from '../etcd/binaries/locate.ts';
-import { progressLines } from '../etcd/binaries/progress-lines.ts';
+import { locateEtcd } from '../adapters/etcd/binaries/locate.ts';
+import { progressLines } from '../adapters/etcd/binaries/progress-lines.ts';
+import { deadline } from '../base/clock/deadline.ts';
 import { addBinariesToSbom } from './engines.ts';
 import { binaryLicences, licencesFile } from './licences.ts';
 import { copyProgram } from './program.ts';

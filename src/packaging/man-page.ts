@@ -1,8 +1,8 @@
+import type { Option } from '../base/config/option.ts';
+import { optionNames, optionOf } from '../base/config/options.ts';
 import type { Command } from '../cli/command.ts';
 import { withDefault } from '../cli/help.ts';
 import { isNodeOption } from '../cli/own-flags.ts';
-import type { Option } from '../config/option.ts';
-import { optionNames, optionOf } from '../config/options.ts';
 
 /** Generates `e2d(1)` from the `--help` texts. */
 export function manPage(commands: readonly Command[], version: string): string {

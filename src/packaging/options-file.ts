@@ -1,5 +1,5 @@
+import { optionNames, optionOf } from '../base/config/options.ts';
 import { withDefault } from '../cli/help.ts';
-import { optionNames, optionOf } from '../config/options.ts';
 
 const width = 100;
 

@@ -6,16 +6,16 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { finishDeadlineMs } from '../../machines/backup/lifetime.ts';
 import { shutdown } from '../../machines/shutdown/machine.ts';
-import { etcdUnit } from '../../src/adoption/etcd-unit.ts';
-import { parseStoreUrl } from '../../src/backup/store/store-url.ts';
+import { etcdArguments } from '../../src/adapters/etcd/flags/etcd-arguments.ts';
+import { longestGapMs } from '../../src/base/config/cron.ts';
+import { options } from '../../src/base/config/options.ts';
+import { parseStoreUrl } from '../../src/base/config/store-url.ts';
 import { findCommand, parseInvocation } from '../../src/cli/run-cli.ts';
-import { longestGapMs } from '../../src/config/cron.ts';
-import { options } from '../../src/config/options.ts';
-import { etcdArguments } from '../../src/etcd/flags/etcd-arguments.ts';
+import { etcdUnit } from '../../src/cluster/adoption/etcd-unit.ts';
+import { longestFinishMs } from '../../src/cluster/shutdown/finish-backup.ts';
 import { stopGraceMs } from '../../src/node/node-settings.ts';
-import { longestFinishMs } from '../../src/shutdown/finish-backup.ts';
 import { backupManifestSchema, manifestSchema } from '../support/kubernetes-shapes.ts';
-import { load } from '../unit/config/machine.ts';
+import { load } from '../unit/base/config/machine.ts';
 import { projectFiles, readFiles, readProjectFile } from './project-files.ts';
 
 const variables = new Set(

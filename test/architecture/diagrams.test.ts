@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { charts } from '../../machines/index.ts';
-import { generateFiles } from '../../src/visualize/files.ts';
+import { generateFiles } from '../../src/tools/visualize/files.ts';
 import { projectDirectory, readProjectFile } from './project-files.ts';
 
 test('the diagrams match the charts: run `npm run visualize` when this fails', async () => {

@@ -3,9 +3,9 @@ import type { AnyStateMachine, AnyStateNode } from 'xstate';
 import { createMachine, fromEventObservable, fromPromise, setup } from 'xstate';
 import { charts, isChartName } from '../../machines/index.ts';
 import { rules } from '../../machines/rules.ts';
-import { withDescendants } from '../../src/visualize/chart.ts';
-import { ANONYMOUS } from '../../src/visualize/names.ts';
-import { readChart } from '../../src/visualize/read-chart.ts';
+import { withDescendants } from '../../src/node/chart-model/chart.ts';
+import { ANONYMOUS } from '../../src/node/chart-model/names.ts';
+import { readChart } from '../../src/node/chart-model/read-chart.ts';
 
 const checks: Readonly<Record<string, (machine: AnyStateMachine) => readonly string[]>> = {
   'gives every state a description': (machine) =>

@@ -7,13 +7,13 @@ const exempt: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md: Get started': 'installs packages and runs the tests',
   'README.md: Quick start': 'installs packages and runs the tests',
   'docs/debugging/README.md: The web page':
-    'needs SSH; test/integration/inspect-page tests the page',
+    'needs SSH; test/integration/tools/inspect-page tests the page',
   'docs/debugging/incident-bundle.md: Collect an incident bundle':
     'test/integration/lifecycle/secrets.test.ts does the same',
   'docs/debugging/playground.md: Network partitions': 'is interactive',
   'docs/debugging/playground.md: Practice failures in the playground': 'is interactive',
   'docs/debugging/playground.md: Scripted scenarios':
-    'test/integration/playground runs the scenarios',
+    'test/integration/tools/playground runs the scenarios',
   'docs/development/simulation.md: Simulation': 'takes minutes; npm run test:long runs 450 seeds',
   'docs/development/testing.md: Kubernetes': 'runs the tests',
   'docs/development/testing.md: Testing': 'runs the tests',
@@ -30,12 +30,12 @@ const exempt: Readonly<Record<string, string>> = {
   "docs/kubernetes.md: Replace kubeadm's etcd pod": 'needs Kubernetes',
   'docs/kubernetes.md: Run as a DaemonSet': 'needs Kubernetes',
   'docs/migration/etcd-manager.md: Migrate from etcd-manager':
-    'test/integration/adoption/kubernetes.test.ts does the same',
+    'test/integration/cluster/adoption/kubernetes.test.ts does the same',
   'docs/migration/etcd-manager.md: Undo': 'needs etcd-manager',
   'docs/operations/aws.md: Instance refresh': 'needs cloud machines',
   'docs/operations/aws.md: Run in an AWS Auto Scaling group': 'needs cloud machines',
   'docs/operations/check-config.md: Check the configuration':
-    'test/unit/cli/config-check.test.ts does the same',
+    'test/unit/cli/config/config-check.test.ts does the same',
   'docs/operations/discovery.md: Discover peers': 'needs cloud machines',
   'docs/operations/reset.md: Reset a node':
     'test/integration/lifecycle/reset.test.ts does the same',
@@ -51,17 +51,17 @@ const exempt: Readonly<Record<string, string>> = {
   'docs/operations/upgrade-etcd.md: Upgrade or downgrade etcd':
     'downloads etcd; test/integration/lifecycle/version-walks.test.ts changes versions',
   'docs/restore/README.md: Restore and point-in-time recovery':
-    'test/integration/restore/moment.test.ts does the same',
+    'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-objects.md: Read Kubernetes objects from a backup':
     'test/unit/cli/snapshot/backup-history.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes':
-    'test/integration/restore/moment.test.ts does the same',
+    'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 2': 'needs a kubelet',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 3':
-    'test/integration/restore/moment.test.ts does the same',
+    'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/restore/kubernetes-rollback.md: Roll back Kubernetes, 4': 'needs a kubelet',
   'docs/restore/keys.md: Restore deleted keys or a Kubernetes namespace':
-    'test/integration/restore/restore-keys.test.ts does the same',
+    'test/integration/cluster/restore/restore-keys.test.ts does the same',
   'docs/restore/offline.md: Restore all nodes at once':
     'test/integration/cli/snapshot-restore.test.ts does the same with its own snapshot',
   'docs/restore/offline.md: Restore offline':
@@ -70,11 +70,11 @@ const exempt: Readonly<Record<string, string>> = {
     'test/integration/cli/snapshot-stock-tools.test.ts runs it',
   'docs/runbooks/a-clock-is-wrong.md: A clock is wrong': 'sets the clock of the whole machine',
   'docs/runbooks/a-key-was-deleted.md: A key was deleted':
-    'test/integration/restore/moment.test.ts does the same',
+    'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/runbooks/a-key-was-deleted.md: A key was deleted, 2':
-    'test/integration/restore/restore-keys.test.ts does the same',
+    'test/integration/cluster/restore/restore-keys.test.ts does the same',
   'docs/runbooks/a-key-was-deleted.md: A key was deleted, 3':
-    'test/integration/restore/moment.test.ts does the same',
+    'test/integration/cluster/restore/moment.test.ts does the same',
   'docs/security/gossip.md: Encrypt gossip':
     'needs the e2d user, and only creates and copies a file',
   'docs/security/users.md: The JSON gateway': 'omits the options of the node',

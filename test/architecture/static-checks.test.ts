@@ -36,7 +36,7 @@ describe('the linters', () => {
 
 describe('the type check', () => {
   const daemon = readConfig('tsconfig.json');
-  const page = readConfig('src/inspect-page/page/tsconfig.json');
+  const page = readConfig('src/tools/inspect-page/page/tsconfig.json');
 
   test('covers all of the source and nothing else', () => {
     const checked = [...daemon.fileNames, ...page.fileNames];

@@ -9,16 +9,16 @@ import {
 } from './source-checks.ts';
 import { findMarkers, findPrivateNames, findTitleProblems, findVagueNames } from './text-checks.ts';
 
-const CLOCKS = /^src\/(clock\/clock|gossip\/random)\.ts$|^src\/cli\//;
+const CLOCKS = /^src\/(base\/clock\/clock|adapters\/gossip\/random)\.ts$|^src\/cli\//;
 /** Files that need wall time for external interfaces: file ages and gRPC deadlines. */
 const WALL_TIME =
-  /^src\/clock\/clock\.ts$|^src\/cli\/|^src\/etcd\/(binaries\/install-to-cache|client\/connection)\.ts$|^src\/e2db\/(etcd|store)\.ts$/;
+  /^src\/base\/clock\/clock\.ts$|^src\/cli\/|^src\/adapters\/etcd\/(binaries\/install-to-cache|client\/connection)\.ts$|^src\/e2db\/(etcd|store)\.ts$/;
 
 const bans: readonly Ban[] = [
   {
     use: 'Math.random',
     instead: 'take the random source that is injected',
-    allowedIn: new RegExp(`${CLOCKS.source}|^src/etcd/binaries/install-release\\.ts$`),
+    allowedIn: new RegExp(`${CLOCKS.source}|^src/adapters/etcd/binaries/install-release\\.ts$`),
   },
   { use: 'Date.now', instead: 'take the clock that is injected', allowedIn: WALL_TIME },
   { use: 'new Date()', instead: 'take the clock that is injected', allowedIn: CLOCKS },
@@ -29,12 +29,12 @@ const bans: readonly Ban[] = [
   },
   {
     use: 'AbortSignal.timeout',
-    instead: 'garbage collection can cancel it; use deadline() from src/clock/deadline.ts',
+    instead: 'garbage collection can cancel it; use deadline() from src/base/clock/deadline.ts',
   },
   {
     use: 'AbortSignal.any',
-    instead: 'use deadline() or anySignal() from src/clock/deadline.ts',
-    allowedIn: /^src\/clock\/deadline\.ts$/,
+    instead: 'use deadline() or anySignal() from src/base/clock/deadline.ts',
+    allowedIn: /^src\/base\/clock\/deadline\.ts$/,
   },
   { use: 'console.*', instead: 'log through the logger, or print through the terminal of src/cli' },
 ];
@@ -58,7 +58,7 @@ const impurities: readonly Ban[] = [
 const CODE = /^(src|machines|bench)\/.*\.ts$/;
 /** Code whose lists grow with the keys, the backup store or the event log. */
 const STORED_DATA =
-  /^(machines\/(backup|recovery)|src\/(backup|journal|control-store|shutdown|cli\/(snapshot|restore|output|replay)))\/.*\.ts$/;
+  /^(machines\/(backup|recovery)|src\/(cluster\/(backup|restore|restore-keys|control-files|shutdown)|adapters\/object-stores|node\/event-log|cli\/(snapshot|restore|output|replay)))\/.*\.ts$/;
 const TEXT = /\.(ts|[cm]?js|json|md|mmd|yaml|yml|service|sh)$|^Dockerfile$|^\.ci\/|^\.[\w-]+$/;
 
 describe('the code', () => {
@@ -144,7 +144,7 @@ describe('each of these checks', () => {
     const text = 'new Date(0); // Date.now()\nconst text = "process.exit"; self.process.run();';
     expect(findBanned(file(text), [...bans])).toEqual([]);
     expect(findBanned(file('const p = { process: 1, fetch() {} };'), impurities)).toEqual([]);
-    expect(findBanned({ path: 'src/clock/clock.ts', text: 'Date.now();' }, bans)).toEqual([]);
+    expect(findBanned({ path: 'src/base/clock/clock.ts', text: 'Date.now();' }, bans)).toEqual([]);
   });
 
   test('finds markers, private names, vague names and titles', () => {

@@ -1,6 +1,9 @@
 import type { Guard } from './guard.ts';
 
-const caughtBy = (test: string) => ({ file: 'test/unit/backup/chain/compaction.test.ts', test });
+const caughtBy = (test: string) => ({
+  file: 'test/unit/cluster/backup/change-log/segments/compaction.test.ts',
+  test,
+});
 const conflictTest = caughtBy('S1: is still refused if two nodes stored conflicting changes');
 
 /** Guards that keep merged segments and indexes from changing what a backup returns. */
@@ -10,7 +13,7 @@ export const compactionGuards: readonly Guard[] = [
     rule: 'S26',
     guard: 'a copy in a merged object is used only if it ends at the hash in the segment name',
     prevents: 'A restore replays the changes of another history.',
-    file: 'src/backup/chain/merged-reader.ts',
+    file: 'src/cluster/backup/change-log/segments/merged-reader.ts',
     find: 'hash.isAtEndOf(segment) ?',
     without: 'true ?',
     caughtBy: caughtBy('that holds a valid segment of another history'),
@@ -20,7 +23,7 @@ export const compactionGuards: readonly Guard[] = [
     rule: 'S26',
     guard: 'a lookup reads the segments whose keys are not in the index',
     prevents: 'An old value of a key is returned as the latest.',
-    file: 'src/backup/chain/key-index.ts',
+    file: 'src/cluster/backup/change-log/segments/key-index.ts',
     find: '(isIndexed ? [[name,',
     without: '(true ? [[name,',
     caughtBy: caughtBy('reads the segments whose keys do not fit into an index'),
@@ -30,7 +33,7 @@ export const compactionGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a copy in a merged object is compared with the segments of other nodes',
     prevents: 'One of two conflicting histories is restored without a warning.',
-    file: 'src/backup/chain/merged-reader.ts',
+    file: 'src/cluster/backup/change-log/segments/merged-reader.ts',
     find: 'if (!agrees(hash)) return null;',
     without: '',
     caughtBy: conflictTest,
@@ -40,7 +43,7 @@ export const compactionGuards: readonly Guard[] = [
     rule: 'S1',
     guard: "a lookup does not skip a segment in which another node's segment ends",
     prevents: 'A key is read from a change log that a restore would refuse.',
-    file: 'src/backup/chain/merged-reader.ts',
+    file: 'src/cluster/backup/change-log/segments/merged-reader.ts',
     find: 'revision >= segment.first && revision < segment.last',
     without: 'false',
     caughtBy: conflictTest,

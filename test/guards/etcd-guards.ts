@@ -1,28 +1,34 @@
 import { type Guard, inCorpus } from './guard.ts';
 
-const change = 'src/etcd/membership/change-membership.ts';
-const lock = 'src/etcd/membership/membership-lock.ts';
-const adopt = 'src/etcd/process/adopt.ts';
-const expire = 'src/etcd/data-dir/expire-moved-aside.ts';
+const change = 'src/cluster/membership/change-membership.ts';
+const lock = 'src/cluster/membership/membership-lock.ts';
+const adopt = 'src/adapters/etcd/process/adopt.ts';
+const expire = 'src/adapters/etcd/data-dir/expire-moved-aside.ts';
 
 const inChange = (test: string) => ({
-  file: 'test/unit/etcd/membership/change-membership.test.ts',
+  file: 'test/unit/cluster/membership/change-membership.test.ts',
   test,
 });
 const inModel = (test: string) => ({
-  file: 'test/unit/simulation/etcd/membership.test.ts',
+  file: 'test/unit/tools/simulation/etcd/membership.test.ts',
   test,
 });
 const inTakeover = (test: string) => ({
-  file: 'test/unit/etcd/membership/abandoned-lock.test.ts',
+  file: 'test/unit/cluster/membership/abandoned-lock.test.ts',
   test,
 });
-const inData = (test: string) => ({ file: 'test/unit/etcd/data-dir/move-aside.test.ts', test });
+const inData = (test: string) => ({
+  file: 'test/unit/adapters/etcd/data-dir/move-aside.test.ts',
+  test,
+});
 const inIdentity = (test: string) => ({
-  file: 'test/unit/etcd/data-dir/identity-file.test.ts',
+  file: 'test/unit/adapters/etcd/data-dir/identity-file.test.ts',
   test,
 });
-const inProcess = (test: string) => ({ file: 'test/unit/etcd/process/adopt.test.ts', test });
+const inProcess = (test: string) => ({
+  file: 'test/unit/adapters/etcd/process/adopt.test.ts',
+  test,
+});
 
 /** Guards in the effects that act on etcd, its process and its disk. */
 export const etcdGuards: readonly Guard[] = [
@@ -31,11 +37,11 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'a status response counts only for the member that sent it',
     prevents: 'A dead member looks alive because another etcd has its address.',
-    file: 'src/etcd/membership/member-statuses.ts',
+    file: 'src/adapters/etcd/probes/member-statuses.ts',
     find: 'if (status.memberId === member.id && status.clusterId === clusterId) return answer;',
     without: 'if (status) return answer;',
     caughtBy: {
-      file: 'test/unit/etcd/membership/member-statuses.test.ts',
+      file: 'test/unit/adapters/etcd/probes/member-statuses.test.ts',
       test: 'an answer of another member, as from a shared localhost, is no answer',
     },
   },
@@ -44,7 +50,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S3',
     guard: 'data is never moved onto existing data',
     prevents: 'A newer copy overwrites an older one.',
-    file: 'src/etcd/data-dir/move-aside.ts',
+    file: 'src/adapters/etcd/data-dir/move-aside.ts',
     find: 'if (await isTaken(to))',
     without: 'if (false)',
     caughtBy: inData('overwrites nothing, not even an empty directory'),
@@ -54,7 +60,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S3',
     guard: 'data that is moved aside stays inside its data directory',
     prevents: 'Data is moved to an unexpected directory or to another disk.',
-    file: 'src/etcd/data-dir/move-aside.ts',
+    file: 'src/adapters/etcd/data-dir/move-aside.ts',
     find: ".replaceAll(/[^a-z0-9]+/g, '-')",
     without: '',
     caughtBy: inData('a reason cannot lead out of the data dir'),
@@ -84,11 +90,11 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S7',
     guard: 'an existing cluster record is not overwritten',
     prevents: 'A cluster changes its lineage or its initial size.',
-    file: 'src/etcd/membership/cluster-record.ts',
+    file: 'src/adapters/etcd/e2d-keys/cluster-record.ts',
     find: "conditions: [{ key: clusterRecordKey, createRevision: '0' }]",
     without: 'conditions: []',
     caughtBy: {
-      file: 'test/unit/etcd/membership/cluster-record.test.ts',
+      file: 'test/unit/adapters/etcd/e2d-keys/cluster-record.test.ts',
       test: 'a record that is there already stays, and is given back',
     },
   },
@@ -97,7 +103,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S8',
     guard: 'an unreadable identity file does not mean a new node',
     prevents: 'A member forgets its membership and creates a new cluster.',
-    file: 'src/etcd/data-dir/identity-file.ts',
+    file: 'src/adapters/etcd/data-dir/identity-file.ts',
     find: 'throw explained instanceof E2dError ? explained : unreadable(path, textOf(error), error);',
     without: 'return null;',
     caughtBy: inIdentity('a directory in its place'),
@@ -107,7 +113,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S8',
     guard: 'the identity is validated before it is written',
     prevents: 'A node restarts without a valid identity.',
-    file: 'src/etcd/data-dir/identity-file.ts',
+    file: 'src/adapters/etcd/data-dir/identity-file.ts',
     find: 'identitySchema.parse(identity)',
     without: 'identity',
     caughtBy: inIdentity('a wrong identity is never written over a right one'),
@@ -142,7 +148,7 @@ export const etcdGuards: readonly Guard[] = [
     find: "conditions: [{ key: lockKey, leaseId: '0' }]",
     without: 'conditions: []',
     caughtBy: {
-      file: 'test/unit/simulation/etcd/membership.test.ts',
+      file: 'test/unit/tools/simulation/etcd/membership.test.ts',
       test: 'respect a held lock when the database is full',
     },
   },
@@ -161,7 +167,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S10',
     guard: 'work under the lock is aborted before the lock expires',
     prevents: 'A slow node continues after another node has acquired the lock.',
-    file: 'src/etcd/membership/locked-work.ts',
+    file: 'src/cluster/membership/locked-work.ts',
     find: 'timer = clock.setTimeout(() => limit.abort(), leftMs)',
     without: 'timer = clock.setTimeout(() => {}, leftMs)',
     caughtBy: inChange('work that takes too long is given up before the lock ends'),
@@ -171,11 +177,11 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S14',
     guard: 'only a process of the same boot, PID namespace and peer URL can be proven dead',
     prevents: 'A cloned machine takes the lock from a holder that still runs.',
-    file: 'src/etcd/process/node-processes.ts',
+    file: 'src/adapters/etcd/process/node-processes.ts',
     find: ' || scope !== (await identifySelf())?.scope',
     without: '',
     caughtBy: {
-      file: 'test/unit/etcd/process/node-processes.test.ts',
+      file: 'test/unit/adapters/etcd/process/node-processes.test.ts',
       test: 'a node at another peer URL has no proof that the holder has exited',
     },
   },
@@ -184,7 +190,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S14',
     guard: 'a dead holder’s lock is taken over only once its last change is visible',
     prevents: 'A second change begins while etcd still applies the first.',
-    file: 'src/etcd/membership/abandoned-lock.ts',
+    file: 'src/cluster/membership/abandoned-lock.ts',
     find: 'await mayHaveChangeInFlight(endpoint, lock.leaseId, bounds)',
     without: 'false',
     caughtBy: inTakeover('a lock is not taken over while its change may be in flight'),
@@ -194,7 +200,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S14',
     guard: 'a dead holder’s restart lock passes only to another restart',
     prevents: 'A member is removed while a new etcd version is on trial.',
-    file: 'src/etcd/membership/locked-work.ts',
+    file: 'src/cluster/membership/locked-work.ts',
     find: " && (!abandoned.isForRestart || purpose === 'restart')",
     without: '',
     caughtBy: inTakeover('a restart lock passes only to another restart'),
@@ -265,7 +271,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S16',
     guard: 'etcd runs in its own session',
     prevents: 'A signal to the process group or terminal of e2d also stops etcd.',
-    file: 'src/etcd/process/launch.ts',
+    file: 'src/adapters/etcd/process/launch.ts',
     find: 'detached: true',
     without: 'detached: false',
     caughtBy: inProcess('what is launched has a session of its own'),
@@ -315,7 +321,7 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S16',
     guard: 'a signal is sent only to the process that was being watched',
     prevents: 'An unrelated process is killed because it reuses the PID of etcd.',
-    file: 'src/etcd/process/running-etcd.ts',
+    file: 'src/adapters/etcd/process/running-etcd.ts',
     find: 'this.#ended || !(await isSameProcessAlive(this.record))',
     without: 'this.#ended',
     caughtBy: inProcess('a process that got the number of ours is not signalled'),
@@ -335,11 +341,11 @@ export const etcdGuards: readonly Guard[] = [
     rule: 'S18',
     guard: 'files from an interrupted first start do not count as data',
     prevents: 'A member resumes an incomplete WAL and stays isolated permanently.',
-    file: 'src/etcd/data-dir/inspect-data-dir.ts',
+    file: 'src/adapters/etcd/data-dir/inspect-data-dir.ts',
     find: "if (wal.kind === 'unused') return abandoned;",
     without: '',
     caughtBy: {
-      file: 'test/unit/etcd/data-dir/inspect-data-dir.test.ts',
+      file: 'test/unit/adapters/etcd/data-dir/inspect-data-dir.test.ts',
       test: 'a log without a single entry or vote',
     },
   },

@@ -277,11 +277,11 @@ export const lifecycleGuards: readonly Guard[] = [
     rule: 'S15',
     guard: 'a cluster is recovered from its latest lineage, not from that of an older disk',
     prevents: 'An operator discards newer writes because an older disk has no record of them.',
-    file: 'src/recovery/stored-sources.ts',
+    file: 'src/cluster/recovery/stored-sources.ts',
     find: 'const known = successor?.lineage ?? own',
     without: 'const known = own',
     caughtBy: {
-      file: 'test/unit/recovery/latest-lineage.test.ts',
+      file: 'test/unit/cluster/recovery/latest-lineage.test.ts',
       test: 'is that of nodes with later data',
     },
   },

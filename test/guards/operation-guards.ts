@@ -1,7 +1,7 @@
 import type { Guard } from './guard.ts';
 
 const reset = 'machines/lifecycle/reset.ts';
-const inReset = (test: string) => ({ file: 'test/unit/cli/reset.test.ts', test });
+const inReset = (test: string) => ({ file: 'test/unit/cli/reset/reset.test.ts', test });
 
 /** Exact restores, preflight checks, fallbacks, remedies and resets. */
 export const operationGuards: readonly Guard[] = [
@@ -10,11 +10,11 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S26',
     guard: 'get-key --put waits until the last write of the key is in the backup',
     prevents: 'An older value is put back as the last one.',
-    file: 'src/backup/restore-keys/await-backup.ts',
+    file: 'src/cluster/restore-keys/await-backup.ts',
     find: "return event.kind === 'put';",
     without: 'return false;',
     caughtBy: {
-      file: 'test/unit/backup/restore-keys/await-backup.test.ts',
+      file: 'test/unit/cluster/restore-keys/await-backup.test.ts',
       test: 'S26: the last value of a key is not read before its last write is backed up',
     },
   },
@@ -27,7 +27,7 @@ export const operationGuards: readonly Guard[] = [
     find: '[...unread, ...withoutRecord(first, all)]',
     without: 'unread',
     caughtBy: {
-      file: 'test/unit/backup/snapshots/planner.test.ts',
+      file: 'test/unit/cluster/backup/change-log/planner.test.ts',
       test: 'if a newer snapshot without a log has lost its record',
     },
   },
@@ -36,7 +36,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'a blocker in the preflight stops the operation',
     prevents: 'A healthy etcd is stopped for a change that cannot succeed.',
-    file: 'src/preflight/enforce.ts',
+    file: 'src/base/preflight/enforce.ts',
     find: 'if (first === undefined) return;',
     without: 'return;',
     caughtBy: {
@@ -49,11 +49,11 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'a member is defragmented only if its disk can hold a copy of its data',
     prevents: 'The disk fills up, and etcd exits on the next write.',
-    file: 'src/defrag/defragment-member.ts',
+    file: 'src/cluster/defrag/defragment-member.ts',
     find: 'return refuseWithoutDiskSpace(member, inUseBytes, (await disks?.()) ?? []);',
     without: 'return null;',
     caughtBy: {
-      file: 'test/unit/defrag/defragment.test.ts',
+      file: 'test/unit/cluster/defrag/defragment.test.ts',
       test: 'S27: disk space is checked again under the lock',
     },
   },
@@ -62,7 +62,7 @@ export const operationGuards: readonly Guard[] = [
     rule: 'S27',
     guard: 'etcd falls back if it does not serve with a new binary or new settings',
     prevents: 'A failed change leaves the member down.',
-    file: 'machines/member/fallback.ts',
+    file: 'machines/local-member/fallback.ts',
     find: 'return othersServe && isChange(context) && runsRequested(context);',
     without: 'return false;',
     caughtBy: {

@@ -17,10 +17,13 @@ const inNewAddress = (test: string) => ({
   test,
 });
 const besideSecondDisk = (test: string) => ({
-  file: 'test/unit/machines/member/second-disk.test.ts',
+  file: 'test/unit/machines/local-member/second-disk.test.ts',
   test,
 });
-const inSurvey = (test: string) => ({ file: 'test/unit/etcd/probes/probe-cluster.test.ts', test });
+const inSurvey = (test: string) => ({
+  file: 'test/unit/adapters/etcd/probes/probe-cluster.test.ts',
+  test,
+});
 
 /** Guards against mistaking one node, member or cluster for another. */
 export const peerGuards: readonly Guard[] = [
@@ -74,7 +77,7 @@ export const peerGuards: readonly Guard[] = [
     find: 'if (withoutGossip !== null) return withoutGossip;',
     without: '',
     caughtBy: {
-      file: 'test/unit/simulation/gossip-closed.test.ts',
+      file: 'test/unit/tools/simulation/gossip-closed.test.ts',
       test: 'S7: new machines found no cluster beside one that gossip alone does not reach',
     },
   },
@@ -93,11 +96,11 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'nodes of other clusters do not count towards a majority',
     prevents: 'A minority changes the membership because unrelated nodes are alive.',
-    file: 'src/runtime/resources.ts',
+    file: 'src/cluster/shared/resources.ts',
     find: '.filter((peer) => !isForeignNode(peer, belonging))',
     without: '',
     caughtBy: {
-      file: 'test/unit/runtime/peers-of.test.ts',
+      file: 'test/unit/cluster/shared/peers-of.test.ts',
       test: 'S22: no change of the member list counts on nodes of another cluster',
     },
   },
@@ -116,7 +119,7 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'the etcd at a peer’s address must belong to the cluster that the peer announces',
     prevents: 'A node joins whichever etcd is at a peer’s address.',
-    file: 'src/etcd/probes/probe-cluster.ts',
+    file: 'src/adapters/etcd/probes/probe-cluster.ts',
     find: 'if (clusterId === null || clusterId === cluster.clusterId) return cluster;',
     without: 'if (cluster) return cluster;',
     caughtBy: inSurvey('S22: an answer of another cluster than the node says it is of is none'),
@@ -126,7 +129,7 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'a node joins no cluster if it cannot tell which one is its own',
     prevents: 'A new machine joins the wrong cluster.',
-    file: 'src/etcd/probes/probe-cluster.ts',
+    file: 'src/adapters/etcd/probes/probe-cluster.ts',
     find: "if (others.length > 0) return { kind: 'several', clusters: chosen.map(clusterSummaryOf) };",
     without: '',
     caughtBy: inSurvey('S22: where nothing tells them apart, it names them all'),
@@ -136,11 +139,11 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'the etcd at this node’s address must be the member whose data is here',
     prevents: 'A node writes to an unrelated etcd, and records it as its own.',
-    file: 'src/etcd/client/own-endpoint.ts',
+    file: 'src/adapters/etcd/client/own-endpoint.ts',
     find: 'if (isOwner(answer, owner)) return answer;',
     without: 'if (answer) return answer;',
     caughtBy: {
-      file: 'test/unit/etcd/client/own-endpoint.test.ts',
+      file: 'test/unit/adapters/etcd/client/own-endpoint.test.ts',
       test: 'S22: nothing is written to another cluster at our address',
     },
   },
@@ -260,7 +263,7 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'an etcd without quorum is stopped once a second disk of a member is seen',
     prevents: 'An old disk and a lagging node elect each other after starting at the same time.',
-    file: 'machines/member/other-clusters.ts',
+    file: 'machines/local-member/other-clusters.ts',
     find: 'return !awaitsFirstProbe && !quorumIsHeld(context) && secondDiskSeen(context) !== null;',
     without: 'return false && awaitsFirstProbe;',
     caughtBy: besideSecondDisk('if both have started, both etcd processes are stopped immediately'),
@@ -283,11 +286,11 @@ export const peerGuards: readonly Guard[] = [
     rule: 'S22',
     guard: 'a disk that was copied while its etcd was running does not replace the member',
     prevents: 'A copy replaces a partitioned member, which later returns.',
-    file: 'src/etcd/process/last-etcd-exited.ts',
+    file: 'src/adapters/etcd/process/last-etcd-exited.ts',
     find: 'return record.machineId === machineId;',
     without: 'return true;',
     caughtBy: {
-      file: 'test/unit/etcd/process/last-etcd-exited.test.ts',
+      file: 'test/unit/adapters/etcd/process/last-etcd-exited.test.ts',
       test: 'S22: the fate of an etcd on another machine is unknown',
     },
   },

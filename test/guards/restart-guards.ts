@@ -10,9 +10,9 @@ const inChart = (test: string) => ({
   test,
 });
 
-const defragmentation = 'src/defrag/defragment.ts';
+const defragmentation = 'src/cluster/defrag/defragment.ts';
 const inDefragmentation = (test: string) => ({
-  file: 'test/unit/defrag/defragment.test.ts',
+  file: 'test/unit/cluster/defrag/defragment.test.ts',
   test,
 });
 
@@ -115,7 +115,7 @@ export const restartGuards: readonly Guard[] = [
     rule: 'S16',
     guard: 'an etcd that was stopped for a restart does not count as running',
     prevents: 'A node waits indefinitely for a process that has exited.',
-    file: 'machines/member/etcd-region.ts',
+    file: 'machines/local-member/etcd-region.ts',
     find: "      entry: 'beginLaunch',\n",
     without: '',
     caughtBy: inChart('S16: does not treat the stopped etcd as running'),
@@ -125,11 +125,11 @@ export const restartGuards: readonly Guard[] = [
     rule: 'S1',
     guard: 'etcd is not killed as hung while one of its ports responds',
     prevents: 'A healthy member behind a firewall is killed repeatedly.',
-    file: 'src/member/hung-etcd.ts',
+    file: 'src/cluster/local-member/hung-etcd.ts',
     find: 'if (responds) {',
     without: 'if (false) {',
     caughtBy: {
-      file: 'test/unit/member/hung-etcd.test.ts',
+      file: 'test/unit/cluster/local-member/hung-etcd.test.ts',
       test: 'it is spared when',
     },
   },
@@ -138,11 +138,11 @@ export const restartGuards: readonly Guard[] = [
     rule: 'S17',
     guard: 'the timeout for a hung etcd restarts after e2d itself has stalled',
     prevents: 'etcd is killed because its e2d was slow.',
-    file: 'machines/member/hang-detection-region.ts',
+    file: 'machines/local-member/hang-detection-region.ts',
     find: "          reenter: true,\n          actions: 'distrustObservations',",
     without: "          actions: 'distrustObservations',",
     caughtBy: {
-      file: 'test/unit/machines/member/pulse.test.ts',
+      file: 'test/unit/machines/local-member/hang-check.test.ts',
       test: 'gets a new timeout after e2d itself has stalled',
     },
   },
@@ -178,7 +178,7 @@ export const restartGuards: readonly Guard[] = [
     find: ' ??\n    trust.refusal',
     without: '',
     caughtBy: {
-      file: 'test/unit/simulation/etcd/membership.test.ts',
+      file: 'test/unit/tools/simulation/etcd/membership.test.ts',
       test: 'leave the turn to restart to one at a time, and to none while another is away',
     },
   },

@@ -20,7 +20,10 @@ const inChart = (test: string) => ({
 });
 const inBackup = (test: string) => ({ file: 'test/unit/machines/backup/machine.test.ts', test });
 
-const inDoubt = (test: string) => ({ file: 'test/unit/backup/snapshots/doubt.test.ts', test });
+const inDoubt = (test: string) => ({
+  file: 'test/unit/cluster/backup/listing/doubt.test.ts',
+  test,
+});
 const inCatalogue = (name: string, test: string) => ({
   file: `test/unit/machines/backup/${name}.test.ts`,
   test,
@@ -119,7 +122,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a newer snapshot is skipped only if another node chooses the same fallback',
     prevents: 'An older snapshot is restored because one download was truncated.',
-    file: 'src/backup/snapshots/read-store.ts',
+    file: 'src/cluster/backup/listing/read-store.ts',
     find: 'foundFit === null || foundFit.includes(id)',
     without: 'true',
     caughtBy: inDoubt('only when another node came to the same one, or there is none'),
@@ -129,7 +132,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S4',
     guard: 'a snapshot counts as damaged only if every attempt finds the same defect',
     prevents: 'A valid snapshot is skipped because it was corrupted in transit.',
-    file: 'src/backup/restore/retry-corrupt-download.ts',
+    file: 'src/cluster/restore/retry-corrupt-download.ts',
     find: 'if (faults.size < 2) throw problem;',
     without: 'throw problem;',
     caughtBy: inDoubt('is unknown when each finds something else'),
@@ -140,11 +143,11 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a known backup store must contain its marker file',
     prevents:
       'An unmounted share leads to a new cluster, and to snapshots in the bare mount point.',
-    file: 'src/backup/snapshots/store-identity.ts',
+    file: 'src/cluster/backup/listing/store-identity.ts',
     find: 'if (known === null && mark === null)',
     without: 'if (mark === null)',
     caughtBy: {
-      file: 'test/integration/snapshots/store/store-mark.test.ts',
+      file: 'test/integration/adapters/object-stores/store-mark.test.ts',
       test: 'a bare mount point is not the store that was used there',
     },
   },
@@ -154,11 +157,11 @@ export const restoreGuards: readonly Guard[] = [
     guard: 'a response without the fields of a listing is rejected',
     prevents:
       'A new cluster is created because a web server responded instead of the backup store.',
-    file: 'src/backup/store/s3/read.ts',
+    file: 'src/adapters/object-stores/s3/read.ts',
     find: 'if (!page.Name || page.IsTruncated === undefined)',
     without: 'if (page === null)',
     caughtBy: {
-      file: 'test/integration/snapshots/store/s3-faults.test.ts',
+      file: 'test/integration/adapters/object-stores/s3-faults.test.ts',
       test: 'is not mistaken for an empty store, and accepts no writes',
     },
   },
@@ -220,11 +223,11 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S28',
     guard: 'the restore planner is asked even if all snapshots are usable',
     prevents: 'Status suggests "e2d restore latest", which is refused for a gap in the change log.',
-    file: 'src/backup/snapshots/manager.ts',
+    file: 'src/cluster/backup/manager.ts',
     find: "listed.fact !== 'ambiguous' && listing.entries.length > 0",
     without: "listed.fact === 'inDoubt'",
     caughtBy: {
-      file: 'test/unit/backup/snapshots/manager.test.ts',
+      file: 'test/unit/cluster/backup/manager.test.ts',
       test: 'a reading names the point before a gap',
     },
   },
@@ -246,11 +249,11 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S15',
     guard: 'the confirmation of a restore names the newer restorable data that it gives up',
     prevents: 'An operator discards writes without knowing that another backup has them.',
-    file: 'src/recovery/plan-restore.ts',
+    file: 'src/cluster/recovery/plan-restore.ts',
     find: 'isRollback ? [] : await pointsGivenUp(plan, backup, report)',
     without: 'isRollback ? [] : (await pointsGivenUp(plan, backup, report)).slice(0, 0)',
     caughtBy: {
-      file: 'test/unit/recovery/plan-restore.test.ts',
+      file: 'test/unit/cluster/recovery/plan-restore.test.ts',
       test: 'the preview names the newer restorable data',
     },
   },
@@ -429,7 +432,7 @@ export const restoreGuards: readonly Guard[] = [
     rule: 'S5',
     guard: 'the restored snapshot is passed to the effect that writes the cluster record',
     prevents: 'The restored cluster keeps the old locks and the old lineage.',
-    file: 'machines/member/member-role.ts',
+    file: 'machines/local-member/member-role.ts',
     find: 'restored: plan?.snapshot ?? null',
     without: 'restored: null',
     caughtBy: inChart('records what was restored, once it runs'),
@@ -473,7 +476,7 @@ export const restoreGuards: readonly Guard[] = [
     find: ' && one.isGivenUp',
     without: '',
     caughtBy: {
-      file: 'test/unit/machines/member/succession.test.ts',
+      file: 'test/unit/machines/local-member/succession.test.ts',
       test: 'and may be a copy does not stop an etcd without quorum: an operator decides',
     },
   },

@@ -1,12 +1,12 @@
 import type { Guard } from './guard.ts';
 
 const decisions = 'machines/lifecycle/clean-shutdown.ts';
-const recording = 'src/shutdown/record-shutdown.ts';
-const takingOver = 'src/shutdown/take-over.ts';
-const simulated = (test: string) => ({ file: 'test/unit/simulation/shutdown.test.ts', test });
+const recording = 'src/cluster/shutdown/record-shutdown.ts';
+const takingOver = 'src/cluster/shutdown/take-over.ts';
+const simulated = (test: string) => ({ file: 'test/unit/tools/simulation/shutdown.test.ts', test });
 const inChart = (test: string) => ({ file: 'test/unit/machines/shutdown/machine.test.ts', test });
 const inLifetime = (test: string) => ({
-  file: 'test/unit/simulation/backup-lifetime.test.ts',
+  file: 'test/unit/tools/simulation/backup-lifetime.test.ts',
   test,
 });
 
@@ -70,7 +70,7 @@ export const shutdownGuards: readonly Guard[] = [
     rule: 'S29',
     guard: 'new machines claim the record before they commit the restore',
     prevents: 'The cluster is restored after an old member has returned and accepted writes.',
-    file: 'src/backup/restore/effects.ts',
+    file: 'src/cluster/restore/effects.ts',
     find: 'takeover !== undefined',
     without: 'false',
     caughtBy: simulated('the first claim wins'),
@@ -120,7 +120,7 @@ export const shutdownGuards: readonly Guard[] = [
     rule: 'S30',
     guard: 'the change log is continued from the database of the stopped etcd',
     prevents: 'The revisions just before a stop cannot be restored.',
-    file: 'src/shutdown/finish-backup.ts',
+    file: 'src/cluster/shutdown/finish-backup.ts',
     find: 'if (data.revision > end.revision) {',
     without: 'if (false) {',
     caughtBy: inLifetime('a stop leaves no gap in the change log'),

@@ -1,8 +1,8 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { codes } from '../../src/errors/codes.ts';
-import { E2dError } from '../../src/errors/e2d-error.ts';
-import { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import { codes } from '../../src/base/errors/codes.ts';
+import { E2dError } from '../../src/base/errors/e2d-error.ts';
+import { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 import { cpuTimer } from '../support/cpu-time.ts';
 import { underLoad } from '../support/deadline-under-load.ts';
 import { mutated } from './mutate.ts';

@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import type { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 
 type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 

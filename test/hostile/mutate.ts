@@ -1,4 +1,4 @@
-import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import type { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 
 /** The material for mutations. */
 export interface MutationMaterial {

@@ -1,9 +1,9 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
-import type { EtcdVersion } from '../../src/etcd/binaries/etcd-version.ts';
-import { installToCache, withWorkDir } from '../../src/etcd/binaries/install-to-cache.ts';
-import { runBinary } from '../../src/etcd/binaries/run-binary.ts';
+import type { EtcdBinaries } from '../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import type { EtcdVersion } from '../../src/adapters/etcd/binaries/etcd-version.ts';
+import { installToCache, withWorkDir } from '../../src/adapters/etcd/binaries/install-to-cache.ts';
+import { runBinary } from '../../src/adapters/etcd/binaries/run-binary.ts';
 
 const modules = {
   etcd: 'go.etcd.io/etcd/server/v3',

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
-import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
-import { progressLines } from '../../src/etcd/binaries/progress-lines.ts';
+import type { EtcdBinaries } from '../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import { progressLines } from '../../src/adapters/etcd/binaries/progress-lines.ts';
 import { type Candidate, obtain } from './versions.ts';
 
 /**

@@ -1,10 +1,13 @@
-import { textOf } from '../../src/errors/e2d-error.ts';
-import { cacheDirOf } from '../../src/etcd/binaries/cache.ts';
-import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
-import { parseEtcdVersion, parseVersionPin } from '../../src/etcd/binaries/etcd-version.ts';
-import { locateEtcd } from '../../src/etcd/binaries/locate.ts';
-import type { OnProgress } from '../../src/etcd/binaries/progress.ts';
-import { chooseRelease } from '../../src/etcd/binaries/releases.ts';
+import { cacheDirOf } from '../../src/adapters/etcd/binaries/cache.ts';
+import type { EtcdBinaries } from '../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import {
+  parseEtcdVersion,
+  parseVersionPin,
+} from '../../src/adapters/etcd/binaries/etcd-version.ts';
+import { locateEtcd } from '../../src/adapters/etcd/binaries/locate.ts';
+import type { OnProgress } from '../../src/adapters/etcd/binaries/progress.ts';
+import { chooseRelease } from '../../src/adapters/etcd/binaries/releases.ts';
+import { textOf } from '../../src/base/errors/e2d-error.ts';
 import { buildWithGo } from './build-with-go.ts';
 
 /** One cell of the matrix: an etcd to test with, or the reasons why there is none here. */

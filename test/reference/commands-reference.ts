@@ -1,8 +1,8 @@
+import { options } from '../../src/base/config/options.ts';
 import type { Command } from '../../src/cli/command.ts';
 import { commands } from '../../src/cli/commands.ts';
 import { commonFlags } from '../../src/cli/common-flags.ts';
 import { type Flag, groupsOf, usageOf } from '../../src/cli/help.ts';
-import { options } from '../../src/config/options.ts';
 import { block, code, link, page, prose, table } from './markdown.ts';
 import { defaultCell, flagCell } from './option-cells.ts';
 

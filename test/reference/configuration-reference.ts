@@ -1,6 +1,6 @@
+import { defaultConfigFile } from '../../src/base/config/choose-config-file.ts';
+import { options, variableOf } from '../../src/base/config/options.ts';
 import { type Flag, groupsOf } from '../../src/cli/help.ts';
-import { defaultConfigFile } from '../../src/config/choose-config-file.ts';
-import { options, variableOf } from '../../src/config/options.ts';
 import { block, code, page, prose, table } from './markdown.ts';
 import { defaultCell, flagCell } from './option-cells.ts';
 

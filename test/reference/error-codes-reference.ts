@@ -1,5 +1,5 @@
-import { codes } from '../../src/errors/codes.ts';
-import { retiredCodes } from '../../src/errors/retired-codes.ts';
+import { codes } from '../../src/base/errors/codes.ts';
+import { retiredCodes } from '../../src/base/errors/retired-codes.ts';
 import { block, code, page, prose, table } from './markdown.ts';
 
 /** Returns the reference of all error codes. */

@@ -1,5 +1,5 @@
+import type { Option } from '../../src/base/config/option.ts';
 import type { Flag } from '../../src/cli/help.ts';
-import type { Option } from '../../src/config/option.ts';
 import { code, prose } from './markdown.ts';
 
 export function flagCell([name, { short, kind }]: Flag): string {

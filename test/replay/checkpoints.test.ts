@@ -6,7 +6,7 @@ import { chartNames, contexts } from '../../machines/index.ts';
 import { checkpointOf, snapshotOf } from '../../machines/runtime/checkpoint.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { callE2d } from '../support/call-e2d.ts';
-import { probe, removalRun, segmentText } from '../unit/journal/replay/recorded-run.ts';
+import { probe, removalRun, segmentText } from '../unit/node/event-log/replay/recorded-run.ts';
 import { readScenario } from './read-story.ts';
 
 function jsonRoundTrip<T>(value: T): T {

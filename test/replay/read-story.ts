@@ -1,11 +1,11 @@
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Entry, Header } from '../../src/journal/entry.ts';
-import { openLogs } from '../../src/journal/open-logs.ts';
-import type { Divergence } from '../../src/journal/replay/divergence.ts';
-import type { ReplayedStep } from '../../src/journal/replay/run-fold.ts';
-import { RunReplay } from '../../src/journal/replay/run-replay.ts';
+import type { Entry, Header } from '../../src/node/event-log/entry.ts';
+import { openLogs } from '../../src/node/event-log/open-logs.ts';
+import type { Divergence } from '../../src/node/event-log/replay/divergence.ts';
+import type { ReplayedStep } from '../../src/node/event-log/replay/run-fold.ts';
+import { RunReplay } from '../../src/node/event-log/replay/run-replay.ts';
 import type { ScenarioName } from './stories.ts';
 
 export const recordingsDirectory = join(import.meta.dirname, 'recordings');

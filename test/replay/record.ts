@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { textOf } from '../../src/errors/e2d-error.ts';
+import { textOf } from '../../src/base/errors/e2d-error.ts';
 import prepareRealTools from '../support/prepare-real-tools.ts';
 import { playScenario, type RecordedSegment } from '../support/record-stage.ts';
 import { scripts } from '../support/record-stories.ts';

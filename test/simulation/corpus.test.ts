@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { memoize } from '../../machines/memoize.ts';
-import { drawScenario } from '../../src/simulation/draw.ts';
-import { failureLines } from '../../src/simulation/report-failure.ts';
-import { runScenario, type ScenarioResult } from '../../src/simulation/run-scenario.ts';
+import { drawScenario } from '../../src/tools/simulation/draw.ts';
+import { failureLines } from '../../src/tools/simulation/report-failure.ts';
+import { runScenario, type ScenarioResult } from '../../src/tools/simulation/run-scenario.ts';
 import { readCorpus } from './corpus.ts';
 import { coverageGaps } from './coverage-gaps.ts';
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import type { Scenario } from '../../src/simulation/draw.ts';
-import { faultKinds } from '../../src/simulation/faults.ts';
+import type { Scenario } from '../../src/tools/simulation/draw.ts';
+import { faultKinds } from '../../src/tools/simulation/faults.ts';
 
 const scenarioSchema: z.ZodType<Scenario, unknown> = z.object({
   seed: z.int().nonnegative(),

@@ -5,12 +5,12 @@ import {
   stateNames,
   transitionCounter,
   transitionNames,
-} from '../../src/simulation/coverage.ts';
-import { faultKinds } from '../../src/simulation/faults.ts';
-import { coverByInjectedEvents } from '../../src/simulation/injected-event-coverage.ts';
-import type { ScenarioResult } from '../../src/simulation/run-scenario.ts';
+} from '../../src/tools/simulation/coverage.ts';
+import { faultKinds } from '../../src/tools/simulation/faults.ts';
+import { coverByInjectedEvents } from '../../src/tools/simulation/injected-event-coverage.ts';
+import type { ScenarioResult } from '../../src/tools/simulation/run-scenario.ts';
 import type { ChartRun } from '../support/chart-run.ts';
-import { walks } from '../unit/simulation/coverage-walks.ts';
+import { walks } from '../unit/tools/simulation/coverage-walks.ts';
 import { unreachable, walkedByChartTests } from './coverage-exceptions.ts';
 
 /** Returns what these runs, the walks and the events injected into their states did not reach. */

@@ -1,6 +1,6 @@
 import type { Peer } from '../../machines/facts.ts';
-import { createGossip } from '../../src/gossip/gossip.ts';
-import { encodeAnnouncement } from '../../src/peers/announcement-codec.ts';
+import { createGossip } from '../../src/adapters/gossip/gossip.ts';
+import { encodeAnnouncement } from '../../src/cluster/peers/announcement-codec.ts';
 import { peer } from './builders.ts';
 
 /**

@@ -2,7 +2,7 @@ import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { killAndWait, signal } from '../../src/playground/processes.ts';
+import { killAndWait, signal } from '../../src/tools/playground/processes.ts';
 import { underLoad } from './deadline-under-load.ts';
 import { waitUntil } from './wait-until.ts';
 

@@ -1,19 +1,19 @@
 import type { WriteTimeRange } from '../../machines/backup/change-log-segments.ts';
 import type { CoverageRecord } from '../../machines/backup/coverage-records.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { restoreTestKey } from '../../src/backup/catalogue/layout.ts';
-import { Catalogue } from '../../src/backup/catalogue/read-catalogue.ts';
-import { coverageRecordKey } from '../../src/backup/chain/change-log-layout.ts';
-import { RunningHash } from '../../src/backup/chain/running-hash.ts';
-import { BackupReader } from '../../src/backup/snapshots/backup-reader.ts';
+import { coverageRecordKey } from '../../src/cluster/backup/change-log/segments/change-log-layout.ts';
+import { RunningHash } from '../../src/cluster/backup/change-log/segments/running-hash.ts';
+import { BackupReader } from '../../src/cluster/backup/listing/backup-reader.ts';
+import { restoreTestKey } from '../../src/cluster/backup/listing/layout.ts';
+import { Catalogue } from '../../src/cluster/backup/listing/read-catalogue.ts';
+import { putOf, storeRevisions } from '../unit/cluster/backup/change-log/segments/samples.ts';
 import {
   buildRecord,
   buildRestoreTest,
   NOW_MS,
   objectsOf,
   type RecordOverrides,
-} from '../unit/backup/catalogue/build-entries.ts';
-import { putOf, storeRevisions } from '../unit/backup/chain/samples.ts';
+} from '../unit/cluster/backup/listing/build-entries.ts';
 import { MemoryStore } from './memory-store.ts';
 
 export const second = (count: number) => NOW_MS + count * 1_000;

@@ -18,7 +18,7 @@ export function bundledSimulation(): Plugin {
       const isSimulationTest = importer?.startsWith(join(root, 'test/simulation/'));
       if (!isSimulationTest || !source.endsWith('/run-scenario.ts')) return null;
       built ??= build({
-        input: join(root, 'src/simulation/run-scenario.ts'),
+        input: join(root, 'src/tools/simulation/run-scenario.ts'),
         platform: 'node',
         tsconfig: false,
         logLevel: 'silent',

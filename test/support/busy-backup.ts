@@ -2,18 +2,25 @@ import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import type { StoredEvent, StoredRevision } from '../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { segmentKey } from '../../src/backup/chain/change-log-layout.ts';
-import { Compactor } from '../../src/backup/chain/compactor.ts';
-import { eventLine, jsonLine, revisionLine } from '../../src/backup/chain/event-lines.ts';
-import { chunksOf } from '../../src/backup/chain/fetch-segments.ts';
-import { type ChangeLogBase, RunningHash } from '../../src/backup/chain/running-hash.ts';
-import { encrypt } from '../../src/backup/formats/encryption.ts';
-import { gzipStored } from '../../src/backup/formats/gzip.ts';
-import type { SnapshotKey } from '../../src/backup/formats/snapshot-key.ts';
-import { snapshotSourceOf } from '../../src/backup/snapshots/member-snapshot-source.ts';
-import type { ObjectStore, OpenStore } from '../../src/backup/store/object-store.ts';
-import { saveSnapshot } from '../../src/backup/taking/save-snapshot.ts';
-import { createEtcdEndpoint } from '../../src/etcd/client/create-endpoint.ts';
+import { createEtcdEndpoint } from '../../src/adapters/etcd/client/create-endpoint.ts';
+import type { ObjectStore, OpenStore } from '../../src/adapters/object-stores/object-store.ts';
+import { segmentKey } from '../../src/cluster/backup/change-log/segments/change-log-layout.ts';
+import { Compactor } from '../../src/cluster/backup/change-log/segments/compactor.ts';
+import {
+  eventLine,
+  jsonLine,
+  revisionLine,
+} from '../../src/cluster/backup/change-log/segments/event-lines.ts';
+import { chunksOf } from '../../src/cluster/backup/change-log/segments/fetch-segments.ts';
+import {
+  type ChangeLogBase,
+  RunningHash,
+} from '../../src/cluster/backup/change-log/segments/running-hash.ts';
+import { encrypt } from '../../src/cluster/backup/formats/encryption.ts';
+import { gzipStored } from '../../src/cluster/backup/formats/gzip.ts';
+import type { SnapshotKey } from '../../src/cluster/backup/formats/snapshot-key.ts';
+import { snapshotSourceOf } from '../../src/cluster/backup/snapshots/member-snapshot-source.ts';
+import { saveSnapshot } from '../../src/cluster/backup/snapshots/save-snapshot.ts';
 import { startEtcdCluster } from './etcd-launcher.ts';
 
 const { signal } = new AbortController();

@@ -6,12 +6,16 @@ import {
 } from 'node:crypto';
 import * as asn1js from 'asn1js';
 import { AttributeTypeAndValue, RelativeDistinguishedNames } from 'pkijs';
-import type { KeyPair } from '../../src/pki/authority.ts';
-import { signedCertificate } from '../../src/pki/certificate.ts';
-import type { Subject } from '../../src/pki/distinguished-names.ts';
-import { caExtensions, extendedKeyUsage, subjectAltName } from '../../src/pki/extensions.ts';
-import { privateKeyPem } from '../../src/pki/keys.ts';
-import { usageOids } from '../../src/pki/profiles.ts';
+import type { KeyPair } from '../../src/adapters/x509/authority.ts';
+import { signedCertificate } from '../../src/adapters/x509/certificate.ts';
+import type { Subject } from '../../src/adapters/x509/distinguished-names.ts';
+import {
+  caExtensions,
+  extendedKeyUsage,
+  subjectAltName,
+} from '../../src/adapters/x509/extensions.ts';
+import { privateKeyPem } from '../../src/adapters/x509/keys.ts';
+import { usageOids } from '../../src/adapters/x509/profiles.ts';
 
 export interface Lifetime {
   readonly from?: Date;

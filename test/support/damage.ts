@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { walNamesIn } from '../../src/etcd/data-dir/wal-records.ts';
+import { walNamesIn } from '../../src/adapters/etcd/data-dir/wal-records.ts';
 
 const pageBytes = 4096;
 const leafFlag = 0x02;

@@ -1,9 +1,9 @@
-import type { PacketMessage } from '../../src/gossip/messages.ts';
-import { encodeMessage } from '../../src/gossip/wire/message-encode.ts';
+import type { PacketMessage } from '../../src/adapters/gossip/messages.ts';
+import { encodeMessage } from '../../src/adapters/gossip/wire/message-encode.ts';
 import {
   encodePacketParts,
   type PacketEncodeOptions,
-} from '../../src/gossip/wire/packet-encode.ts';
+} from '../../src/adapters/gossip/wire/packet-encode.ts';
 
 /** Encodes messages into one datagram, as another node of a pool would. */
 export function encodePacket(

@@ -1,4 +1,4 @@
-import { cacheDirOf } from '../../src/etcd/binaries/cache.ts';
+import { cacheDirOf } from '../../src/adapters/etcd/binaries/cache.ts';
 
 /** The versions that the fault tests upgrade, downgrade and adopt. */
 export const etcdVersions = ['3.4.23', '3.5.16', '3.5.30', '3.6.14', '3.7.4'];

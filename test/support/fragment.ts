@@ -1,4 +1,4 @@
-import type { EtcdEndpoint } from '../../src/etcd/client/endpoint.ts';
+import type { EtcdEndpoint } from '../../src/adapters/etcd/client/endpoint.ts';
 
 const value = 'x'.repeat(1_000_000);
 

@@ -1,11 +1,11 @@
-import type { Timers } from '../../src/clock/clock.ts';
-import { formatAddress, type SocketAddress } from '../../src/gossip/address.ts';
+import { formatAddress, type SocketAddress } from '../../src/adapters/gossip/address.ts';
 import type {
   ByteStream,
   StreamHandlers,
   Transport,
   TransportHandlers,
-} from '../../src/gossip/transport.ts';
+} from '../../src/adapters/gossip/transport.ts';
+import type { Timers } from '../../src/base/clock/clock.ts';
 
 interface Timer {
   readonly id: number;

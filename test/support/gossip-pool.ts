@@ -1,9 +1,9 @@
-import { createGossip, type Gossip } from '../../src/gossip/gossip.ts';
-import type { GossipProblem } from '../../src/gossip/problems.ts';
-import type { GossipSettings } from '../../src/gossip/settings.ts';
-import type { GossipEvent } from '../../src/gossip/view.ts';
-import type { Keyring } from '../../src/gossip/wire/keyring.ts';
-import { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import { createGossip, type Gossip } from '../../src/adapters/gossip/gossip.ts';
+import type { GossipProblem } from '../../src/adapters/gossip/problems.ts';
+import type { GossipSettings } from '../../src/adapters/gossip/settings.ts';
+import type { GossipEvent } from '../../src/adapters/gossip/view.ts';
+import type { Keyring } from '../../src/adapters/gossip/wire/keyring.ts';
+import { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 import { GossipNetwork, NodeClock, VirtualClock } from './gossip-network.ts';
 
 /** A node of a simulated gossip pool, with all events and problems that it has reported. */

@@ -3,7 +3,7 @@ import type { ErrorInfo } from '../../machines/facts.ts';
 import type { InspectReport, RecordingReport } from '../../machines/inspect-report.ts';
 import type { NodeSnapshot } from '../../machines/runtime/snapshot.ts';
 import { firstEvent, firstStep, nextStep, type Step } from '../../machines/runtime/step.ts';
-import type { Clock } from '../../src/clock/clock.ts';
+import type { Clock } from '../../src/base/clock/clock.ts';
 import { Inspection } from '../../src/node/reports/inspect.ts';
 import type { StepBounds } from '../../src/node/reports/inspect-steps.ts';
 import { statusReport } from '../../src/node/reports/status.ts';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { decisionRevision, type Entry } from '../../src/journal/entry.ts';
-import { RunReplay } from '../../src/journal/replay/run-replay.ts';
-import { RecordedRun } from '../unit/journal/replay/recorded-run.ts';
+import { decisionRevision, type Entry } from '../../src/node/event-log/entry.ts';
+import { RunReplay } from '../../src/node/event-log/replay/run-replay.ts';
+import { RecordedRun } from '../unit/node/event-log/replay/recorded-run.ts';
 import type { ChartRun } from './chart-run.ts';
 
 /**

@@ -7,9 +7,9 @@ import type {
   OpenStore,
   SingleObject,
   StoredObject,
-} from '../../src/backup/store/object-store.ts';
-import { refuseReplacing } from '../../src/backup/store/store-error.ts';
-import { E2dError } from '../../src/errors/e2d-error.ts';
+} from '../../src/adapters/object-stores/object-store.ts';
+import { refuseReplacing } from '../../src/adapters/object-stores/store-error.ts';
+import { E2dError } from '../../src/base/errors/e2d-error.ts';
 
 type Operation = 'list' | 'read' | 'create' | 'replace' | 'remove';
 

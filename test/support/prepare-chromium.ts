@@ -1,4 +1,4 @@
-import { textOf } from '../../src/errors/e2d-error.ts';
+import { textOf } from '../../src/base/errors/e2d-error.ts';
 import { provideChromium } from './chromium.ts';
 
 /** Global setup: sets `TEST_CHROMIUM`. Without a browser, its tests skip or fail on their own. */

@@ -1,4 +1,4 @@
-import { progressLines } from '../../src/etcd/binaries/progress-lines.ts';
+import { progressLines } from '../../src/adapters/etcd/binaries/progress-lines.ts';
 import { obtain } from '../matrix/versions.ts';
 import { etcdVersions } from './etcd-versions.ts';
 

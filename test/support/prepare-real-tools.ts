@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { EtcdBinaries } from '../../src/etcd/binaries/etcd-binaries.ts';
-import { supportOf } from '../../src/etcd/binaries/etcd-version.ts';
-import { findEtcd } from '../../src/etcd/binaries/find.ts';
-import { installEtcd } from '../../src/etcd/binaries/install.ts';
-import { progressLines } from '../../src/etcd/binaries/progress-lines.ts';
+import type { EtcdBinaries } from '../../src/adapters/etcd/binaries/etcd-binaries.ts';
+import { supportOf } from '../../src/adapters/etcd/binaries/etcd-version.ts';
+import { findEtcd } from '../../src/adapters/etcd/binaries/find.ts';
+import { installEtcd } from '../../src/adapters/etcd/binaries/install.ts';
+import { progressLines } from '../../src/adapters/etcd/binaries/progress-lines.ts';
 import { testCacheHome } from './isolation.ts';
 
 const installTimeoutMs = 10 * 60_000;

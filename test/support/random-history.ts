@@ -1,7 +1,7 @@
 import type { StoredEvent, StoredRevision } from '../../machines/backup/change-log-segments.ts';
-import type { KeyspaceHash } from '../../src/etcd/client/endpoint.ts';
-import { readHashKv } from '../../src/etcd/client/hash-kv.ts';
-import { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import type { KeyspaceHash } from '../../src/adapters/etcd/client/endpoint.ts';
+import { readHashKv } from '../../src/adapters/etcd/client/hash-kv.ts';
+import { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 import type { Pair } from './keyspace.ts';
 import { waitUntil } from './wait-until.ts';
 

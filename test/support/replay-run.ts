@@ -1,6 +1,6 @@
-import type { Entry, Header } from '../../src/journal/entry.ts';
-import type { Divergence } from '../../src/journal/replay/divergence.ts';
-import { RunReplay } from '../../src/journal/replay/run-replay.ts';
+import type { Entry, Header } from '../../src/node/event-log/entry.ts';
+import type { Divergence } from '../../src/node/event-log/replay/divergence.ts';
+import { RunReplay } from '../../src/node/event-log/replay/run-replay.ts';
 
 export interface ReplayOptions {
   /** Entries before this one are replayed, but not compared. */

@@ -1,8 +1,8 @@
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { readKeysAt } from '../../src/etcd/data-dir/database-keys.ts';
-import type { SeededRandom } from '../../src/simulation/seeded-random.ts';
+import { readKeysAt } from '../../src/adapters/etcd/data-dir/database-keys.ts';
+import type { SeededRandom } from '../../src/tools/simulation/seeded-random.ts';
 import { type CommandResult, callE2d } from './call-e2d.ts';
 import type { TestCluster } from './cluster.ts';
 import { restoreRevisionJump } from './recovery.ts';

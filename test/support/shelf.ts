@@ -4,7 +4,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { snapshotRecordSchema } from '../../src/backup/catalogue/snapshot-record.ts';
+import { snapshotRecordSchema } from '../../src/cluster/backup/listing/snapshot-record.ts';
 import type { TestCluster } from './cluster.ts';
 import { type S3Server, startS3Server } from './s3-server/s3-server.ts';
 import { waitUntil } from './wait-until.ts';

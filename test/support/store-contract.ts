@@ -3,9 +3,9 @@ import { getEventListeners } from 'node:events';
 import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { checkStore } from '../../src/backup/store/check-store.ts';
-import { hasConditionalWrites } from '../../src/backup/store/conditional-writes.ts';
-import type { ObjectStore } from '../../src/backup/store/object-store.ts';
+import { checkStore } from '../../src/adapters/object-stores/check-store.ts';
+import { hasConditionalWrites } from '../../src/adapters/object-stores/conditional-writes.ts';
+import type { ObjectStore } from '../../src/adapters/object-stores/object-store.ts';
 
 export interface ContractStore {
   readonly store: ObjectStore;

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { StoredRevision } from '../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../machines/backup/snapshot-record.ts';
-import { RunningHash } from '../../src/backup/chain/running-hash.ts';
-import { SegmentWriter } from '../../src/backup/chain/segment-writer.ts';
-import { storeSegment } from '../../src/backup/chain/store-segment.ts';
-import { openFileStore } from '../../src/backup/store/directory/store.ts';
+import { openFileStore } from '../../src/adapters/object-stores/directory/store.ts';
+import { RunningHash } from '../../src/cluster/backup/change-log/segments/running-hash.ts';
+import { SegmentWriter } from '../../src/cluster/backup/change-log/segments/segment-writer.ts';
+import { storeSegment } from '../../src/cluster/backup/change-log/segments/store-segment.ts';
 
 /** Writes changes to a change log as a node would, with `perSegment` revisions per segment. */
 export async function storeChanges(

@@ -4,10 +4,15 @@ import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../machines/status-report.ts';
+import { controlSocketOf } from '../../src/base/config/paths.ts';
 import { askNode } from '../../src/cli/client/control-client.ts';
-import { controlSocketOf } from '../../src/config/paths.ts';
-import { type MachineMarker, readMachineMarker } from '../../src/disk/machine-marker.ts';
-import { isRunning, killAndWait, processesIn, signal } from '../../src/playground/processes.ts';
+import { type MachineMarker, readMachineMarker } from '../../src/cluster/disk/machine-marker.ts';
+import {
+  isRunning,
+  killAndWait,
+  processesIn,
+  signal,
+} from '../../src/tools/playground/processes.ts';
 import { type ClientFiles, registerTlsEndpoint } from './client-access.ts';
 import { underLoad } from './deadline-under-load.ts';
 import { EtcdGateway } from './etcd-gateway.ts';

@@ -1,6 +1,6 @@
 import type { ErrorInfo } from '../../facts.ts';
-import { restartBoundsMs } from '../../member/exits.ts';
-import { etcdIsNotRunning } from '../../member/status.ts';
+import { restartBoundsMs } from '../../local-member/exits.ts';
+import { etcdIsNotRunning } from '../../local-member/status.ts';
 import { message } from '../../messages.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
 import { type ContextOf, defineContext, type UpdateOf } from '../../runtime/chart-context.ts';

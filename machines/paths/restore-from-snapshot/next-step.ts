@@ -1,7 +1,7 @@
 import { changeLogIsEnabled } from '../../backup/change-log.ts';
 import type { ErrorInfo, Peer } from '../../facts.ts';
 import { isBoundByRollback } from '../../lifecycle/rollback.ts';
-import { etcdIsNotRunning } from '../../member/status.ts';
+import { etcdIsNotRunning } from '../../local-member/status.ts';
 import { decidedTo } from '../../node/current-decision.ts';
 import { nodesUnableToRollBack, withoutEtcdForCopy } from '../../restore-requests/claims.ts';
 import { nextPlanStep, planIsLaunched } from '../plan-steps.ts';

@@ -1,5 +1,5 @@
 import { finishDeadlineMs, lastChangesDeadlineMs } from '../../backup/lifetime.ts';
-import { processWasStalled } from '../../member/other-clusters.ts';
+import { processWasStalled } from '../../local-member/other-clusters.ts';
 import { gossipDelayMs } from '../../node/settings.ts';
 import { backoffMs } from '../../runtime/backoff.ts';
 import { chartSetup } from '../../runtime/chart-setup.ts';

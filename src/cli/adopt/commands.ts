@@ -1,5 +1,5 @@
-import { file, matching, toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { file, matching, toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, ownEtcd, pick, store } from '../common-flags.ts';
 

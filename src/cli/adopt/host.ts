@@ -1,5 +1,5 @@
-import type { HandOverHost } from '../../adoption/restart.ts';
-import { anySignal } from '../../clock/deadline.ts';
+import { anySignal } from '../../base/clock/deadline.ts';
+import type { HandOverHost } from '../../cluster/adoption/restart.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import { listenForHangUp } from '../stop-signals.ts';
 

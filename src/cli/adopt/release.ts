@@ -1,7 +1,10 @@
 import { resolve } from 'node:path';
 import { z } from 'zod';
-import { commandOf } from '../../adoption/etcd-unit.ts';
-import { configFileOf } from '../../adoption/own-service.ts';
+import { volatilePrefix } from '../../adapters/etcd/e2d-keys/keys.ts';
+import { controlSocketOf } from '../../base/config/paths.ts';
+import { sanitizeLines } from '../../base/errors/sanitize.ts';
+import { commandOf } from '../../cluster/adoption/etcd-unit.ts';
+import { configFileOf } from '../../cluster/adoption/own-service.ts';
 import {
   checkRelease,
   planRelease,
@@ -10,11 +13,8 @@ import {
   type ReleaseRequest,
   release,
   unitPath,
-} from '../../adoption/release.ts';
-import { disabledManifestPath } from '../../adoption/supervisor.ts';
-import { controlSocketOf } from '../../config/paths.ts';
-import { sanitizeLines } from '../../errors/sanitize.ts';
-import { volatilePrefix } from '../../etcd/membership/keys.ts';
+} from '../../cluster/adoption/release.ts';
+import { disabledManifestPath } from '../../cluster/adoption/supervisor.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf, withOwnCluster } from '../etcd/own-cluster.ts';

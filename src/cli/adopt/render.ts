@@ -1,12 +1,12 @@
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { startCommand } from '../../adoption/own-service.ts';
-import type { AdoptionPlan } from '../../adoption/plan.ts';
-import type { BackupPlan } from '../../adoption/preflight.ts';
-import { disabledManifestPath } from '../../adoption/supervisor.ts';
-import { parseStoreUrl } from '../../backup/store/store-url.ts';
-import { options as known, type OptionName, optionOf } from '../../config/options.ts';
-import type { ClusterObservation } from '../../etcd/membership/transfer-leadership.ts';
+import { options as known, type OptionName, optionOf } from '../../base/config/options.ts';
+import { parseStoreUrl } from '../../base/config/store-url.ts';
+import { startCommand } from '../../cluster/adoption/own-service.ts';
+import type { AdoptionPlan } from '../../cluster/adoption/plan.ts';
+import type { BackupPlan } from '../../cluster/adoption/preflight.ts';
+import { disabledManifestPath } from '../../cluster/adoption/supervisor.ts';
+import type { ClusterObservation } from '../../cluster/membership/transfer-leadership.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** Describes the etcd that was found and the adoption steps. `seen` is null if etcd is stopped. */

@@ -1,7 +1,7 @@
 import { createSecureContext } from 'node:tls';
-import type { OptionValues } from '../../config/options.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import { readTlsFile } from '../../pki/read-tls-file.ts';
+import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import type { OptionValues } from '../../base/config/options.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { textOf } from '../../errors/e2d-error.ts';
-import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { type BundleSegment, bundleLimits } from '../../inspect-page/page/bundle-format.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { jsonOrNull } from '../../base/errors/json-or-null.ts';
+import { type BundleSegment, bundleLimits } from '../../tools/inspect-page/page/bundle-format.ts';
 import { isTransientControlError } from '../client/control-client.ts';
 import { countOf } from '../output/amounts.ts';
 

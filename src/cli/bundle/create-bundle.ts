@@ -1,10 +1,10 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import type { addresses } from '../../config/kinds.ts';
-import { loadValues } from '../../config/load-config.ts';
-import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import type { addresses } from '../../base/config/kinds.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import type { BundleNode } from '../../tools/inspect-page/page/bundle-format.ts';
 import { nodeAddressOf } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { countOf, formatSize } from '../output/amounts.ts';

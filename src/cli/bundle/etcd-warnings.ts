@@ -1,9 +1,9 @@
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import {
   type Bundle,
   type EtcdLogLine,
   etcdLogText,
-} from '../../inspect-page/page/bundle-format.ts';
+} from '../../tools/inspect-page/page/bundle-format.ts';
 
 const shownLevels = /^(warn|error|d?panic|fatal)$/;
 /** A warning that keeps repeating is printed again after this time. */

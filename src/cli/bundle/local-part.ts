@@ -1,7 +1,7 @@
 import { z } from 'zod';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readIdentity } from '../../etcd/data-dir/identity-file.ts';
+import { readIdentity } from '../../adapters/etcd/data-dir/identity-file.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { jsonOrNull } from '../../base/errors/json-or-null.ts';
 import { readBundleContent } from '../../node/bundle/evidence.ts';
 import { listSegments, readSegment } from '../../node/bundle/state-files.ts';
 import { askStatus } from '../client/ask-reports.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import type { BundleNode } from '../../tools/inspect-page/page/bundle-format.ts';
 import { headline } from '../status/describe-cluster.ts';
 import { takeSegments } from './collect-segments.ts';
 

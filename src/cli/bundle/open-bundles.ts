@@ -1,13 +1,13 @@
 import { stat } from 'node:fs/promises';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { bytesOf, type LogSource } from '../../node/event-log/log-bytes.ts';
 import {
   type Bundle,
   bundleLimits,
   readBundle,
   startsAsBundle,
   UnknownBundleVersion,
-} from '../../inspect-page/page/bundle-format.ts';
-import { bytesOf, type LogSource } from '../../journal/log-bytes.ts';
+} from '../../tools/inspect-page/page/bundle-format.ts';
 
 export interface OpenBundle extends Bundle {
   readonly path: string;

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import { type Address, hostPort, parseAddress } from '../../config/address.ts';
-import { defaultControlPort } from '../../config/control-config.ts';
-import type { OptionValues } from '../../config/options.ts';
-import { textWithRemedy } from '../../errors/e2d-error.ts';
-import { bundleLimits } from '../../inspect-page/page/bundle-format.ts';
-import { readKnownAddresses } from '../../peers/known-addresses.ts';
-import { readTlsFile } from '../../pki/read-tls-file.ts';
-import { hostOf } from '../../runtime/host-of.ts';
+import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import { type Address, hostPort, parseAddress } from '../../base/config/address.ts';
+import { defaultControlPort } from '../../base/config/control-config.ts';
+import { hostOf } from '../../base/config/host-of.ts';
+import type { OptionValues } from '../../base/config/options.ts';
+import { textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { readKnownAddresses } from '../../cluster/peers/known-addresses.ts';
+import { bundleLimits } from '../../tools/inspect-page/page/bundle-format.ts';
 import { type CollectOptions, emptyPart, type NodePart, settingsIn } from './node-part.ts';
 import { remotePart } from './remote-part.ts';
 

@@ -1,15 +1,15 @@
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { z } from 'zod';
-import { systemClock } from '../../clock/clock.ts';
-import { formatDuration } from '../../config/durations.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { maxSegmentBytes } from '../../node/bundle/state-files.ts';
 import {
   bundleLimits,
   type EtcdLogLine,
   isEtcdLogLine,
-} from '../../inspect-page/page/bundle-format.ts';
-import { maxSegmentBytes } from '../../node/bundle/state-files.ts';
+} from '../../tools/inspect-page/page/bundle-format.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { askNode, UnknownMethodError } from '../client/control-client.ts';
 import { formatNodeAddress, type RemoteNode } from '../client/remote-node.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { badConfig } from '../../config/bad-config.ts';
-import { openLogs } from '../../journal/open-logs.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { openLogs } from '../../node/event-log/open-logs.ts';
 import type { Invocation } from '../command.ts';
 import { type RecordedFile, serveInspection } from '../inspect/web.ts';
 import { commandFlag, helpOf, refuseBadFlags } from '../own-flags.ts';

@@ -1,6 +1,6 @@
-import { formatDuration } from '../../config/durations.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { TimelineEntry } from '../../journal/replay/timeline.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 import { chunked } from '../replay/output.ts';
 import { type RunVerdict, replayTimeline } from '../replay/pass.ts';
 import { isTransition, killedLine, stateLines } from '../replay/states.ts';

@@ -1,5 +1,5 @@
-import { sanitize } from '../../errors/sanitize.ts';
-import type { BundleNode } from '../../inspect-page/page/bundle-format.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import type { BundleNode } from '../../tools/inspect-page/page/bundle-format.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** Describes what a bundle contains for a node, and what is missing. */

@@ -2,17 +2,17 @@ import { type FileHandle, lstat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { e2dVersion } from '../../config/e2d-version.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { writeFileAtomically } from '../../files/atomic-file.ts';
+import { e2dVersion } from '../../base/config/e2d-version.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { writeFileAtomically } from '../../base/files/atomic-file.ts';
+import { describeSystemError } from '../../node/event-log/system-error.ts';
 import {
   type BundleHeader,
   type BundleNode,
   bundleFormat,
   bundleLimits,
   bundleVersion,
-} from '../../inspect-page/page/bundle-format.ts';
-import { describeSystemError } from '../../journal/system-error.ts';
+} from '../../tools/inspect-page/page/bundle-format.ts';
 
 /** Returns the uncompressed bytes of a bundle. */
 export function encodeBundle(

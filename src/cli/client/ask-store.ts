@@ -1,6 +1,6 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import type { StoreReport } from '../../config/store-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import type { StoreReport } from '../../base/config/store-report.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { askStatus, controlAddressOf } from './ask-reports.ts';
 import { type AskOptions, askNode } from './control-client.ts';
 import type { NodeAddress } from './remote-node.ts';

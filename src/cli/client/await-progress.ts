@@ -1,5 +1,5 @@
-import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
 import { controlAddressOf } from './ask-reports.ts';
 import { askNode, isTransientControlError } from './control-client.ts';
 import type { NodeAddress } from './remote-node.ts';

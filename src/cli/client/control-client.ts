@@ -1,13 +1,13 @@
 import { createConnection, type Socket } from 'node:net';
 import { dirname, isAbsolute } from 'node:path';
 import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
-import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { defaultControlPort } from '../../config/control-config.ts';
-import { toWireRequest } from '../../control/wire-request.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { howToStart } from '../../errors/how-to-start.ts';
-import type { LaunchPlan } from '../../member/host.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { defaultControlPort } from '../../base/config/control-config.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { howToStart } from '../../base/errors/how-to-start.ts';
+import type { LaunchPlan } from '../../cluster/local-member/host.ts';
+import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
+import { toWireRequest } from '../../node/admin-api/wire-request.ts';
 import { formatAge } from '../output/amounts.ts';
 import { verifySocket } from './control-socket.ts';
 import { connectTo, remoteConnectionError } from './remote-connection.ts';
@@ -149,7 +149,7 @@ async function missingDiskError(
   cause: NodeJS.ErrnoException,
 ): Promise<E2dError | null> {
   if (cause.code !== 'ENOENT') return null;
-  const { findMissingStateDisk } = await import('../../disk/missing-disk.ts');
+  const { findMissingStateDisk } = await import('../../cluster/disk/missing-disk.ts');
   const missing = await findMissingStateDisk(dirname(socketPath), process.env).catch(() => null);
   if (missing === null) return null;
   return new E2dError(`This node cannot run because a disk is missing: ${missing.problem}.`, {

@@ -1,7 +1,7 @@
 import { lstat, readFile, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { nullIfMissing } from '../../files/missing.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { nullIfMissing } from '../../base/files/missing.ts';
 
 /**
  * Checks that a control socket is trustworthy, so that nothing is sent to one that another user

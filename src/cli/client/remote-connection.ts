@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { RemoteNode } from './remote-node.ts';
 
 /**

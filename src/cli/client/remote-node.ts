@@ -1,13 +1,13 @@
 import { resolve } from 'node:path';
-import { hostPort } from '../../config/address.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { defaultControlPort } from '../../config/control-config.ts';
-import type { HostEnvironment } from '../../config/host-environment.ts';
-import { address, file } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
-import type { OptionValues } from '../../config/options.ts';
-import { resolvePaths } from '../../config/paths.ts';
-import { readTlsFile } from '../../pki/read-tls-file.ts';
+import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import { hostPort } from '../../base/config/address.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { defaultControlPort } from '../../base/config/control-config.ts';
+import type { HostEnvironment } from '../../base/config/host-environment.ts';
+import { address, file } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
+import type { OptionValues } from '../../base/config/options.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf } from '../own-flags.ts';
 

@@ -1,5 +1,5 @@
-import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf } from '../own-flags.ts';
 import { type NodeAddress, nodeAddressOf } from './remote-node.ts';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { type Finding, warning } from '../../../machines/preflight/finding.ts';
-import { deadline } from '../../clock/deadline.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { LaunchPlan } from '../../member/host.ts';
+import { deadline } from '../../base/clock/deadline.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { LaunchPlan } from '../../cluster/local-member/host.ts';
 import { controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Terminal } from '../output/terminal.ts';

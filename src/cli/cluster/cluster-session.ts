@@ -2,17 +2,17 @@ import type { ClusterId } from '../../../machines/facts.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { isSecure } from '../../../machines/schemes.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import type { EndpointPool } from '../../etcd/client/endpoint-pool.ts';
-import { isEtcdAuthError, toEtcdError } from '../../etcd/client/etcd-error.ts';
-import { withFailover } from '../../etcd/client/with-failover.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import { isEtcdAuthError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import { findQuorum } from '../../adapters/etcd/client/find-quorum.ts';
+import { withFailover } from '../../adapters/etcd/client/with-failover.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { NodeAddress } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
-import { findQuorum } from './find-quorum.ts';
 
 /** The cancellation signal and the timeout for each etcd call. */
 export interface Bounds {

@@ -5,9 +5,9 @@ import {
   matching,
   text,
   toggle,
-} from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
-import { etcdVersion } from '../../config/options.ts';
+} from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
+import { etcdVersion } from '../../base/config/options.ts';
 import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 import { clusterFlags } from './cluster-flags.ts';

@@ -9,17 +9,21 @@ import { isQuotaUsageLow } from '../../../machines/defrag/quota.ts';
 import { blockersIn, type Finding } from '../../../machines/preflight/finding.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { formatDuration } from '../../config/durations.ts';
-import { describeLargestPrefixes } from '../../defrag/database-log-events.ts';
-import { defragment, measureDatabases, preflightDefragmentation } from '../../defrag/defragment.ts';
-import { largestPrefixes } from '../../defrag/largest-prefixes.ts';
-import { describeDefragBlocker } from '../../defrag/report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { ClusterDeps } from '../../etcd/membership/locked-work.ts';
-import { selectMember } from '../../membership/select-member.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
+import { describeLargestPrefixes } from '../../cluster/defrag/database-log-events.ts';
+import {
+  defragment,
+  measureDatabases,
+  preflightDefragmentation,
+} from '../../cluster/defrag/defragment.ts';
+import { largestPrefixes } from '../../cluster/defrag/largest-prefixes.ts';
+import { describeDefragBlocker } from '../../cluster/defrag/report.ts';
+import type { ClusterDeps } from '../../cluster/membership/locked-work.ts';
+import { selectMember } from '../../cluster/membership/select-member.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';

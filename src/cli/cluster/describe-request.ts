@@ -1,4 +1,4 @@
-import type { ClusterRequest } from '../../etcd/membership/cluster-requests.ts';
+import type { ClusterRequest } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
 
 /**
  * Returns a line such as `2026-12-22T03:40:11.000Z  ann@db1: from 3 to 5 members; under way`.

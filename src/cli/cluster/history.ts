@@ -1,5 +1,5 @@
-import { sanitize } from '../../errors/sanitize.ts';
-import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
+import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { inCluster } from './cluster-session.ts';

@@ -1,9 +1,9 @@
 import { checkHazards } from '../../../machines/preflight/versions.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { blockerToCopy } from '../../etcd/membership/client-lockout.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
-import type { NoVersionPath } from '../../rolling-restart/plan-version.ts';
-import { versionRefused } from '../../rolling-restart/version-refused.ts';
+import { blockerToCopy } from '../../adapters/etcd/e2d-keys/client-lockout.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
+import type { NoVersionPath } from '../../cluster/rolling-restart/plan-version.ts';
+import { versionRefused } from '../../cluster/rolling-restart/version-refused.ts';
 import { isOn } from '../own-flags.ts';
 import {
   confirmLineage,

@@ -1,16 +1,16 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { CallOptions, EtcdEndpoint, KeyValue } from '../../etcd/client/endpoint.ts';
-import { lockKey } from '../../etcd/membership/keys.ts';
-import { parseHolder } from '../../etcd/membership/membership-lock.ts';
+import type { CallOptions, EtcdEndpoint, KeyValue } from '../../adapters/etcd/client/endpoint.ts';
+import { lockKey } from '../../adapters/etcd/e2d-keys/keys.ts';
 import {
   type BeginPauseResult,
   beginPause,
   type PauseRequest,
-} from '../../etcd/membership/pause.ts';
+} from '../../adapters/etcd/e2d-keys/pause.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { parseHolder } from '../../cluster/membership/membership-lock.ts';
 import type { Invocation } from '../command.ts';
 import { formatAge } from '../output/amounts.ts';
 import { commandFlag, helpOf, refuseBadFlags } from '../own-flags.ts';

@@ -1,16 +1,16 @@
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { sanitize } from '../../errors/sanitize.ts';
 import {
   readClusterRequests,
   requestSettings,
   type SettingsRequest,
-} from '../../etcd/membership/cluster-requests.ts';
-import type { LaunchPlan } from '../../member/host.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
-import { checkRestarts } from '../../rolling-restart/preflight/check-request.ts';
+} from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
+import type { LaunchPlan } from '../../cluster/local-member/host.ts';
+import { checkRestarts } from '../../cluster/rolling-restart/preflight/check-request.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';
 import { callerOf } from './caller.ts';

@@ -1,5 +1,5 @@
-import { toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { clusterFlags } from './cluster-flags.ts';
 

@@ -9,10 +9,10 @@ import {
   settingsHash,
 } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
-import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
 import type { ClusterCall, QuorumConnection } from './cluster-session.ts';
 import { type Progress, unmanagedMember, waitForCluster } from './wait.ts';
 

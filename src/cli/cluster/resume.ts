@@ -1,6 +1,6 @@
 import { describePauseAuthor } from '../../../machines/membership/refuse-paused.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { endPause } from '../../etcd/membership/pause.ts';
+import { endPause } from '../../adapters/etcd/e2d-keys/pause.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { inCluster } from './cluster-session.ts';
 

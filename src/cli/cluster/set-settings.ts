@@ -4,11 +4,11 @@ import {
   sortFlags,
 } from '../../../machines/rolling-restart/next-settings.ts';
 import { refuseQuota, refuseSettings } from '../../../machines/rolling-restart/refuse-settings.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { defaultFlags } from '../../etcd/flags/default-flags.ts';
-import { extraArgumentProblems } from '../../etcd/flags/extra-arguments.ts';
-import { readClusterRequests } from '../../etcd/membership/cluster-requests.ts';
-import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
+import { readClusterRequests } from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { defaultFlags } from '../../adapters/etcd/flags/default-flags.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { extraArgumentProblems } from '../../base/config/extra-arguments.ts';
+import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import type { ClusterCall, QuorumConnection } from './cluster-session.ts';

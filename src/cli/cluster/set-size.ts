@@ -5,15 +5,18 @@ import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { learnersOf, memberName } from '../../../machines/quorum.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { readClusterRequests, requestResize } from '../../etcd/membership/cluster-requests.ts';
-import { probeCluster } from '../../etcd/membership/transfer-leadership.ts';
-import { standingBy } from '../../membership/standby-nodes.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
-import { checkSize } from '../../rolling-restart/preflight/check-request.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import {
+  readClusterRequests,
+  requestResize,
+} from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
+import { standingBy } from '../../cluster/membership/standby-nodes.ts';
+import { probeCluster } from '../../cluster/membership/transfer-leadership.ts';
+import { checkSize } from '../../cluster/rolling-restart/preflight/check-request.ts';
 import { countOf } from '../output/amounts.ts';
 import { confirmUnlessYes } from '../output/confirm.ts';
 import { isOn } from '../own-flags.ts';

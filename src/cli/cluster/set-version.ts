@@ -1,7 +1,11 @@
 import { minorOf, stepBetween } from '../../../machines/versions/version-conflicts.ts';
 import { versionPathBetween } from '../../../machines/versions/version-path.ts';
-import { cacheDirOf } from '../../etcd/binaries/cache.ts';
-import { changeToVersion, newestOf, planVersion } from '../../rolling-restart/plan-version.ts';
+import { cacheDirOf } from '../../adapters/etcd/binaries/cache.ts';
+import {
+  changeToVersion,
+  newestOf,
+  planVersion,
+} from '../../cluster/rolling-restart/plan-version.ts';
 import type { ClusterCall } from './cluster-session.ts';
 import { moveKeys } from './move-keys.ts';
 import { type Change, requestSettingsChange } from './request-settings-change.ts';

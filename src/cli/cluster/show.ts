@@ -4,11 +4,11 @@ import { desiredSizeOf } from '../../../machines/membership/size.ts';
 import { memberName } from '../../../machines/quorum.ts';
 import { lastRequestedSettings } from '../../../machines/rolling-restart/next-settings.ts';
 import type { RestartReport } from '../../../machines/status-report.ts';
-import { sanitize } from '../../errors/sanitize.ts';
 import {
   type RecordWithRequests,
   readClusterRequests,
-} from '../../etcd/membership/cluster-requests.ts';
+} from '../../adapters/etcd/e2d-keys/cluster-requests.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { isOn } from '../own-flags.ts';

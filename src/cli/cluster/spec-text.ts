@@ -1,9 +1,9 @@
 import { stringify } from 'yaml';
 import type { EtcdSettings } from '../../../machines/desired-state.ts';
-import { didYouMean } from '../../config/suggest.ts';
-import { isYamlMapping, parseYaml, type YamlEntry } from '../../config/yaml.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize, truncateText } from '../../errors/sanitize.ts';
+import { didYouMean } from '../../base/config/suggest.ts';
+import { isYamlMapping, parseYaml, type YamlEntry } from '../../base/config/yaml.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize, truncateText } from '../../base/errors/sanitize.ts';
 
 /** The desired state of the cluster, as the operator edits it. */
 export interface ClusterSpec {

@@ -4,15 +4,15 @@ import {
   type SwitchoverRefusal,
 } from '../../../machines/membership/switchover.ts';
 import { memberName } from '../../../machines/quorum.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import {
   type EtcdCluster,
   handOver,
   type LeadershipTransferResult,
   probeCluster,
-} from '../../etcd/membership/transfer-leadership.ts';
+} from '../../cluster/membership/transfer-leadership.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode, withOwnCluster } from '../etcd/own-cluster.ts';
 import { commandFlag, isOn } from '../own-flags.ts';

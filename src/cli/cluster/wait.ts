@@ -2,12 +2,12 @@ import { blocker, type Finding } from '../../../machines/preflight/finding.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { type Clock, systemClock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { CallOptions, EtcdEndpoint, LeaseId } from '../../etcd/client/endpoint.ts';
-import { lockKey } from '../../etcd/membership/keys.ts';
-import { parseHolder } from '../../etcd/membership/membership-lock.ts';
+import type { CallOptions, EtcdEndpoint, LeaseId } from '../../adapters/etcd/client/endpoint.ts';
+import { lockKey } from '../../adapters/etcd/e2d-keys/keys.ts';
+import { type Clock, systemClock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { parseHolder } from '../../cluster/membership/membership-lock.ts';
 import { pauseUntilProgress } from '../client/await-progress.ts';
 import type { ClusterCall } from './cluster-session.ts';
 

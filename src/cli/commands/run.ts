@@ -1,23 +1,23 @@
-import { systemClock } from '../../clock/clock.ts';
-import { deadline } from '../../clock/deadline.ts';
-import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { deadline } from '../../base/clock/deadline.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../base/config/host-environment.ts';
 import {
   type CommandLine,
   loadLocalAccessConfig,
   loadValues,
   loggingOf,
-} from '../../config/load-config.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { createFindings } from '../../config/raw-values.ts';
-import { redactedConfig } from '../../config/redact.ts';
-import { fromVariables } from '../../config/variables.ts';
-import { explainDiskError } from '../../errors/disk-errors.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { Log } from '../../log/create-log.ts';
+} from '../../base/config/load-config.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { createFindings } from '../../base/config/raw-values.ts';
+import { redactedConfig } from '../../base/config/redact.ts';
+import { fromVariables } from '../../base/config/variables.ts';
+import { explainDiskError } from '../../base/errors/disk-errors.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Log } from '../../base/log/create-log.ts';
 import { NodeControl } from '../../node/control.ts';
+import { ResourceStack } from '../../node/driver/resource-stack.ts';
 import type { RunDeps } from '../../node/run.ts';
 import { stopLeftoverEtcd } from '../../node/stop-leftover-etcd.ts';
-import { ResourceStack } from '../../runtime/resource-stack.ts';
 import { awaitConfig } from '../await-config.ts';
 import type { Invocation } from '../command.ts';
 import { remedyOf } from '../present-error.ts';
@@ -119,7 +119,7 @@ async function openLog(
   { logLevel, logFormat }: Logging,
   complete: (text: string) => string,
 ): Promise<Log> {
-  const { createLog } = await import('../../log/create-log.ts');
+  const { createLog } = await import('../../base/log/create-log.ts');
   return createLog({ level: logLevel, format: logFormat, complete });
 }
 

@@ -1,12 +1,16 @@
 import { writeFile } from 'node:fs/promises';
-import { runCampaign } from '../../simulation/campaign.ts';
-import { Coverage, type CoverageData } from '../../simulation/coverage.ts';
-import { type CampaignTotals, renderCoveragePage } from '../../simulation/coverage-page.ts';
-import { drawScenario } from '../../simulation/draw.ts';
-import type { FaultKind } from '../../simulation/faults.ts';
-import { failureLines, faultLines, remedyLines } from '../../simulation/report-failure.ts';
-import { type Outcome, runScenario, type ScenarioResult } from '../../simulation/run-scenario.ts';
-import { shrink } from '../../simulation/shrink.ts';
+import { runCampaign } from '../../tools/simulation/campaign.ts';
+import { Coverage, type CoverageData } from '../../tools/simulation/coverage.ts';
+import { type CampaignTotals, renderCoveragePage } from '../../tools/simulation/coverage-page.ts';
+import { drawScenario } from '../../tools/simulation/draw.ts';
+import type { FaultKind } from '../../tools/simulation/faults.ts';
+import { failureLines, faultLines, remedyLines } from '../../tools/simulation/report-failure.ts';
+import {
+  type Outcome,
+  runScenario,
+  type ScenarioResult,
+} from '../../tools/simulation/run-scenario.ts';
+import { shrink } from '../../tools/simulation/shrink.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import type { Terminal } from '../output/terminal.ts';

@@ -1,4 +1,4 @@
-import { e2dCommit, e2dVersion } from '../../config/e2d-version.ts';
+import { e2dCommit, e2dVersion } from '../../base/config/e2d-version.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, refuseBadFlags } from '../own-flags.ts';
 

@@ -1,4 +1,4 @@
-import type { Option } from '../../config/option.ts';
+import type { Option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { allFlags, spellings, topLevelCommands } from './words.ts';
 

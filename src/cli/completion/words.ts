@@ -1,4 +1,4 @@
-import type { Option } from '../../config/option.ts';
+import type { Option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { commonFlags } from '../common-flags.ts';
 

@@ -1,5 +1,5 @@
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { countOf } from '../output/amounts.ts';
 import { table } from '../output/table.ts';

@@ -1,4 +1,4 @@
-import { options } from '../../config/options.ts';
+import { options } from '../../base/config/options.ts';
 import type { Command } from '../command.ts';
 import { json } from '../common-flags.ts';
 

@@ -1,9 +1,9 @@
-import type { HostEnvironment } from '../../config/host-environment.ts';
-import { type CommandLine, examineConfig } from '../../config/load-config.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import type { MutableFindings } from '../../config/raw-values.ts';
-import { E2dError, textWithRemedy } from '../../errors/e2d-error.ts';
-import { truncateText } from '../../errors/sanitize.ts';
+import type { HostEnvironment } from '../../base/config/host-environment.ts';
+import { type CommandLine, examineConfig } from '../../base/config/load-config.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { MutableFindings } from '../../base/config/raw-values.ts';
+import { E2dError, textWithRemedy } from '../../base/errors/e2d-error.ts';
+import { truncateText } from '../../base/errors/sanitize.ts';
 import { loadNodeConfig } from '../load-node-config.ts';
 import { riskWarnings } from './risks.ts';
 import { effectiveSettings, type Setting } from './settings.ts';

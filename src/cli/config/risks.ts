@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { BlockList, isIPv6 } from 'node:net';
 import { resolve } from 'node:path';
-import { parseStoreUrl } from '../../backup/store/store-url.ts';
-import { isLoopback } from '../../config/address.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { isLoopback } from '../../base/config/address.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { parseStoreUrl } from '../../base/config/store-url.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 
 /** Warns about valid setups that put data at risk. A start does not, as they may be deliberate. */
 export function riskWarnings(config: NodeConfig): readonly string[] {

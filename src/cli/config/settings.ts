@@ -1,10 +1,15 @@
-import { type Address, hostPort } from '../../config/address.ts';
-import { formatDuration } from '../../config/durations.ts';
-import type { LoadedOptions } from '../../config/load-options.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { type OptionName, type OptionValues, optionNames, optionOf } from '../../config/options.ts';
-import { shownMethod, withoutValue } from '../../config/redact.ts';
-import { withoutUser } from '../../errors/redact-text.ts';
+import { type Address, hostPort } from '../../base/config/address.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import type { LoadedOptions } from '../../base/config/load-options.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import {
+  type OptionName,
+  type OptionValues,
+  optionNames,
+  optionOf,
+} from '../../base/config/options.ts';
+import { shownMethod, withoutValue } from '../../base/config/redact.ts';
+import { withoutUser } from '../../base/errors/redact-text.ts';
 
 type Value = string | number | boolean | readonly string[] | null;
 

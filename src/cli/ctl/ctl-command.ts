@@ -1,5 +1,5 @@
-import { integer, matching } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { integer, matching } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, store } from '../common-flags.ts';
 

@@ -1,21 +1,21 @@
-import type { ClusterSpec } from '../../../machines/control-store/control-files.ts';
-import { META_FILE } from '../../backup/catalogue/layout.ts';
-import { makeFileRoot } from '../../backup/store/directory/paths.ts';
-import type { ObjectStore } from '../../backup/store/object-store.ts';
-import { openStore } from '../../backup/store/open-store.ts';
-import { parseStoreUrl } from '../../backup/store/store-url.ts';
-import { systemClock } from '../../clock/clock.ts';
-import type { OptionValues } from '../../config/options.ts';
-import { resolvePaths } from '../../config/paths.ts';
+import type { ClusterSpec } from '../../../machines/control-files/control-files.ts';
+import { releasedVersions } from '../../adapters/etcd/binaries/releases.ts';
+import { makeFileRoot } from '../../adapters/object-stores/directory/paths.ts';
+import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
+import { openStore } from '../../adapters/object-stores/open-store.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import type { OptionValues } from '../../base/config/options.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
+import { parseStoreUrl } from '../../base/config/store-url.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { META_FILE } from '../../cluster/backup/listing/layout.ts';
 import {
   readCommandResponse,
   readControl,
   specKey,
-} from '../../control-store/files/read-control.ts';
-import { addCommand, removeCommand, writeSpec } from '../../control-store/files/write-control.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { releasedVersions } from '../../etcd/binaries/releases.ts';
+} from '../../cluster/control-files/read-control.ts';
+import { addCommand, removeCommand, writeSpec } from '../../cluster/control-files/write-control.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, usageError } from '../own-flags.ts';

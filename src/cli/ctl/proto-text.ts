@@ -1,5 +1,5 @@
-import type { ClusterSpec, ControlCommand } from '../../../machines/control-store/control-files.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import type { ClusterSpec, ControlCommand } from '../../../machines/control-files/control-files.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 
 /** Formats a spec as etcd-manager-ctl does: `member_count:3 etcd_version:"3.5.7"`. */
 export function specAsText({ memberCount, etcdVersion }: ClusterSpec): string {

@@ -1,5 +1,5 @@
-import { choice, integer, matching } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { choice, integer, matching } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import { clusterFlags } from '../cluster/cluster-flags.ts';
 import type { Argument, Command } from '../command.ts';
 import { json } from '../common-flags.ts';

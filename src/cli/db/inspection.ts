@@ -1,12 +1,12 @@
 import { rootCertificates } from 'node:tls';
+import type { ConnectionOptions } from '../../adapters/etcd/client/connection.ts';
+import { createEtcdEndpoint } from '../../adapters/etcd/client/create-endpoint.ts';
+import { toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { E2dbError } from '../../e2db/errors.ts';
 import { above, and, atLeast, atMost, below } from '../../e2db/filter.ts';
 import { type InspectedTable, Inspector } from '../../e2db/inspect.ts';
 import type { Query } from '../../e2db/query.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { ConnectionOptions } from '../../etcd/client/connection.ts';
-import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
-import { toEtcdError } from '../../etcd/client/etcd-error.ts';
 import type { Invocation } from '../command.ts';
 import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
 import { commandFlag } from '../own-flags.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';

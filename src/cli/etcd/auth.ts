@@ -1,9 +1,9 @@
-import { sanitize } from '../../errors/sanitize.ts';
-import { createEtcdEndpoint } from '../../etcd/client/create-endpoint.ts';
-import { hasJsonGateway } from '../../etcd/client/json-gateway.ts';
-import { verifiedE2dUsers } from '../../etcd/users/e2d-users.ts';
-import { enableAuth } from '../../etcd/users/enable-auth.ts';
-import { serverKeyOf } from '../../etcd/users/server-key.ts';
+import { createEtcdEndpoint } from '../../adapters/etcd/client/create-endpoint.ts';
+import { hasJsonGateway } from '../../adapters/etcd/client/json-gateway.ts';
+import { verifiedE2dUsers } from '../../adapters/etcd/users/e2d-users.ts';
+import { enableAuth } from '../../adapters/etcd/users/enable-auth.ts';
+import { serverKeyOf } from '../../adapters/etcd/users/server-key.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn, refuseBadFlags, usageError } from '../own-flags.ts';

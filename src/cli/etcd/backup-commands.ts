@@ -1,5 +1,5 @@
-import { directory, integer } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { directory, integer } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { nodeSelectionFlags, ownEtcd, store } from '../common-flags.ts';
 

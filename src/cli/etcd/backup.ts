@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { backupsIn, refuseEncrypted } from '../../backup/snapshots/backup-names.ts';
-import { fetchStored } from '../../backup/snapshots/fetch-stored.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { backupsIn, refuseEncrypted } from '../../cluster/backup/listing/backup-names.ts';
+import { fetchStored } from '../../cluster/backup/snapshots/fetch-stored.ts';
 import type { Invocation } from '../command.ts';
 import { usageError } from '../own-flags.ts';
 import { inStore, printWarnings } from '../snapshot/session.ts';

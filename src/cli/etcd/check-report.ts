@@ -10,9 +10,12 @@ import {
   knownProblemsOf,
   nearestSafeVersion,
 } from '../../../machines/versions/known-problems.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { Alarm } from '../../etcd/client/endpoint.ts';
-import { describePossibleCopies, type MemberComparison } from '../../member/compare-members.ts';
+import type { Alarm } from '../../adapters/etcd/client/endpoint.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import {
+  describePossibleCopies,
+  type MemberComparison,
+} from '../../cluster/local-member/compare-members.ts';
 import { countOf } from '../output/amounts.ts';
 
 /** What `--json` prints. */

@@ -1,5 +1,5 @@
-import { compareMembers } from '../../member/compare-members.ts';
-import { newestOf } from '../../rolling-restart/plan-version.ts';
+import { compareMembers } from '../../cluster/local-member/compare-members.ts';
+import { newestOf } from '../../cluster/rolling-restart/plan-version.ts';
 import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';

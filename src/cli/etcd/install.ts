@@ -1,6 +1,6 @@
-import { E2dError } from '../../errors/e2d-error.ts';
-import { installEtcd } from '../../etcd/binaries/install.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
+import { installEtcd } from '../../adapters/etcd/binaries/install.ts';
+import { progressLines } from '../../adapters/etcd/binaries/progress-lines.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
 import { listenForStop } from '../stop-signals.ts';

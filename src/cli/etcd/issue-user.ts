@@ -1,14 +1,14 @@
 import { resolve } from 'node:path';
-import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { type HostEnvironment, realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import type { OptionValues } from '../../config/options.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { type IssuedPair, openCa } from '../../pki/authority.ts';
-import { defaultCommonNames } from '../../pki/profiles.ts';
-import { readCertificates } from '../../pki/read-certificates.ts';
-import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
+import { type IssuedPair, openCa } from '../../adapters/x509/authority.ts';
+import { defaultCommonNames } from '../../adapters/x509/profiles.ts';
+import { readCertificates } from '../../adapters/x509/read-certificates.ts';
+import { replaceKeepingKeys } from '../../adapters/x509/replaced-keys.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { type HostEnvironment, realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import type { OptionValues } from '../../base/config/options.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf } from '../own-flags.ts';
 import { readPemFile } from '../pki/session.ts';
@@ -20,7 +20,7 @@ export interface UserCertificate extends IssuedPair {
 
 /**
  * Issues a client certificate whose CN is an etcd user name, so that its holder authenticates as
- * that user. Rejects with `E2D_BAD_CONFIG` if no CA is given, and with the errors of `src/pki`.
+ * that user. Rejects with `E2D_BAD_CONFIG` if no CA is given, and with the errors of `src/adapters/x509`.
  */
 export async function issueFor(
   user: string,

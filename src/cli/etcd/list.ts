@@ -1,5 +1,5 @@
-import type { EtcdListing } from '../../etcd/binaries/list.ts';
-import { listEtcd } from '../../etcd/binaries/list.ts';
+import type { EtcdListing } from '../../adapters/etcd/binaries/list.ts';
+import { listEtcd } from '../../adapters/etcd/binaries/list.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';

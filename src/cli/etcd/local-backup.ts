@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { isCausedBy } from '../../errors/disk-errors.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+import { isCausedBy } from '../../base/errors/disk-errors.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
 import { inSession } from '../session.ts';

@@ -1,4 +1,4 @@
-import { rootUser } from '../../etcd/users/ensure-users.ts';
+import { rootUser } from '../../adapters/etcd/users/ensure-users.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { issueAndPrint } from './issue-user.ts';

@@ -1,7 +1,7 @@
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import { resolvePaths } from '../../config/paths.ts';
-import type { EtcdSearch } from '../../etcd/binaries/etcd-binaries.ts';
+import type { EtcdSearch } from '../../adapters/etcd/binaries/etcd-binaries.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 

@@ -1,8 +1,8 @@
-import { E2dError } from '../../errors/e2d-error.ts';
-import { volatilePrefix } from '../../etcd/membership/keys.ts';
-import { addUser } from '../../etcd/users/add-user.ts';
-import { prefixesOverlap } from '../../etcd/users/key-range.ts';
-import { defaultCommonNames } from '../../pki/profiles.ts';
+import { volatilePrefix } from '../../adapters/etcd/e2d-keys/keys.ts';
+import { addUser } from '../../adapters/etcd/users/add-user.ts';
+import { prefixesOverlap } from '../../adapters/etcd/users/key-range.ts';
+import { defaultCommonNames } from '../../adapters/x509/profiles.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { inSession } from '../session.ts';

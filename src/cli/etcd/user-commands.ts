@@ -1,5 +1,5 @@
-import { choice, durationWithin, maxAgeMs, text } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { choice, durationWithin, maxAgeMs, text } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags, reword } from '../common-flags.ts';
 

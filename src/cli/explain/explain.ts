@@ -1,4 +1,4 @@
-import { ownCharts } from '../../visualize/own-charts.ts';
+import { ownCharts } from '../../node/chart-model/own-charts.ts';
 import type { Invocation } from '../command.ts';
 import { screenOf } from '../inspect/screen.ts';
 import { isOn, isVerbose, refuseBadFlags } from '../own-flags.ts';

@@ -1,7 +1,7 @@
 import { releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
-import { didYouMean } from '../../config/suggest.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { didYouMean } from '../../base/config/suggest.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { releasedIdOf, type Topic } from './topics.ts';
 
 /**

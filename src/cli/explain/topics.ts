@@ -3,16 +3,16 @@ import { plainName, recordedName } from '../../../machines/plain-names.ts';
 import { releasedId } from '../../../machines/renamed-states.ts';
 import { rules } from '../../../machines/rules.ts';
 import { publicNameOf } from '../../../machines/state-names.ts';
-import { codes } from '../../errors/codes.ts';
-import { retiredCodes } from '../../errors/retired-codes.ts';
-import { logEventMeanings } from '../../runtime/log-events.ts';
+import { codes } from '../../base/errors/codes.ts';
+import { retiredCodes } from '../../base/errors/retired-codes.ts';
+import { logEventMeanings } from '../../cluster/shared/log-events.ts';
 import {
   type Chart,
   type ChartState,
   type ChartTransition,
   withDescendants,
-} from '../../visualize/chart.ts';
-import { arrowText } from '../../visualize/labels.ts';
+} from '../../node/chart-model/chart.ts';
+import { arrowText } from '../../tools/visualize/labels.ts';
 import {
   eventDescriptions,
   pathDescriptions,

@@ -1,5 +1,5 @@
-import { file } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { file } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { json, nodeSelectionFlags, reword, timeout } from '../common-flags.ts';
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import { gossipKeyOfCa } from '../../peers/gossip-key.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { gossipKeyOfCa } from '../../cluster/peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf, usageError } from '../own-flags.ts';
 import { writeGossipKey } from './write.ts';

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { GossipKey } from '../../peers/gossip-key.ts';
+import { GossipKey } from '../../cluster/peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { writeGossipKey } from './write.ts';

@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import { controlSocketOf, resolvePaths } from '../../config/paths.ts';
-import type { GossipKeysReport } from '../../peers/gossip-keys.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { controlSocketOf, resolvePaths } from '../../base/config/paths.ts';
+import type { GossipKeysReport } from '../../cluster/peers/gossip-keys.ts';
 import { versionMismatchError } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import type { GossipKey } from '../../peers/gossip-key.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import type { GossipKey } from '../../cluster/peers/gossip-key.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';
 

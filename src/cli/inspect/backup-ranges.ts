@@ -1,8 +1,8 @@
 import { historiesOfLineage } from '../../../machines/backup/histories.ts';
 import { type RestorableRange, rangesOf } from '../../../machines/backup/planner/ranges.ts';
-import { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { restoreTargetFor } from '../../backup/snapshots/restorable-points.ts';
-import { loadValues } from '../../config/load-config.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
+import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';

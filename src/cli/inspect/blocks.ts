@@ -6,7 +6,7 @@ import type {
 import { plainName, plainSummary } from '../../../machines/plain-names.ts';
 import { adviceText } from '../../../machines/remedy.ts';
 import { rules } from '../../../machines/rules.ts';
-import { changedStates, chartPath, shortStateId } from '../../journal/replay/state-paths.ts';
+import { changedStates, chartPath, shortStateId } from '../../node/event-log/replay/state-paths.ts';
 import { describeBackup, describeSnapshots } from '../snapshot/status-lines.ts';
 import { ageText } from './screen.ts';
 

@@ -1,8 +1,8 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import { anySignal } from '../../clock/deadline.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { Subject } from '../../visualize/views.ts';
+import { anySignal } from '../../base/clock/deadline.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Subject } from '../../tools/visualize/views.ts';
 import { askInspection, askStatus } from '../client/ask-reports.ts';
 import { resolveTargetNode } from '../client/target-node.ts';
 import type { Invocation } from '../command.ts';

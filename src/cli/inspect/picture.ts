@@ -1,12 +1,12 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import { didYouMean } from '../../config/suggest.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { renderDot } from '../../visualize/dot.ts';
-import { highlightSvg } from '../../visualize/highlight.ts';
-import { renderMermaid } from '../../visualize/mermaid.ts';
-import { ownCharts } from '../../visualize/own-charts.ts';
-import { readPicture } from '../../visualize/pictures.ts';
-import { type Subject, subjectsOf } from '../../visualize/views.ts';
+import { didYouMean } from '../../base/config/suggest.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { ownCharts } from '../../node/chart-model/own-charts.ts';
+import { renderDot } from '../../tools/visualize/dot.ts';
+import { highlightSvg } from '../../tools/visualize/highlight.ts';
+import { renderMermaid } from '../../tools/visualize/mermaid.ts';
+import { readPicture } from '../../tools/visualize/pictures.ts';
+import { type Subject, subjectsOf } from '../../tools/visualize/views.ts';
 
 export const pictureFormats = ['mermaid', 'dot', 'svg'] as const;
 export type PictureFormat = (typeof pictureFormats)[number];

@@ -2,7 +2,7 @@ import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { isUnknown } from '../../../machines/verdict.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
 import { pathText } from '../../node/reports/path-text.ts';
-import type { Subject } from '../../visualize/views.ts';
+import type { Subject } from '../../tools/visualize/views.ts';
 import { describeCluster, describeQuorum } from '../status/describe-cluster.ts';
 import { memberLines, peerLines } from '../status/render.ts';
 import { type Block, blocksOf, recordingText, type Text } from './blocks.ts';

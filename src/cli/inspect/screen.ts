@@ -1,6 +1,6 @@
-import { formatDuration } from '../../config/durations.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { styled, styledLine } from '../../terminal/styled-line.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { styled, styledLine } from '../../base/terminal/styled-line.ts';
 
 /** The width of the output, and whether it shows colours. */
 export interface Screen {

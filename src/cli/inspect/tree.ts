@@ -1,9 +1,9 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import { backgroundEffects, plainName } from '../../../machines/plain-names.ts';
-import { type ChartState, withDescendants } from '../../visualize/chart.ts';
-import { colourOf, type StateColour } from '../../visualize/colours.ts';
-import { ownCharts } from '../../visualize/own-charts.ts';
-import type { Subject } from '../../visualize/views.ts';
+import { type ChartState, withDescendants } from '../../node/chart-model/chart.ts';
+import { ownCharts } from '../../node/chart-model/own-charts.ts';
+import { colourOf, type StateColour } from '../../tools/visualize/colours.ts';
+import type { Subject } from '../../tools/visualize/views.ts';
 import { ageText, line, paragraph, type Screen, type Span, type Style } from './screen.ts';
 
 const styleOf: Readonly<Record<StateColour, Style>> = {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import { Screen as LiveScreen } from '../../terminal/screen.ts';
+import { Screen as LiveScreen } from '../../base/terminal/screen.ts';
 import { isTransientControlError } from '../client/control-client.ts';
 import { ageText, line, paragraph, type Screen } from './screen.ts';
 

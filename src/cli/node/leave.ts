@@ -1,7 +1,8 @@
 import type { LeavingMember } from '../../../machines/desired-state.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import {
   type CheckedDeparture,
   checkDeparturePlan,
@@ -10,8 +11,7 @@ import {
   planDeparture,
   type ReachedCluster,
   requestDeparture,
-} from '../../membership/departure.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
+} from '../../cluster/membership/departure.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { type ClusterCall, inCluster } from '../cluster/cluster-session.ts';
 import { unmanagedMember, waitForCluster } from '../cluster/wait.ts';

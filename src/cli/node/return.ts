@@ -1,6 +1,6 @@
-import { systemClock } from '../../clock/clock.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { cancelDeparture } from '../../membership/departure.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { cancelDeparture } from '../../cluster/membership/departure.ts';
 import { callerOf } from '../cluster/caller.ts';
 import { inCluster } from '../cluster/cluster-session.ts';
 import type { Invocation } from '../command.ts';

@@ -1,6 +1,6 @@
-import type { ReplayProgress } from '../../backup/restore/fetch-plan.ts';
-import { TimeLeft } from '../../clock/time-left.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { TimeLeft } from '../../base/clock/time-left.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import type { ReplayProgress } from '../../cluster/restore/fetch-plan.ts';
 import { countOf, formatSize } from './amounts.ts';
 import type { Terminal } from './terminal.ts';
 

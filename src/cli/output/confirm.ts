@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline/promises';
-import { anySignal } from '../../clock/deadline.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize, sanitizeLines } from '../../errors/sanitize.ts';
+import { anySignal } from '../../base/clock/deadline.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize, sanitizeLines } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { commandLineWith } from './command-line.ts';

@@ -1,5 +1,5 @@
 import { largest } from '../../../machines/largest.ts';
-import { sanitize, truncateText } from '../../errors/sanitize.ts';
+import { sanitize, truncateText } from '../../base/errors/sanitize.ts';
 
 /** Longer cells are truncated. No value from e2d or etcd is this long. */
 const maxCellLength = 300;

@@ -1,4 +1,4 @@
-import { sanitizeOutput, sanitizeStyled } from '../../errors/sanitize.ts';
+import { sanitizeOutput, sanitizeStyled } from '../../base/errors/sanitize.ts';
 
 /**
  * Writes text. Escape codes reach the terminal only with `'styled'`, for colours and progress bars.

@@ -1,14 +1,19 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
-import { openCa } from '../../pki/authority.ts';
-import { checkEtcdCanRead } from '../../pki/etcd-compatibility.ts';
-import { checkCaBundle, checkCertificate, type PemFile, type Purpose } from '../../pki/examine.ts';
-import { toPem } from '../../pki/pem.ts';
-import { type Profile, profiles } from '../../pki/profiles.ts';
-import { type Certificate, readCertificates } from '../../pki/read-certificates.ts';
+import { openCa } from '../../adapters/x509/authority.ts';
+import { checkEtcdCanRead } from '../../adapters/x509/etcd-compatibility.ts';
+import {
+  checkCaBundle,
+  checkCertificate,
+  type PemFile,
+  type Purpose,
+} from '../../adapters/x509/examine.ts';
+import { toPem } from '../../adapters/x509/pem.ts';
+import { type Profile, profiles } from '../../adapters/x509/profiles.ts';
+import { type Certificate, readCertificates } from '../../adapters/x509/read-certificates.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { binaryFormatOf, readPem } from '../../base/files/pem-file.ts';
 import { findKeyFileFor, readPemFile } from './session.ts';
 
 /** A file, its certificates, and its problems as full sentences. */

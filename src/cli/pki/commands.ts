@@ -1,3 +1,5 @@
+import { keyAlgorithms } from '../../adapters/x509/keys.ts';
+import { profiles } from '../../adapters/x509/profiles.ts';
 import {
   choice,
   directory,
@@ -7,10 +9,8 @@ import {
   matching,
   maxAgeMs,
   toggle,
-} from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
-import { keyAlgorithms } from '../../pki/keys.ts';
-import { profiles } from '../../pki/profiles.ts';
+} from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { etcdAsE2d, json, nodeSelectionFlags, store } from '../common-flags.ts';
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { firstReachableAddress } from '../../config/hosts.ts';
-import { defaultCommonNames, type Profile, profiles } from '../../pki/profiles.ts';
+import { defaultCommonNames, type Profile, profiles } from '../../adapters/x509/profiles.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { firstReachableAddress } from '../../base/config/hosts.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags } from '../own-flags.ts';
 import { hostsFlag, issueAndWrite, pairIn, textFlag } from './session.ts';

@@ -1,7 +1,7 @@
-import { createCa, openCa } from '../../pki/authority.ts';
-import { checkOutputPaths, filesOf } from '../../pki/certificate-files.ts';
-import type { KeyAlgorithm } from '../../pki/keys.ts';
-import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
+import { createCa, openCa } from '../../adapters/x509/authority.ts';
+import { checkOutputPaths, filesOf } from '../../adapters/x509/certificate-files.ts';
+import type { KeyAlgorithm } from '../../adapters/x509/keys.ts';
+import { replaceKeepingKeys } from '../../adapters/x509/replaced-keys.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, refuseBadFlags } from '../own-flags.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { rootUser } from '../../etcd/users/ensure-users.ts';
-import { defaultCommonNames, profiles, roleOrganizations } from '../../pki/profiles.ts';
+import { rootUser } from '../../adapters/etcd/users/ensure-users.ts';
+import { defaultCommonNames, profiles, roleOrganizations } from '../../adapters/x509/profiles.ts';
 import type { Invocation } from '../command.ts';
 import { refuseBadFlags, usageError } from '../own-flags.ts';
 import { hostsFlag, issueAndWrite, pairIn, textFlag } from './session.ts';

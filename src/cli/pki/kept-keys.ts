@@ -1,11 +1,11 @@
 import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { deadline } from '../../clock/deadline.ts';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { sanitizeLines } from '../../errors/sanitize.ts';
-import type { KeptFile } from '../../pki/replaced-keys.ts';
+import type { KeptFile } from '../../adapters/x509/replaced-keys.ts';
+import { deadline } from '../../base/clock/deadline.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { sanitizeLines } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { nodeSelectionFlags, store } from '../common-flags.ts';
 import { helpOf, isOn } from '../own-flags.ts';
@@ -19,7 +19,7 @@ export async function reportKeptKeys(kept: readonly KeptFile[], invocation: Invo
     (isOn('json', invocation) ? terminal.err : terminal.out)(sanitizeLines(`${line}\n`));
   for (const { path, keptAs } of kept) print(`Kept the old ${path} as ${keptAs}.`);
   for (const { keptAs } of kept.filter(({ kind, isLeafKey }) => kind === 'key' && !isLeafKey)) {
-    const { readKeys } = await import('../../backup/snapshots/open-snapshots.ts');
+    const { readKeys } = await import('../../cluster/backup/open-snapshots.ts');
     // A file that is neither a CA key nor a backup key has encrypted no backup.
     const [key] = await readKeys([{ kind: 'either', path: keptAs }]).catch(() => []);
     if (key === undefined) continue;

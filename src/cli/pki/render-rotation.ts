@@ -1,9 +1,12 @@
 import { isUnderWay, type RotationPhase } from '../../../machines/certificates/progress.ts';
-import { type MemberProgress, progressOf } from '../../certificates/rotation/member-reports.ts';
-import type { RotationState } from '../../certificates/rotation/rotation-operations.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import type { Rotation } from '../../etcd/pki/rotation.ts';
-import { readCertificates } from '../../pki/read-certificates.ts';
+import { readCertificates } from '../../adapters/x509/read-certificates.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import {
+  type MemberProgress,
+  progressOf,
+} from '../../cluster/certificates/rotation/member-reports.ts';
+import type { Rotation } from '../../cluster/certificates/rotation/rotation.ts';
+import type { RotationState } from '../../cluster/certificates/rotation/rotation-operations.ts';
 import { table } from '../output/table.ts';
 
 const phases: Readonly<Record<RotationPhase, string>> = {

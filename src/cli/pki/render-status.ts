@@ -1,5 +1,5 @@
 import { dirname, relative, sep } from 'node:path';
-import type { Certificate } from '../../pki/read-certificates.ts';
+import type { Certificate } from '../../adapters/x509/read-certificates.ts';
 import { formatAge } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import type { CheckedCertificateFile } from './check-certificate-files.ts';

@@ -1,17 +1,17 @@
 import { realpath } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { exists, isFile } from '../../files/exists.ts';
 import {
   type Authority,
   type IssuedPair,
   type RenewOptions,
   renewCa,
-} from '../../pki/authority.ts';
-import { filesOf, type PairFiles, writeFiles } from '../../pki/certificate-files.ts';
-import { pkiError } from '../../pki/failure.ts';
-import { profiles } from '../../pki/profiles.ts';
-import { replaceKeepingKeys } from '../../pki/replaced-keys.ts';
+} from '../../adapters/x509/authority.ts';
+import { filesOf, type PairFiles, writeFiles } from '../../adapters/x509/certificate-files.ts';
+import { pkiError } from '../../adapters/x509/failure.ts';
+import { profiles } from '../../adapters/x509/profiles.ts';
+import { replaceKeepingKeys } from '../../adapters/x509/replaced-keys.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { exists, isFile } from '../../base/files/exists.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';

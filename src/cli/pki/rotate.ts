@@ -1,14 +1,17 @@
 import { resolve } from 'node:path';
-import { RotationEtcd } from '../../certificates/rotation/rotation-etcd.ts';
-import type { RotationState } from '../../certificates/rotation/rotation-operations.ts';
-import { type RotationEvent, runRotation } from '../../certificates/rotation/run-rotation.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { type Authority, type KeyPair, openCa } from '../../pki/authority.ts';
-import { readCertificates } from '../../pki/read-certificates.ts';
+import { type Authority, type KeyPair, openCa } from '../../adapters/x509/authority.ts';
+import { readCertificates } from '../../adapters/x509/read-certificates.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { RotationEtcd } from '../../cluster/certificates/rotation/rotation-etcd.ts';
+import type { RotationState } from '../../cluster/certificates/rotation/rotation-operations.ts';
+import {
+  type RotationEvent,
+  runRotation,
+} from '../../cluster/certificates/rotation/run-rotation.ts';
 import type { Invocation } from '../command.ts';
 import { resolveNodeAccess } from '../etcd/own-cluster.ts';
 import { helpOf, isOn, refuseBadFlags } from '../own-flags.ts';

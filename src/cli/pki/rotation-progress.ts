@@ -1,6 +1,9 @@
-import { type MemberProgress, progressOf } from '../../certificates/rotation/member-reports.ts';
-import type { RotationState } from '../../certificates/rotation/rotation-operations.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import {
+  type MemberProgress,
+  progressOf,
+} from '../../cluster/certificates/rotation/member-reports.ts';
+import type { RotationState } from '../../cluster/certificates/rotation/rotation-operations.ts';
 import type { Terminal } from '../output/terminal.ts';
 import { phaseLine, progressChanges, rotationLines } from './render-rotation.ts';
 

@@ -1,8 +1,8 @@
 import { dirname, join, resolve } from 'node:path';
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import type { PairFiles } from '../../pki/certificate-files.ts';
-import { type Profile, profiles } from '../../pki/profiles.ts';
+import type { PairFiles } from '../../adapters/x509/certificate-files.ts';
+import { type Profile, profiles } from '../../adapters/x509/profiles.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
 import type { Invocation } from '../command.ts';
 import { helpOf } from '../own-flags.ts';
 import { type CaFiles, textFlag } from './session.ts';

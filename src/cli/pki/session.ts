@@ -1,12 +1,16 @@
 import { join, resolve } from 'node:path';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/exists.ts';
-import { binaryFormatOf, readPem } from '../../files/pem-file.ts';
-import { type Authority, type IssueOptions, openCa } from '../../pki/authority.ts';
-import { checkOutputPaths, filesOf, type PairFiles } from '../../pki/certificate-files.ts';
-import { pkiError } from '../../pki/failure.ts';
-import { keyAlgorithms } from '../../pki/keys.ts';
-import { type KeptFile, replaceKeepingKeys } from '../../pki/replaced-keys.ts';
+import { type Authority, type IssueOptions, openCa } from '../../adapters/x509/authority.ts';
+import {
+  checkOutputPaths,
+  filesOf,
+  type PairFiles,
+} from '../../adapters/x509/certificate-files.ts';
+import { pkiError } from '../../adapters/x509/failure.ts';
+import { keyAlgorithms } from '../../adapters/x509/keys.ts';
+import { type KeptFile, replaceKeepingKeys } from '../../adapters/x509/replaced-keys.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { isFile } from '../../base/files/exists.ts';
+import { binaryFormatOf, readPem } from '../../base/files/pem-file.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, isOn } from '../own-flags.ts';

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { textOf } from '../../errors/e2d-error.ts';
-import { isFile } from '../../files/exists.ts';
-import type { PemFile } from '../../pki/examine.ts';
-import { pkiError } from '../../pki/failure.ts';
+import type { PemFile } from '../../adapters/x509/examine.ts';
+import { pkiError } from '../../adapters/x509/failure.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { isFile } from '../../base/files/exists.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import {

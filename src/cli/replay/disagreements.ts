@@ -1,8 +1,8 @@
 import { shadowChangeMessage } from '../../../machines/shadow-changes.ts';
-import { formatDuration } from '../../config/durations.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { Disagreement } from '../../journal/replay/disagreements.ts';
-import type { TimelineEntry } from '../../journal/replay/timeline.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Disagreement } from '../../node/event-log/replay/disagreements.ts';
+import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 
 /** Checks whether an entry was recorded in observe mode. */
 export function isFromObserveMode({ header }: TimelineEntry): boolean {

@@ -1,5 +1,5 @@
-import { choice, integer, type Kind, text, toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { choice, integer, type Kind, text, toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import { nodeSelectionFlags } from '../common-flags.ts';
 import { moment } from './timeline-position.ts';
 

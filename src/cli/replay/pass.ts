@@ -1,8 +1,8 @@
 import { statePath } from '../../../machines/state-path.ts';
-import type { Divergence } from '../../journal/replay/divergence.ts';
-import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
-import { type AppliedChange, RunReplay } from '../../journal/replay/run-replay.ts';
-import type { NamedRun, Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
+import type { Divergence } from '../../node/event-log/replay/divergence.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
+import { type AppliedChange, RunReplay } from '../../node/event-log/replay/run-replay.ts';
+import type { NamedRun, Timeline, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 import {
   isAfter,
   isReached,

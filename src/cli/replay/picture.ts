@@ -1,10 +1,10 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { statesActiveIn } from '../../../machines/state-names.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { writeFileAtomically } from '../../files/atomic-file.ts';
-import type { Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
-import { ownCharts } from '../../visualize/own-charts.ts';
-import { type Subject, subjectsOf } from '../../visualize/views.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { writeFileAtomically } from '../../base/files/atomic-file.ts';
+import { ownCharts } from '../../node/chart-model/own-charts.ts';
+import type { Timeline, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
+import { type Subject, subjectsOf } from '../../tools/visualize/views.ts';
 import { renderPicture, subjectNamed } from '../inspect/picture.ts';
 
 /** Throws `E2D_BAD_CONFIG` if the logs come from several nodes, because a picture shows one. */

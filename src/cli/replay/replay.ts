@@ -1,9 +1,9 @@
-import { realHostEnvironment } from '../../config/host-environment.ts';
-import { loadValues } from '../../config/load-config.ts';
-import { eventLogDirOf, resolvePaths } from '../../config/paths.ts';
-import { openLogs } from '../../journal/open-logs.ts';
-import { mergeRuns, type Timeline } from '../../journal/replay/timeline.ts';
+import { realHostEnvironment } from '../../base/config/host-environment.ts';
+import { loadValues } from '../../base/config/load-config.ts';
+import { eventLogDirOf, resolvePaths } from '../../base/config/paths.ts';
 import { ownChartHash } from '../../node/chart-hash.ts';
+import { openLogs } from '../../node/event-log/open-logs.ts';
+import { mergeRuns, type Timeline } from '../../node/event-log/replay/timeline.ts';
 import { openBundles } from '../bundle/open-bundles.ts';
 import { bundleWarnings, showTimeline } from '../bundle/show-timeline.ts';
 import type { Invocation } from '../command.ts';

@@ -1,6 +1,6 @@
 import type { NodeSettings } from '../../../machines/node/settings.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import type { Subject } from '../../visualize/views.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import type { Subject } from '../../tools/visualize/views.ts';
 import type { Invocation } from '../command.ts';
 import { subjectNamed } from '../inspect/picture.ts';
 import { helpOf, isOn } from '../own-flags.ts';

@@ -1,9 +1,9 @@
 import { largest } from '../../../machines/largest.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { eventName } from '../../journal/replay/describe-event.ts';
-import { describeEffect } from '../../journal/replay/divergence.ts';
-import { changeOf } from '../../journal/replay/state-paths.ts';
-import type { NamedRun, TimelineEntry } from '../../journal/replay/timeline.ts';
+import { eventName } from '../../node/event-log/replay/describe-event.ts';
+import { describeEffect } from '../../node/event-log/replay/divergence.ts';
+import { changeOf } from '../../node/event-log/replay/state-paths.ts';
+import type { NamedRun, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 
 /** The cells of the line for one transition, without padding. */
 interface Cells {

@@ -3,10 +3,10 @@ import { charts } from '../../../machines/index.ts';
 import { mapValues } from '../../../machines/runtime/chart-setup.ts';
 import { checkpointOf, snapshotOf } from '../../../machines/runtime/checkpoint.ts';
 import { nextStep, type Step } from '../../../machines/runtime/step.ts';
-import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
-import { sameJson } from '../../journal/replay/same-json.ts';
-import type { ChartTransition } from '../../visualize/chart.ts';
-import { readTransitions, resolvedTransitions } from '../../visualize/read-chart.ts';
+import type { ChartTransition } from '../../node/chart-model/chart.ts';
+import { readTransitions, resolvedTransitions } from '../../node/chart-model/read-chart.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
+import { sameJson } from '../../node/event-log/replay/same-json.ts';
 
 const markAction = 'replay.mark';
 

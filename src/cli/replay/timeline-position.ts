@@ -1,7 +1,7 @@
-import { parseDurationMs } from '../../config/durations.ts';
-import type { Kind } from '../../config/kinds.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import type { Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
+import { parseDurationMs } from '../../base/config/durations.ts';
+import type { Kind } from '../../base/config/kinds.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Timeline, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
 
 /** A position on the timeline, as the user wrote it. */
 export type PositionSpec =

@@ -1,11 +1,11 @@
-import { formatDuration } from '../../config/durations.ts';
-import { e2dCommit } from '../../config/e2d-version.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { e2dCommit } from '../../base/config/e2d-version.ts';
 import {
   type Divergence,
   describeEffect,
   type EffectDifference,
-} from '../../journal/replay/divergence.ts';
-import { chartPath } from '../../journal/replay/state-paths.ts';
+} from '../../node/event-log/replay/divergence.ts';
+import { chartPath } from '../../node/event-log/replay/state-paths.ts';
 import type { RunVerdict } from './pass.ts';
 
 /** Describes the result of a replayed run. */

@@ -1,13 +1,13 @@
-import { sanitizeLines } from '../../errors/sanitize.ts';
-import { Disagreements } from '../../journal/replay/disagreements.ts';
+import { sanitizeLines } from '../../base/errors/sanitize.ts';
+import { Disagreements } from '../../node/event-log/replay/disagreements.ts';
 import {
   Explainer,
   type Explanation,
   explainRecorded,
-} from '../../journal/replay/explain-entry.ts';
-import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
-import type { NamedRun, Timeline, TimelineEntry } from '../../journal/replay/timeline.ts';
-import { type OutcomeDifference, WhatIf } from '../../journal/replay/what-if.ts';
+} from '../../node/event-log/replay/explain-entry.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
+import type { NamedRun, Timeline, TimelineEntry } from '../../node/event-log/replay/timeline.ts';
+import { type OutcomeDifference, WhatIf } from '../../node/event-log/replay/what-if.ts';
 import {
   disagreementLines,
   disagreementRecord,

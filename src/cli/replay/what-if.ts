@@ -1,13 +1,13 @@
 import type { NodeSettings } from '../../../machines/node/settings.ts';
-import type { Kind } from '../../config/kinds.ts';
-import { findOption, type OptionName, options } from '../../config/options.ts';
-import { didYouMean } from '../../config/suggest.ts';
-import { describeEvent } from '../../journal/replay/describe-event.ts';
-import { describeEffect } from '../../journal/replay/divergence.ts';
-import type { Outcome } from '../../journal/replay/outcome.ts';
-import { chartPath } from '../../journal/replay/state-paths.ts';
-import type { TimelineEntry } from '../../journal/replay/timeline.ts';
-import type { OutcomeDifference } from '../../journal/replay/what-if.ts';
+import type { Kind } from '../../base/config/kinds.ts';
+import { findOption, type OptionName, options } from '../../base/config/options.ts';
+import { didYouMean } from '../../base/config/suggest.ts';
+import { describeEvent } from '../../node/event-log/replay/describe-event.ts';
+import { describeEffect } from '../../node/event-log/replay/divergence.ts';
+import type { Outcome } from '../../node/event-log/replay/outcome.ts';
+import { chartPath } from '../../node/event-log/replay/state-paths.ts';
+import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
+import type { OutcomeDifference } from '../../node/event-log/replay/what-if.ts';
 
 type Change = (settings: NodeSettings) => NodeSettings;
 

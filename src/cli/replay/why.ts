@@ -1,15 +1,19 @@
 import { plainEventType } from '../../../machines/plain-names.ts';
 import { rules } from '../../../machines/rules.ts';
 import { reasonOf } from '../../../machines/runtime/reason.ts';
-import { describeEvent } from '../../journal/replay/describe-event.ts';
-import { describeEffect } from '../../journal/replay/divergence.ts';
-import type { Explanation } from '../../journal/replay/explain-entry.ts';
-import type { ReplayedStep } from '../../journal/replay/run-fold.ts';
-import { changedStates, chartPath, shortStateId } from '../../journal/replay/state-paths.ts';
-import type { TimelineEntry } from '../../journal/replay/timeline.ts';
-import { type ChartState, type ChartTransition, withDescendants } from '../../visualize/chart.ts';
-import { transitionText } from '../../visualize/labels.ts';
-import { ownCharts } from '../../visualize/own-charts.ts';
+import {
+  type ChartState,
+  type ChartTransition,
+  withDescendants,
+} from '../../node/chart-model/chart.ts';
+import { ownCharts } from '../../node/chart-model/own-charts.ts';
+import { describeEvent } from '../../node/event-log/replay/describe-event.ts';
+import { describeEffect } from '../../node/event-log/replay/divergence.ts';
+import type { Explanation } from '../../node/event-log/replay/explain-entry.ts';
+import type { ReplayedStep } from '../../node/event-log/replay/run-fold.ts';
+import { changedStates, chartPath, shortStateId } from '../../node/event-log/replay/state-paths.ts';
+import type { TimelineEntry } from '../../node/event-log/replay/timeline.ts';
+import { transitionText } from '../../tools/visualize/labels.ts';
 import { transitionsTaken } from './taken-transitions.ts';
 
 type States = ReadonlyMap<string, ChartState>;

@@ -1,5 +1,5 @@
-import { text, toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { text, toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Command } from '../command.ts';
 import { json, nodeSelectionFlags, reword, tls } from '../common-flags.ts';
 

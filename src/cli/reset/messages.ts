@@ -1,6 +1,6 @@
-import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
-import type { AllowedReset } from '../../recovery/plan-reset.ts';
-import type { NodeDirs, NodeFiles } from './node-files.ts';
+import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
+import type { NodeDirs, NodeFiles } from '../../cluster/recovery/node-files.ts';
+import type { AllowedReset } from '../../cluster/recovery/plan-reset.ts';
 
 export interface ResetPlan extends AllowedReset {
   readonly found: NodeFiles;

@@ -1,11 +1,13 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { type LocalAccessConfig, loadLocalAccessConfig } from '../../config/load-config.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { assertOwnDirectory } from '../../etcd/data-dir/ensure-data-dir.ts';
-import { moveAside } from '../../etcd/data-dir/move-aside.ts';
-import { acquireStateLock } from '../../etcd/data-dir/state-lock.ts';
-import { planReset, refused } from '../../recovery/plan-reset.ts';
+import { assertOwnDirectory } from '../../adapters/etcd/data-dir/ensure-data-dir.ts';
+import { moveAside } from '../../adapters/etcd/data-dir/move-aside.ts';
+import { acquireStateLock } from '../../adapters/etcd/data-dir/state-lock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { type LocalAccessConfig, loadLocalAccessConfig } from '../../base/config/load-config.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { existing, findNodeFiles, removeFiles } from '../../cluster/recovery/node-files.ts';
+import { planReset, refused } from '../../cluster/recovery/plan-reset.ts';
+import { probeMember } from '../../cluster/recovery/probe-member.ts';
 import { askLocalStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
@@ -14,8 +16,6 @@ import { confirm } from '../output/confirm.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
 import { nothingToResetLines, previewLines, type ResetPlan, warningsOf } from './messages.ts';
-import { existing, findNodeFiles, removeFiles } from './node-files.ts';
-import { probeMember } from './probe-member.ts';
 
 export function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {

@@ -1,5 +1,5 @@
-import { duration, matching, text, toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { duration, matching, text, toggle } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Command } from '../command.ts';
 import { decryptionKeyFlags, nodeSelectionFlags, store, timeout, tls } from '../common-flags.ts';

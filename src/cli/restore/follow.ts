@@ -1,5 +1,5 @@
 import type { InspectReport } from '../../../machines/inspect-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isTransientControlError } from '../client/control-client.ts';
 import type { RestoreWatch } from './watch.ts';
 

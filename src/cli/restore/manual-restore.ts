@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { restorePointName } from '../../../machines/backup/snapshot-id.ts';
-import { type ManualRestore, withManualRestore } from '../../backup/restore/manual-restore.ts';
-import type { ManualRestoreSource } from '../../backup/restore/restore-source.ts';
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { type ManualRestore, withManualRestore } from '../../cluster/restore/manual-restore.ts';
+import type { ManualRestoreSource } from '../../cluster/restore/restore-source.ts';
 import type { Invocation } from '../command.ts';
 import { nodeConfigOf } from '../etcd/own-cluster.ts';
 import { byteProgress } from '../output/byte-progress.ts';

@@ -1,7 +1,7 @@
 import type { Identity } from '../../../machines/facts.ts';
-import type { NamedMember } from '../../backup/restore/manual-restore-plan.ts';
-import { badConfig } from '../../config/bad-config.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { NamedMember } from '../../cluster/restore/manual-restore-plan.ts';
 import { countOf } from '../output/amounts.ts';
 
 export interface MembersGiven {

@@ -7,7 +7,7 @@ import {
   type RestoreSource,
 } from '../../../machines/preflight/restore.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { enforcePreflight } from '../../preflight/enforce.ts';
+import { enforcePreflight } from '../../base/preflight/enforce.ts';
 import { askRestoreDisk } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag } from '../own-flags.ts';

@@ -4,14 +4,14 @@ import { isBehind } from '../../../machines/backup/snapshot-order.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { readablePartOf } from '../../../machines/recovery/survivor.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
+import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import {
   discardedRangeOf,
   peerDataBlocker,
   type RestoreComparison,
   unreachableVoters,
-} from '../../recovery/plan-restore.ts';
+} from '../../cluster/recovery/plan-restore.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { linesOf, testOutcomeNames } from '../snapshot/render.ts';

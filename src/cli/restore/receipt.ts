@@ -1,5 +1,5 @@
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
-import type { RestoreReceipt } from '../../backup/restore/receipt.ts';
+import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { linesOf, type Row } from '../snapshot/render.ts';
 
 /** Formats a receipt. `path` is its file on the node that received the request. */

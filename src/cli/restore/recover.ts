@@ -1,20 +1,20 @@
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { endpointTls } from '../../certificates/tls.ts';
-import { throwOnConfigProblems } from '../../config/bad-config.ts';
-import { resolvePaths } from '../../config/paths.ts';
-import { createFindings } from '../../config/raw-values.ts';
-import { decideTls } from '../../config/tls-files.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { findRecoverySources, settledReport } from '../../recovery/find-sources.ts';
+import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
+import { createFindings } from '../../base/config/raw-values.ts';
+import { decideTls } from '../../base/config/tls-files.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { endpointTls } from '../../cluster/certificates/tls.ts';
+import { findRecoverySources, settledReport } from '../../cluster/recovery/find-sources.ts';
 import {
   chooseSource,
   planRecoveryRequest,
   recoveryViewOf,
   type SourceChoice,
   sourceRemedies,
-} from '../../recovery/plan-recovery.ts';
-import { recoverableLineage } from '../../recovery/refusals.ts';
-import { withLocalDataCheck } from '../../recovery/survivors.ts';
+} from '../../cluster/recovery/plan-recovery.ts';
+import { recoverableLineage } from '../../cluster/recovery/refusals.ts';
+import { withLocalDataCheck } from '../../cluster/recovery/survivors.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';

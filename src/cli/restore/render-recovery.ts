@@ -9,9 +9,9 @@ import type {
 import { conditionOf, isUnchecked, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
 import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
-import { describeUnknownData, type RecoveryView } from '../../recovery/plan-recovery.ts';
+import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { describeUnknownData, type RecoveryView } from '../../cluster/recovery/plan-recovery.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 import { testOutcomeNames } from '../snapshot/render.ts';

@@ -1,14 +1,14 @@
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
+import { expiryLines } from '../../adapters/etcd/data-dir/expire-moved-aside.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { howToStart } from '../../base/errors/how-to-start.ts';
 import type {
   FetchedRestore,
   LocalState,
   ManualRestore,
-} from '../../backup/restore/manual-restore.ts';
-import type { ManualRestoreReceipt } from '../../backup/restore/receipt.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { howToStart } from '../../errors/how-to-start.ts';
-import type { EtcdBinaries } from '../../etcd/binaries/etcd-binaries.ts';
-import { expiryLines } from '../../etcd/data-dir/expire-moved-aside.ts';
+} from '../../cluster/restore/manual-restore.ts';
+import type { ManualRestoreReceipt } from '../../cluster/restore/receipt.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { linesOf } from '../snapshot/render.ts';
 import { formatSeenSpan } from '../snapshot/render-changes.ts';

@@ -1,9 +1,12 @@
 import type { RestoreRequest } from '../../../machines/backup/planner/types.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import type { BackupReader } from '../../backup/snapshots/backup-reader.ts';
-import { parseRestoreRequest } from '../../backup/snapshots/follow-plan.ts';
-import { describePoint, type RestorablePoint } from '../../backup/snapshots/restorable-points.ts';
-import { refused } from '../../recovery/refusals.ts';
+import { parseRestoreRequest } from '../../cluster/backup/change-log/follow-plan.ts';
+import type { BackupReader } from '../../cluster/backup/listing/backup-reader.ts';
+import {
+  describePoint,
+  type RestorablePoint,
+} from '../../cluster/backup/listing/restorable-points.ts';
+import { refused } from '../../cluster/recovery/refusals.ts';
 import type { Invocation } from '../command.ts';
 import { pointInTimeOf } from '../snapshot/point-in-time.ts';
 import { pointInTimeFlags } from '../snapshot/point-in-time-flags.ts';

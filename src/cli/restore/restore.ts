@@ -2,8 +2,8 @@ import {
   findRestoreTarget,
   needsLineageConfirmation,
   planRestoreRequest,
-} from '../../recovery/plan-restore.ts';
-import { restoreModeOf } from '../../recovery/refusals.ts';
+} from '../../cluster/recovery/plan-restore.ts';
+import { restoreModeOf } from '../../cluster/recovery/refusals.ts';
 import { askHoldsKubernetes, askLogPosition, askStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, isOn } from '../own-flags.ts';

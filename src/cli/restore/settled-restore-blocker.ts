@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 import type { RestoreBlocker } from '../client/ask-reports.ts';
 
 const settleTimeoutMs = 20_000;

@@ -2,10 +2,10 @@ import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
 import type { InspectReport } from '../../../machines/inspect-report.ts';
 import type { RevisionRange } from '../../../machines/recovery/rank-sources.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { refused, refuseOtherLineage } from '../../recovery/refusals.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { refused, refuseOtherLineage } from '../../cluster/recovery/refusals.ts';
 import {
   askInspection,
   askReceipt,

@@ -2,7 +2,7 @@ import type { ErrorInfo, OperatorRestoreRequest } from '../../../machines/facts.
 import type { InspectedStep, InspectReport } from '../../../machines/inspect-report.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import { enteredStates, leavesOf } from '../../../machines/state-path.ts';
-import { describeRestoreSteps } from '../../backup/reports/restore-steps.ts';
+import { describeRestoreSteps } from '../../cluster/backup/reports/restore-steps.ts';
 
 export interface WatchedRequest {
   readonly kind: OperatorRestoreRequest['kind'];

@@ -1,5 +1,5 @@
-import { checkStore, type StoreReport } from '../../backup/store/check-store.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { checkStore, type StoreReport } from '../../adapters/object-stores/check-store.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type { Invocation } from '../command.ts';
 import { table } from '../output/table.ts';
 import { isOn } from '../own-flags.ts';

@@ -1,5 +1,13 @@
-import { directory, duration, file, integer, matching, text, toggle } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import {
+  directory,
+  duration,
+  file,
+  integer,
+  matching,
+  text,
+  toggle,
+} from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 import type { Argument, Command } from '../command.ts';
 import {
   decryptionKeyFlags,

@@ -1,9 +1,9 @@
-import { checkDeletion } from '../../backup/catalogue/deletion.ts';
-import { findEntry } from '../../backup/catalogue/find.ts';
-import { lineageDirectory } from '../../backup/chain/change-log-layout.ts';
-import { removeChangeLog } from '../../backup/chain/list-change-logs.ts';
-import { removeSnapshot } from '../../backup/snapshots/prune.ts';
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { lineageDirectory } from '../../cluster/backup/change-log/segments/change-log-layout.ts';
+import { removeChangeLog } from '../../cluster/backup/change-log/segments/list-change-logs.ts';
+import { findEntry } from '../../cluster/backup/listing/find.ts';
+import { checkDeletion } from '../../cluster/backup/retention/deletion.ts';
+import { removeSnapshot } from '../../cluster/backup/retention/prune.ts';
 import type { Invocation } from '../command.ts';
 import { formatSize } from '../output/amounts.ts';
 import { commandLineWith } from '../output/command-line.ts';

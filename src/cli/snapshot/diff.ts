@@ -1,12 +1,12 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
-import { changesSince } from '../../backup/snapshots/changes-since.ts';
-import { requirePlan } from '../../backup/snapshots/follow-plan.ts';
-import { type KeySelection, latin1Of } from '../../backup/snapshots/key-selection.ts';
-import { keysAt } from '../../backup/snapshots/keys-at.ts';
-import { valuesAt } from '../../backup/snapshots/values-at.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { requirePlan } from '../../cluster/backup/change-log/follow-plan.ts';
+import { changesSince } from '../../cluster/backup/key-history/changes-since.ts';
+import { type KeySelection, latin1Of } from '../../cluster/backup/key-history/key-selection.ts';
+import { keysAt } from '../../cluster/backup/key-history/keys-at.ts';
+import { valuesAt } from '../../cluster/backup/key-history/values-at.ts';
 import type { Invocation } from '../command.ts';
 import { isOn, usageError } from '../own-flags.ts';
 import { type BackupHistory, queryFor, withBackupHistory } from './backup-history.ts';

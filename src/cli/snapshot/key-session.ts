@@ -1,11 +1,11 @@
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import type {
   KeyContext,
   RestoreContext,
   RestoreRequest,
-} from '../../backup/restore-keys/request.ts';
-import type { Selector } from '../../backup/restore-keys/selector.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+} from '../../cluster/restore-keys/request.ts';
+import type { Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { commandFlag } from '../own-flags.ts';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { isOn } from '../own-flags.ts';
 import { listRanges } from './ranges.ts';

@@ -1,4 +1,4 @@
-import { RawKeys } from '../../etcd/client/raw-keys.ts';
+import { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
 import type { Invocation } from '../command.ts';
 import { resolveEtcdAccess } from '../etcd/own-cluster.ts';
 import type { Session } from '../session.ts';

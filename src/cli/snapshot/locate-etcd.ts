@@ -1,5 +1,5 @@
-import { locateEtcd } from '../../etcd/binaries/locate.ts';
-import { progressLines } from '../../etcd/binaries/progress-lines.ts';
+import { locateEtcd } from '../../adapters/etcd/binaries/locate.ts';
+import { progressLines } from '../../adapters/etcd/binaries/progress-lines.ts';
 import type { Invocation } from '../command.ts';
 import { etcdSearch } from '../etcd/search.ts';
 

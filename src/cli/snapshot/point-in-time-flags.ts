@@ -1,5 +1,5 @@
-import { age, integer, type Kind } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { age, integer, type Kind } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 
 /** An absolute time or an age, in milliseconds. */
 export type GivenTime = { readonly atMs: number } | { readonly agoMs: number };

@@ -1,5 +1,5 @@
 import type { PointInTime } from '../../../machines/backup/point-in-time.ts';
-import { systemClock } from '../../clock/clock.ts';
+import { systemClock } from '../../base/clock/clock.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, usageError } from '../own-flags.ts';
 import type { GivenTime } from './point-in-time-flags.ts';

@@ -1,8 +1,8 @@
 import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
-import { type PruneReport, pruneStore } from '../../backup/snapshots/prune.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
+import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { type PruneReport, pruneStore } from '../../cluster/backup/retention/prune.ts';
 import type { Invocation } from '../command.ts';
 import { withOwnEtcd } from '../etcd/own-cluster.ts';
 import { commandLineWith } from '../output/command-line.ts';

@@ -1,6 +1,6 @@
-import { type Selector, selectorOf } from '../../backup/restore-keys/selector.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import { readText, readTextStream } from '../../files/text.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { readText, readTextStream } from '../../base/files/text.ts';
+import { type Selector, selectorOf } from '../../cluster/restore-keys/selector.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, refuseBadFlags, usageError } from '../own-flags.ts';
 

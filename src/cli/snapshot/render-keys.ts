@@ -1,8 +1,8 @@
-import { type KeyChange, maxPauseMs } from '../../backup/restore-keys/deletion.ts';
-import type { KeyRow, SkipReason, Verdict } from '../../backup/restore-keys/key-plan.ts';
-import type { KeySource } from '../../backup/restore-keys/key-source.ts';
-import { printableKey } from '../../backup/restore-keys/selector.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { type KeyChange, maxPauseMs } from '../../cluster/restore-keys/deletion.ts';
+import type { KeyRow, SkipReason, Verdict } from '../../cluster/restore-keys/key-plan.ts';
+import type { KeySource } from '../../cluster/restore-keys/key-source.ts';
+import { printableKey } from '../../cluster/restore-keys/selector.ts';
 import { countOf } from '../output/amounts.ts';
 
 const maxListedKeys = 20;

@@ -1,8 +1,8 @@
 import { reportedTestOutcome } from '../../../machines/backup/defects.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import type { RestoreTestRecord } from '../../../machines/backup/snapshot-record.ts';
-import type { Listing } from '../../backup/catalogue/read-catalogue.ts';
-import { sanitizeLines } from '../../errors/sanitize.ts';
+import { sanitizeLines } from '../../base/errors/sanitize.ts';
+import type { Listing } from '../../cluster/backup/listing/read-catalogue.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';
 

@@ -1,7 +1,7 @@
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
-import { decodeKubernetesValue, type KubernetesValue } from '../../kubernetes/decode.ts';
-import { hideSecretData, toYaml } from '../../kubernetes/yaml.ts';
+import { decodeKubernetesValue, type KubernetesValue } from '../../adapters/kubernetes/decode.ts';
+import { hideSecretData, toYaml } from '../../adapters/kubernetes/yaml.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import { diffLines } from '../output/line-diff.ts';
 
 export interface YamlOptions {

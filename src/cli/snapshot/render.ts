@@ -4,8 +4,8 @@ import type {
   SnapshotRecord,
 } from '../../../machines/backup/snapshot-record.ts';
 import { largest } from '../../../machines/largest.ts';
-import { reportedRestoreTest } from '../../backup/snapshots/restore-test-status.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { reportedRestoreTest } from '../../cluster/backup/reports/restore-test-status.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 export interface SnapshotView {

@@ -1,18 +1,18 @@
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import {
   isWritten,
   type PlannedKey,
   type RestoreOptions,
-} from '../../backup/restore-keys/key-plan.ts';
+} from '../../cluster/restore-keys/key-plan.ts';
 import {
   type KeySource,
   readKeySource,
   unmatchedSelectors,
-} from '../../backup/restore-keys/key-source.ts';
-import { planKeys, refuseNewConflicts } from '../../backup/restore-keys/plan-keys.ts';
-import { putBack } from '../../backup/restore-keys/put-back.ts';
-import type { RestoreContext } from '../../backup/restore-keys/request.ts';
-import type { Selector } from '../../backup/restore-keys/selector.ts';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
+} from '../../cluster/restore-keys/key-source.ts';
+import { planKeys, refuseNewConflicts } from '../../cluster/restore-keys/plan-keys.ts';
+import { putBack } from '../../cluster/restore-keys/put-back.ts';
+import type { RestoreContext } from '../../cluster/restore-keys/request.ts';
+import type { Selector } from '../../cluster/restore-keys/selector.ts';
 import type { Invocation } from '../command.ts';
 import { refuseChangeInObserveMode } from '../etcd/own-cluster.ts';
 import { countOf } from '../output/amounts.ts';

@@ -1,5 +1,5 @@
-import { file, type Kind, matching, text } from '../../config/kinds.ts';
-import { option } from '../../config/option.ts';
+import { file, type Kind, matching, text } from '../../base/config/kinds.ts';
+import { option } from '../../base/config/option.ts';
 
 /** A flag that may be repeated. A key can contain a comma, so its values are joined by newlines. */
 function repeated(placeholder: string): Kind<readonly string[]> {

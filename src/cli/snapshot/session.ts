@@ -1,9 +1,9 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { type OpenSnapshots, openSnapshots } from '../../backup/snapshots/open-snapshots.ts';
-import { storeIdentityVerifier } from '../../backup/snapshots/store-identity.ts';
-import { storeRecordAt } from '../../backup/snapshots/store-record.ts';
-import { resolvePaths } from '../../config/paths.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { resolvePaths } from '../../base/config/paths.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { storeIdentityVerifier } from '../../cluster/backup/listing/store-identity.ts';
+import { storeRecordAt } from '../../cluster/backup/listing/store-record.ts';
+import { type OpenSnapshots, openSnapshots } from '../../cluster/backup/open-snapshots.ts';
 import type { Invocation } from '../command.ts';
 import { inSession, type Session } from '../session.ts';
 import { chooseStore, explainMissing } from './choose-store.ts';

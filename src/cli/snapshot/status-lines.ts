@@ -9,7 +9,7 @@ import type {
   StatusReport,
 } from '../../../machines/status-report.ts';
 import { describeUnknown, isUnknown } from '../../../machines/verdict.ts';
-import { backupVerdict } from '../../backup/reports/backup-verdict.ts';
+import { backupVerdict } from '../../cluster/backup/reports/backup-verdict.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 
 type BackupStatus = Pick<StatusReport, 'quorum' | 'snapshots'>;

@@ -1,7 +1,7 @@
 import { chmod } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { E2dError, textOf } from '../../errors/e2d-error.ts';
-import { writeFileAtomically } from '../../files/atomic-file.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { writeFileAtomically } from '../../base/files/atomic-file.ts';
 import { metricsText, metricsWhileWaiting } from '../../node/reports/metrics-text.ts';
 import { askStatus } from '../client/ask-reports.ts';
 import { isTransientControlError } from '../client/control-client.ts';

@@ -1,6 +1,6 @@
 import { quotedWords, shellQuote } from '../../../machines/shell-quote.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { defaultConfigFile, nodeSelectorOptions } from '../../config/choose-config-file.ts';
+import { defaultConfigFile, nodeSelectorOptions } from '../../base/config/choose-config-file.ts';
 import { remoteFlags } from '../client/remote-node.ts';
 import type { Invocation } from '../command.ts';
 import type { Terminal } from '../output/terminal.ts';

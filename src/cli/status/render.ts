@@ -6,9 +6,9 @@ import type {
   StatusReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
+import { styled } from '../../base/terminal/styled-line.ts';
 import { checkWarning, failsHandshake, nothingToDo, verdictOf } from '../../node/reports/health.ts';
-import { styled } from '../../terminal/styled-line.ts';
 import { type Screen, screenOf } from '../inspect/screen.ts';
 import { formatAge, formatSize } from '../output/amounts.ts';
 import { table } from '../output/table.ts';

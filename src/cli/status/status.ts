@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { systemClock } from '../../clock/clock.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
 import { exitCodeOf, healthOf } from '../../node/reports/health.ts';
 import { askMembers, askStatus } from '../client/ask-reports.ts';
 import { isTransientControlError } from '../client/control-client.ts';

@@ -1,6 +1,6 @@
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { E2dError } from '../../errors/e2d-error.ts';
-import { sanitize } from '../../errors/sanitize.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { sanitize } from '../../base/errors/sanitize.ts';
 import { oneLineStatus } from '../status/render.ts';
 
 /** The last notification sent to systemd, with its monotonic time. */

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Clock } from '../../clock/clock.ts';
-import { startPolling } from '../../clock/polling.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import type { Log } from '../../log/create-log.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import { startPolling } from '../../base/clock/polling.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import type { Log } from '../../base/log/create-log.ts';
+import { throttledLogger } from '../../base/log/throttled-logger.ts';
 import type { NodeControl } from '../../node/control.ts';
-import { throttledLogger } from '../../runtime/throttled-logger.ts';
 import { type LastNotification, nextNotification, serviceStatusOf } from './next-notification.ts';
 
 interface SystemdOptions {

@@ -1,8 +1,8 @@
-import { systemClock } from '../../clock/clock.ts';
-import { flagValueRedactor } from '../../config/redact.ts';
-import { EtcdLog } from '../../etcd/process/etcd-log.ts';
-import { type RedactedLine, redactLog } from '../../etcd/process/redact-log.ts';
-import { describeSystemError } from '../../journal/system-error.ts';
+import { EtcdLog } from '../../adapters/etcd/process/etcd-log.ts';
+import { type RedactedLine, redactLog } from '../../adapters/etcd/process/redact-log.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { flagValueRedactor } from '../../base/config/redact.ts';
+import { describeSystemError } from '../event-log/system-error.ts';
 import { listSegments, readTail } from './state-files.ts';
 
 /** What a node's state directory contributes to an incident bundle. */

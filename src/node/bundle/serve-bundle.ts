@@ -1,9 +1,9 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { systemClock } from '../../clock/clock.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { redactedConfig } from '../../config/redact.ts';
-import type { ControlParameters } from '../../control/requests.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { redactedConfig } from '../../base/config/redact.ts';
+import type { ControlParameters } from '../admin-api/requests.ts';
 import { readBundleContent } from './evidence.ts';
 import { listSegments, readSegment } from './state-files.ts';
 

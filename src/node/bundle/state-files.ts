@@ -1,10 +1,10 @@
 import { createReadStream } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { eventLogDirOf } from '../../config/paths.ts';
-import { nullIfMissing } from '../../files/missing.ts';
-import { bytesOf } from '../../journal/log-bytes.ts';
-import { compressedSuffix, parseSegmentName } from '../../journal/segment-name.ts';
+import { eventLogDirOf } from '../../base/config/paths.ts';
+import { nullIfMissing } from '../../base/files/missing.ts';
+import { bytesOf } from '../event-log/log-bytes.ts';
+import { compressedSuffix, parseSegmentName } from '../event-log/segment-name.ts';
 
 /** A segment is closed at 8 MiB, and its last entry may cross that mark. */
 export const maxSegmentBytes = 10 * 1024 * 1024;

@@ -1,7 +1,11 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { crashLoopCount, crashWindowMs, recentCrashes } from '../../../machines/member/crashes.ts';
-import { ownStatus } from '../../../machines/member/status.ts';
+import {
+  crashLoopCount,
+  crashWindowMs,
+  recentCrashes,
+} from '../../../machines/local-member/crashes.ts';
+import { ownStatus } from '../../../machines/local-member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
 import { isSecure } from '../../../machines/schemes.ts';
 import type {
@@ -10,7 +14,7 @@ import type {
   SyncReport,
   WaitReport,
 } from '../../../machines/status-report.ts';
-import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { formatWholeSeconds } from '../../cluster/backup/reports/snapshot-status.ts';
 import { electionWindowMs, slowAboveMs } from '../metrics-history.ts';
 
 /** A rolling restart of five members hands leadership over up to four times. */

@@ -16,23 +16,32 @@ import type {
 } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { isClaimOf } from '../../../machines/lifecycle/clean-shutdown.ts';
-import { ownStatus } from '../../../machines/member/status.ts';
+import { ownStatus } from '../../../machines/local-member/status.ts';
 import { leftOnRequest } from '../../../machines/membership/size.ts';
 import { isListedAt, quorumOf, votersOf } from '../../../machines/quorum.ts';
 import type { RuleId } from '../../../machines/rules.ts';
-import { finalSnapshotLogEvents } from '../../backup/reports/final-snapshot-log-events.ts';
-import { changesWarning, formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
-import { storeWarning } from '../../backup/reports/store-warning.ts';
-import { failedRestoreTestWarning } from '../../backup/snapshots/restore-test-status.ts';
-import { formatDuration } from '../../config/durations.ts';
-import { controlLogEvents, controlWarning } from '../../control-store/control-log-events.ts';
-import { databaseFullLogEvents, freeSpaceLogEvents } from '../../defrag/database-log-events.ts';
-import { defragmentationLogEvents } from '../../defrag/report.ts';
-import { corruptWarning } from '../../member/corrupt-warning.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
-import type { LogEvent } from '../../runtime/log-events.ts';
-import { shutdownLogEvents } from '../../shutdown/shutdown-log-events.ts';
-import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
+import { formatDuration } from '../../base/config/durations.ts';
+import { finalSnapshotLogEvents } from '../../cluster/backup/reports/final-snapshot-log-events.ts';
+import { failedRestoreTestWarning } from '../../cluster/backup/reports/restore-test-status.ts';
+import {
+  changesWarning,
+  formatWholeSeconds,
+} from '../../cluster/backup/reports/snapshot-status.ts';
+import { storeWarning } from '../../cluster/backup/reports/store-warning.ts';
+import {
+  controlLogEvents,
+  controlWarning,
+} from '../../cluster/control-files/control-log-events.ts';
+import {
+  databaseFullLogEvents,
+  freeSpaceLogEvents,
+} from '../../cluster/defrag/database-log-events.ts';
+import { defragmentationLogEvents } from '../../cluster/defrag/report.ts';
+import { corruptWarning } from '../../cluster/local-member/corrupt-warning.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { LogEvent } from '../../cluster/shared/log-events.ts';
+import { shutdownLogEvents } from '../../cluster/shutdown/shutdown-log-events.ts';
+import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
 import { describeOtherNodes } from './lost-quorum.ts';
 import { memberEvents } from './member-events.ts';
 import { pauseEvents } from './pause.ts';

@@ -4,7 +4,7 @@ import { type ChartName, chartNames } from '../../../machines/index.ts';
 import type { ActiveState, InspectedChart } from '../../../machines/inspect-report.ts';
 import { releasedId, releasedValue } from '../../../machines/renamed-states.ts';
 import { isActive, type NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
 
 interface Times {
   /** XState keeps the same list until the chart changes its state. */

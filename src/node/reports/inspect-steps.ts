@@ -4,7 +4,7 @@ import type { Decision } from '../../../machines/lifecycle/decision.ts';
 import { toErrorInfo } from '../../../machines/runtime/params.ts';
 import { ownReasonOf } from '../../../machines/runtime/reason.ts';
 import { statePath } from '../../../machines/state-path.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import { summaryOf } from './inspect-summary.ts';
 
 export interface StepBounds {

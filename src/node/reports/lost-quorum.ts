@@ -1,8 +1,8 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { logFor } from '../../../machines/member/local-raft-log.ts';
-import { ownStatus } from '../../../machines/member/status.ts';
+import { logFor } from '../../../machines/local-member/local-raft-log.ts';
+import { ownStatus } from '../../../machines/local-member/status.ts';
 import { isNodeOfReportedMember } from '../../../machines/membership/members-without-e2d.ts';
 import { localLineage } from '../../../machines/node/identities.ts';
 import { isListedAt, isSameAddress, quorumOf } from '../../../machines/quorum.ts';
@@ -12,7 +12,7 @@ import { type Advice, advise, runCommand, takeAction } from '../../../machines/r
 import { refuseRestoreRequest } from '../../../machines/restore-requests/refuse-request.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { MemberReport, WaitReport } from '../../../machines/status-report.ts';
-import { memberReports, namesOf } from '../../membership/member-reports.ts';
+import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /**

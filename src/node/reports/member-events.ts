@@ -5,9 +5,9 @@ import {
   membersWithoutE2d,
 } from '../../../machines/membership/members-without-e2d.ts';
 import type { MemberReport } from '../../../machines/status-report.ts';
-import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
-import type { LogEvent } from '../../runtime/log-events.ts';
+import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { isStuck } from './next-step.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;

@@ -1,7 +1,7 @@
 import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { takeoverOf } from '../../../machines/lifecycle/clean-shutdown.ts';
-import { observedPause } from '../../../machines/member/status.ts';
+import { observedPause } from '../../../machines/local-member/status.ts';
 import { isNodeOfReportedMember } from '../../../machines/membership/members-without-e2d.ts';
 import { desiredSizeOf, hasDataOfDepartedMember } from '../../../machines/membership/size.ts';
 import { restartsUnderWay } from '../../../machines/rolling-restart/progress.ts';
@@ -9,10 +9,13 @@ import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { statePath } from '../../../machines/state-path.ts';
 import type { MemberReport, StatusReport } from '../../../machines/status-report.ts';
-import { describeRestoreSteps } from '../../backup/reports/restore-steps.ts';
-import { formatWholeSeconds, snapshotWarnings } from '../../backup/reports/snapshot-status.ts';
-import { namesOf } from '../../membership/member-reports.ts';
-import type { PendingTimer } from '../../runtime/driver.ts';
+import { describeRestoreSteps } from '../../cluster/backup/reports/restore-steps.ts';
+import {
+  formatWholeSeconds,
+  snapshotWarnings,
+} from '../../cluster/backup/reports/snapshot-status.ts';
+import { namesOf } from '../../cluster/membership/member-reports.ts';
+import type { PendingTimer } from '../driver/driver.ts';
 import { credentialsWarning } from './causes.ts';
 import {
   checkWarning,

@@ -1,13 +1,13 @@
 import type { NodeContext } from '../../../machines/context.ts';
-import { observedPause } from '../../../machines/member/status.ts';
+import { observedPause } from '../../../machines/local-member/status.ts';
 import {
   describePauseAuthor,
   describePauseDuration,
 } from '../../../machines/membership/refuse-paused.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
-import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
-import type { LogEvent } from '../../runtime/log-events.ts';
+import { formatWholeSeconds } from '../../cluster/backup/reports/snapshot-status.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { LogEvent } from '../../cluster/shared/log-events.ts';
 
 /** Returns the pause for a report. The field is absent if the pause state is unknown. */
 export function pauseReport(context: NodeContext, nowMs: number): Pick<StatusReport, 'pause'> {

@@ -1,5 +1,5 @@
-import type { DriverEntry } from '../../runtime/effects.ts';
-import type { LogEvent } from '../../runtime/log-events.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { LogEvent } from '../../cluster/shared/log-events.ts';
 import { permanentQuorumLoss } from './lost-quorum.ts';
 
 type Step = Pick<DriverEntry, 'atMs' | 'snapshot'>;

@@ -1,7 +1,7 @@
 import type { Member, MemberId } from '../../../machines/facts.ts';
-import { ownStatus } from '../../../machines/member/status.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
-import type { LogEvent } from '../../runtime/log-events.ts';
+import { ownStatus } from '../../../machines/local-member/status.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { LogEvent } from '../../cluster/shared/log-events.ts';
 
 type Step = Pick<DriverEntry, 'snapshot'>;
 

@@ -1,7 +1,7 @@
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import type { OwnProbe } from '../../../machines/probe-facts.ts';
 import { statePath, withoutRegions } from '../../../machines/state-path.ts';
-import type { DriverEntry } from '../../runtime/effects.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
 import type { StatusInputs } from './status.ts';
 import { etcdFinding, quorumFinding } from './verdicts.ts';
 

@@ -4,8 +4,12 @@ import { writesAreRefused } from '../../../machines/defrag/quota.ts';
 import type { ErrorInfo, MemberId, PeerLog } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
 import { describeOlderCopy } from '../../../machines/lifecycle/older-copy.ts';
-import { logFor } from '../../../machines/member/local-raft-log.ts';
-import { etcdIsNotRunning, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
+import { logFor } from '../../../machines/local-member/local-raft-log.ts';
+import {
+  etcdIsNotRunning,
+  ownStatus,
+  quorumIsHeld,
+} from '../../../machines/local-member/status.ts';
 import { membersWithoutE2d } from '../../../machines/membership/members-without-e2d.ts';
 import { needsOperator } from '../../../machines/node/announcement.ts';
 import { identityOfPlan } from '../../../machines/node/identities.ts';
@@ -33,30 +37,33 @@ import type {
   StoreAges,
 } from '../../../machines/status-report.ts';
 import { isUnknown, type Verdicts } from '../../../machines/verdict.ts';
+import { failedCheckOf } from '../../adapters/etcd/probes/failed-check.ts';
+import type { Clock } from '../../base/clock/clock.ts';
 import {
   type BackupInputs,
   formatWholeSeconds,
   olderPeersWarning,
   snapshotReport,
   snapshotWarnings,
-} from '../../backup/reports/snapshot-status.ts';
-import { storeWarning } from '../../backup/reports/store-warning.ts';
-import type { Clock } from '../../clock/clock.ts';
-import { controlWarning } from '../../control-store/control-log-events.ts';
-import { almostFullWarning, highUsageWarning } from '../../defrag/database-log-events.ts';
+} from '../../cluster/backup/reports/snapshot-status.ts';
+import { storeWarning } from '../../cluster/backup/reports/store-warning.ts';
+import { controlWarning } from '../../cluster/control-files/control-log-events.ts';
+import { almostFullWarning, highUsageWarning } from '../../cluster/defrag/database-log-events.ts';
 import {
   diskSpaceReport,
   lowDiskWarnings,
   skippedDefragmentations,
-} from '../../defrag/disk-space.ts';
-import { fragmentedWarning } from '../../defrag/report.ts';
-import { failedCheckOf } from '../../etcd/probes/failed-check.ts';
-import { corruptWarning, writesBlockedWarning } from '../../member/corrupt-warning.ts';
-import { fallbackWarnings } from '../../member/fallback-warnings.ts';
-import { memberReports, namesOf } from '../../membership/member-reports.ts';
-import type { PendingTimer } from '../../runtime/driver.ts';
-import type { GossipSearch } from '../../runtime/gossip.ts';
-import { tlsMigrationBlocker, tlsProgress } from '../../tls-migration/report.ts';
+} from '../../cluster/defrag/disk-space.ts';
+import { fragmentedWarning } from '../../cluster/defrag/report.ts';
+import {
+  corruptWarning,
+  writesBlockedWarning,
+} from '../../cluster/local-member/corrupt-warning.ts';
+import { fallbackWarnings } from '../../cluster/local-member/fallback-warnings.ts';
+import { memberReports, namesOf } from '../../cluster/membership/member-reports.ts';
+import type { GossipSearch } from '../../cluster/shared/gossip.ts';
+import { tlsMigrationBlocker, tlsProgress } from '../../cluster/tls-migration/report.ts';
+import type { PendingTimer } from '../driver/driver.ts';
 import {
   causeWarnings,
   crashReport,

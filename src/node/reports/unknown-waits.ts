@@ -2,7 +2,7 @@ import { advise, takeAction } from '../../../machines/remedy.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
 import { isUnknown, type Verdicts } from '../../../machines/verdict.ts';
-import { formatWholeSeconds } from '../../backup/reports/snapshot-status.ts';
+import { formatWholeSeconds } from '../../cluster/backup/reports/snapshot-status.ts';
 
 /**
  * S24: replaces the explanation of a lost quorum if e2d has only failed to check. Otherwise an

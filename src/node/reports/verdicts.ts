@@ -1,7 +1,11 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
 import { joinWithAnd } from '../../../machines/join-with-and.ts';
-import { etcdIsNotRunning, ownStatus, quorumIsHeld } from '../../../machines/member/status.ts';
+import {
+  etcdIsNotRunning,
+  ownStatus,
+  quorumIsHeld,
+} from '../../../machines/local-member/status.ts';
 import { quorumOf, votersOf } from '../../../machines/quorum.ts';
 import { checkOf, conditionOf, reportOfCheck } from '../../../machines/recovery/survivor.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
@@ -16,8 +20,8 @@ import {
   type Verdict,
   type Verdicts,
 } from '../../../machines/verdict.ts';
-import { backupVerdict } from '../../backup/reports/backup-verdict.ts';
-import { failedCheckOf, whyNoStatus } from '../../etcd/probes/failed-check.ts';
+import { failedCheckOf, whyNoStatus } from '../../adapters/etcd/probes/failed-check.ts';
+import { backupVerdict } from '../../cluster/backup/reports/backup-verdict.ts';
 import { plausiblePeersWithQuorum } from './witnesses.ts';
 
 /** The evidence that is not in the chart, and the ages of the evidence that is. */

@@ -1,7 +1,7 @@
 import { isBackupDamage } from '../../../machines/backup/defects.ts';
 import { liveDataFillsQuota, writesAreRefused } from '../../../machines/defrag/quota.ts';
 import { isBoundByRollback, rollbackPlanStep } from '../../../machines/lifecycle/rollback.ts';
-import { clusterIsForeign } from '../../../machines/member/status.ts';
+import { clusterIsForeign } from '../../../machines/local-member/status.ts';
 import { runsWithQuorum } from '../../../machines/quorum.ts';
 import {
   type Advice,
@@ -13,7 +13,7 @@ import {
 import { rollbackProposer } from '../../../machines/restore-requests/claims.ts';
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
 import type { WaitReport } from '../../../machines/status-report.ts';
-import { liveDataFullReport } from '../../defrag/database-log-events.ts';
+import { liveDataFullReport } from '../../cluster/defrag/database-log-events.ts';
 import { quorumWait } from './lost-quorum.ts';
 import { rivalWarning } from './rival-warning.ts';
 

@@ -1,6 +1,6 @@
 import type { NodeContext } from '../../../machines/context.ts';
 import type { Peer } from '../../../machines/facts.ts';
-import { peersReportingQuorum } from '../../../machines/member/status.ts';
+import { peersReportingQuorum } from '../../../machines/local-member/status.ts';
 import { isNodeOfMember, quorumOf, votersOf } from '../../../machines/quorum.ts';
 
 /**

@@ -2,8 +2,8 @@ import type { Member, MemberId, MemberList } from '../../../machines/facts.ts';
 import type { MembershipChange } from '../../../machines/membership/evidence.ts';
 import { isListedAt } from '../../../machines/quorum.ts';
 import { hasSameUrls } from '../../../machines/tls-migration/listing.ts';
-import type { Timers } from '../../clock/clock.ts';
-import { pause } from '../../clock/pause.ts';
+import type { Timers } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
 
 const pollIntervalMs = 1_000;
 

@@ -1,6 +1,6 @@
 import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
-import type { Clock } from '../../clock/clock.ts';
-import { startPolling } from '../../clock/polling.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import { startPolling } from '../../base/clock/polling.ts';
 import type { ObservedEtcd } from './observed-etcd.ts';
 
 /** The time that the chart gets to detect a responding etcd: initially, and at most. */

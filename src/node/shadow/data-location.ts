@@ -1,11 +1,15 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { z } from 'zod';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { diskOf, findMissingDiskByMarkers, type MissingDisk } from '../../disk/missing-disk.ts';
-import { jsonOrNull } from '../../errors/json-or-null.ts';
-import { readSmallFile } from '../../etcd/data-dir/small-file.ts';
-import { writeFileAtomically } from '../../files/atomic-file.ts';
+import { readSmallFile } from '../../adapters/etcd/data-dir/small-file.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { jsonOrNull } from '../../base/errors/json-or-null.ts';
+import { writeFileAtomically } from '../../base/files/atomic-file.ts';
+import {
+  diskOf,
+  findMissingDiskByMarkers,
+  type MissingDisk,
+} from '../../cluster/disk/missing-disk.ts';
 
 const locationSchema = z.object({
   dataDir: z.string(),

@@ -1,14 +1,14 @@
 import { shouldDefragmentAutomatically } from '../../../machines/defrag/defragmentation.ts';
 import { effectDescriptions, type NodeEffects } from '../../../machines/effects.ts';
 import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
-import { rejectOnAbort } from '../../clock/reject-on-abort.ts';
-import { measureDatabases } from '../../defrag/defragment.ts';
-import { readClusterRecord } from '../../etcd/membership/cluster-record.ts';
-import { queryMembers } from '../../etcd/membership/member-statuses.ts';
-import { reasonNotToKill } from '../../member/hung-etcd.ts';
-import { refuseOtherData } from '../../member/launch-own-etcd.ts';
-import { gossipEffects } from '../../peers/effects.ts';
-import type { Effects } from '../../runtime/effects.ts';
+import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
+import { queryMembers } from '../../adapters/etcd/probes/member-statuses.ts';
+import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
+import { measureDatabases } from '../../cluster/defrag/defragment.ts';
+import { reasonNotToKill } from '../../cluster/local-member/hung-etcd.ts';
+import { refuseOtherData } from '../../cluster/local-member/launch-own-etcd.ts';
+import { gossipEffects } from '../../cluster/peers/effects.ts';
+import type { Effects } from '../../cluster/shared/effects.ts';
 import {
   awaitObservedEffect,
   changeStatusIn,

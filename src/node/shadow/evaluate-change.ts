@@ -3,11 +3,11 @@ import type { ErrorInfo } from '../../../machines/facts.ts';
 import type { MembershipChange, RaftProgressPair } from '../../../machines/membership/evidence.ts';
 import { refuseChange } from '../../../machines/membership/refuse-change.ts';
 import type { Refusal } from '../../../machines/rules.ts';
-import { plainErrorOf } from '../../etcd/client/etcd-error.ts';
-import { firstWithQuorum } from '../../etcd/client/require-quorum.ts';
-import { assumesMemberIsDead, observe } from '../../etcd/membership/change-membership.ts';
-import { leaderTimeoutMs, stepOptionsOf } from '../../etcd/membership/locked-work.ts';
-import { type NodeResources, peersOf } from '../../runtime/resources.ts';
+import { plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
+import { firstWithQuorum } from '../../adapters/etcd/client/require-quorum.ts';
+import { assumesMemberIsDead, observe } from '../../cluster/membership/change-membership.ts';
+import { leaderTimeoutMs, stepOptionsOf } from '../../cluster/membership/locked-work.ts';
+import { type NodeResources, peersOf } from '../../cluster/shared/resources.ts';
 import type { ReadOnlyHost } from '../host.ts';
 
 /** A stand-in for the lock. An observing e2d takes no lock and has counted no changes. */

@@ -7,9 +7,9 @@ import {
   shareReplay,
 } from 'rxjs';
 import type { DataOwner } from '../../../machines/disk-facts.ts';
-import type { EtcdEndpoint } from '../../etcd/client/endpoint.ts';
-import { certificateProblemIn, toEtcdError } from '../../etcd/client/etcd-error.ts';
-import { abortable$, repeatProbe$ } from '../../etcd/probes/repeat-probe.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { certificateProblemIn, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import { abortable$, repeatProbe$ } from '../../adapters/etcd/probes/repeat-probe.ts';
 
 /** The state of the etcd that another manager runs on this machine, from a probe of its address. */
 export type ObservedEtcd =

@@ -2,7 +2,7 @@ import { concatMap, filter, map, merge, NEVER, type Observable, scan, take } fro
 import type { DataOwner } from '../../../machines/disk-facts.ts';
 import type { EtcdExitReason } from '../../../machines/exit-facts.ts';
 import type { NodeEvent } from '../../../machines/node/events.ts';
-import type { Observers } from '../../runtime/effects.ts';
+import type { Observers } from '../../cluster/shared/effects.ts';
 import { createObservers } from '../observers.ts';
 import type { ShadowResources } from './shadow-host.ts';
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { type SeenMember, shadowIdentity } from '../../../machines/lifecycle/shadow-identity.ts';
 import type { Prepared } from '../../../machines/node/prepared.ts';
-import { currentGossipState } from '../../peers/peerless-etcds.ts';
+import { currentGossipState } from '../../cluster/peers/peerless-etcds.ts';
 import type { ShadowResources } from './shadow-host.ts';
 
 /**

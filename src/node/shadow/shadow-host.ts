@@ -2,20 +2,24 @@ import { join } from 'node:path';
 import { concatMap, firstValueFrom, type Observable, type Subscription } from 'rxjs';
 import type { DataOwner, HostCheck } from '../../../machines/disk-facts.ts';
 import type { Identity } from '../../../machines/facts.ts';
-import type { NodeConfig } from '../../config/node-config.ts';
-import { unknownDataResult } from '../../disk/disk-inspector.ts';
-import { markerLocationOf } from '../../disk/machine-marker.ts';
-import { findMissingDisk } from '../../disk/missing-disk.ts';
-import { textOf } from '../../errors/e2d-error.ts';
-import { identityPath, readIdentity, writeIdentity } from '../../etcd/data-dir/identity-file.ts';
-import { inspectDataDir } from '../../etcd/data-dir/inspect-data-dir.ts';
-import { findEtcd } from '../../etcd/process/adopt.ts';
-import type { EtcdProcess, ProcessActivity } from '../../etcd/process/etcd-process.ts';
-import { conditionOf, respondsAt } from '../../etcd/process/process-condition.ts';
-import type { Log } from '../../log/create-log.ts';
-import type { UngossipedEtcdStore } from '../../peers/host.ts';
-import { ungossipedEtcdFile } from '../../peers/peerless-etcds-file.ts';
-import type { NodeResources } from '../../runtime/resources.ts';
+import {
+  identityPath,
+  readIdentity,
+  writeIdentity,
+} from '../../adapters/etcd/data-dir/identity-file.ts';
+import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
+import { findEtcd } from '../../adapters/etcd/process/adopt.ts';
+import type { EtcdProcess, ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
+import { conditionOf, respondsAt } from '../../adapters/etcd/process/process-condition.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import type { Log } from '../../base/log/create-log.ts';
+import { unknownDataResult } from '../../cluster/disk/disk-inspector.ts';
+import { markerLocationOf } from '../../cluster/disk/machine-marker.ts';
+import { findMissingDisk } from '../../cluster/disk/missing-disk.ts';
+import type { UngossipedEtcdStore } from '../../cluster/peers/host.ts';
+import { ungossipedEtcdFile } from '../../cluster/peers/peerless-etcds-file.ts';
+import type { NodeResources } from '../../cluster/shared/resources.ts';
 import type { ReadOnlyHost } from '../host.ts';
 import { DataLocation, dataDirRemedy } from './data-location.ts';
 import type { ObservedEtcd } from './observed-etcd.ts';

@@ -1,10 +1,10 @@
 import { defectOf } from '../../../machines/backup/defects.ts';
 import { planRetention } from '../../../machines/backup/retention.ts';
-import { renderBackupMeta } from '../../../src/backup/catalogue/backup-meta.ts';
-import { findEntry } from '../../../src/backup/catalogue/find.ts';
-import { Catalogue, type Listing } from '../../../src/backup/catalogue/read-catalogue.ts';
 import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import { renderBackupMeta } from '../../../src/cluster/backup/listing/backup-meta.ts';
+import { findEntry } from '../../../src/cluster/backup/listing/find.ts';
+import { Catalogue, type Listing } from '../../../src/cluster/backup/listing/read-catalogue.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { MemoryStore } from '../../support/memory-store.ts';
 import type { Target } from '../fuzz.ts';
 

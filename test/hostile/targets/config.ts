@@ -1,10 +1,10 @@
+import type { HostEnvironment } from '../../../src/base/config/host-environment.ts';
+import { loadConfig } from '../../../src/base/config/load-config.ts';
+import { optionNames, options, variableOf } from '../../../src/base/config/options.ts';
+import { redactedConfig } from '../../../src/base/config/redact.ts';
 import { commonFlags } from '../../../src/cli/common-flags.ts';
 import { readArguments } from '../../../src/cli/read-arguments.ts';
-import type { HostEnvironment } from '../../../src/config/host-environment.ts';
-import { loadConfig } from '../../../src/config/load-config.ts';
-import { optionNames, options, variableOf } from '../../../src/config/options.ts';
-import { redactedConfig } from '../../../src/config/redact.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import type { Target } from '../fuzz.ts';
 
 const secret = 'hunter2-hunter2';

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { askInspection, askStatus } from '../../../src/cli/client/ask-reports.ts';
 import { renderInspect } from '../../../src/cli/inspect/render.ts';
 import { renderStatus } from '../../../src/cli/status/render.ts';
-import { type ControlServer, serveControl } from '../../../src/control/control-server.ts';
-import { tokenPathOf } from '../../../src/control/control-token.ts';
+import { type ControlServer, serveControl } from '../../../src/node/admin-api/control-server.ts';
+import { tokenPathOf } from '../../../src/node/admin-api/control-token.ts';
 import { suspectingRun } from '../../support/inspect-example.ts';
 import type { Target } from '../fuzz.ts';
 

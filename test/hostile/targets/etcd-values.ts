@@ -1,26 +1,26 @@
 import { X509Certificate } from 'node:crypto';
 import { nextRotationAction } from '../../../machines/certificates/next-rotation-action.ts';
-import { bundleAfter } from '../../../src/certificates/rotation/bundle.ts';
-import { readMemberReports } from '../../../src/certificates/rotation/member-reports.ts';
-import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
+import type { EtcdEndpoint } from '../../../src/adapters/etcd/client/endpoint.ts';
+import { EtcdError } from '../../../src/adapters/etcd/client/etcd-error.ts';
 import {
   readClusterRecord,
   writeClusterRecord,
-} from '../../../src/etcd/membership/cluster-record.ts';
-import { acquireLock } from '../../../src/etcd/membership/membership-lock.ts';
-import { parsePause } from '../../../src/etcd/membership/pause.ts';
+} from '../../../src/adapters/etcd/e2d-keys/cluster-record.ts';
+import { parsePause } from '../../../src/adapters/etcd/e2d-keys/pause.ts';
 import {
   checkRestoreRequest,
   writeRestoreRequest,
-} from '../../../src/etcd/membership/restore-request.ts';
-import { writeRestoredRecord } from '../../../src/etcd/membership/restored-record.ts';
-import { readRotationRegister } from '../../../src/etcd/pki/rotation-register.ts';
-import { signRotation } from '../../../src/etcd/pki/rotation-signature.ts';
-import { readE2dUsers } from '../../../src/etcd/users/e2d-users.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+} from '../../../src/adapters/etcd/e2d-keys/restore-request.ts';
+import { writeRestoredRecord } from '../../../src/adapters/etcd/e2d-keys/restored-record.ts';
+import { readE2dUsers } from '../../../src/adapters/etcd/users/e2d-users.ts';
+import { bundleAfter } from '../../../src/cluster/certificates/rotation/bundle.ts';
+import { readMemberReports } from '../../../src/cluster/certificates/rotation/member-reports.ts';
+import { readRotationRegister } from '../../../src/cluster/certificates/rotation/rotation-register.ts';
+import { signRotation } from '../../../src/cluster/certificates/rotation/rotation-signature.ts';
+import { acquireLock } from '../../../src/cluster/membership/membership-lock.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
-import { scriptedEndpoint } from '../../unit/etcd/scripted-endpoint.ts';
+import { scriptedEndpoint } from '../../unit/adapters/etcd/scripted-endpoint.ts';
 import { isDocumented, type Target } from '../fuzz.ts';
 
 const bounds = { timeoutMs: 1000 };

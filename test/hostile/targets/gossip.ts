@@ -2,15 +2,18 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { compress } from '../../../src/gossip/wire/compression.ts';
-import { addCrc } from '../../../src/gossip/wire/crc.ts';
-import { encrypt } from '../../../src/gossip/wire/encryption.ts';
-import { Keyring } from '../../../src/gossip/wire/keyring.ts';
-import { decodePacket } from '../../../src/gossip/wire/packet-decode.ts';
-import { StreamDecoder } from '../../../src/gossip/wire/stream-decode.ts';
-import { decodeAnnouncement, encodeAnnouncement } from '../../../src/peers/announcement-codec.ts';
-import { parseGossipKeys, readGossipKeyFile } from '../../../src/peers/gossip-key.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import { compress } from '../../../src/adapters/gossip/wire/compression.ts';
+import { addCrc } from '../../../src/adapters/gossip/wire/crc.ts';
+import { encrypt } from '../../../src/adapters/gossip/wire/encryption.ts';
+import { Keyring } from '../../../src/adapters/gossip/wire/keyring.ts';
+import { decodePacket } from '../../../src/adapters/gossip/wire/packet-decode.ts';
+import { StreamDecoder } from '../../../src/adapters/gossip/wire/stream-decode.ts';
+import {
+  decodeAnnouncement,
+  encodeAnnouncement,
+} from '../../../src/cluster/peers/announcement-codec.ts';
+import { parseGossipKeys, readGossipKeyFile } from '../../../src/cluster/peers/gossip-key.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { peer } from '../../support/builders.ts';
 import { GossipPool, POOL_PORT, type PoolNode } from '../../support/gossip-pool.ts';
 import type { Target } from '../fuzz.ts';

@@ -1,6 +1,6 @@
 import { createConnection } from 'node:net';
-import { type PageServer, startPageServer } from '../../../src/inspect-page/page-server.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import { type PageServer, startPageServer } from '../../../src/tools/inspect-page/page-server.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import type { Target } from '../fuzz.ts';
 
 const body = 'what only who was let in may see';

@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { decodeHeader, decodeLine } from '../../../src/journal/decode-line.ts';
-import type { Entry, Header } from '../../../src/journal/entry.ts';
-import { LineProblem } from '../../../src/journal/line-syntax.ts';
-import { readLog } from '../../../src/journal/read-log.ts';
-import { explainRecorded } from '../../../src/journal/replay/explain-entry.ts';
-import { mergeRuns } from '../../../src/journal/replay/timeline.ts';
-import { parseSegmentName } from '../../../src/journal/segment-name.ts';
+import { decodeHeader, decodeLine } from '../../../src/node/event-log/decode-line.ts';
+import type { Entry, Header } from '../../../src/node/event-log/entry.ts';
+import { LineProblem } from '../../../src/node/event-log/line-syntax.ts';
+import { readLog } from '../../../src/node/event-log/read-log.ts';
+import { explainRecorded } from '../../../src/node/event-log/replay/explain-entry.ts';
+import { mergeRuns } from '../../../src/node/event-log/replay/timeline.ts';
+import { parseSegmentName } from '../../../src/node/event-log/segment-name.ts';
 import { replayRun } from '../../support/replay-run.ts';
 import type { Target } from '../fuzz.ts';
 

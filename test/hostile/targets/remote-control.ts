@@ -5,9 +5,12 @@ import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from 'node:tls';
-import { type RemoteControl, serveRemoteControl } from '../../../src/control/remote-server.ts';
-import type { RequestRecord } from '../../../src/control/requests.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import {
+  type RemoteControl,
+  serveRemoteControl,
+} from '../../../src/node/admin-api/remote-server.ts';
+import type { RequestRecord } from '../../../src/node/admin-api/requests.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import type { Target } from '../fuzz.ts';
 

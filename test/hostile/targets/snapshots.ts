@@ -4,17 +4,17 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { encrypt } from '../../../src/backup/formats/encryption.ts';
-import { gunzip } from '../../../src/backup/formats/gunzip.ts';
+import { readBoltFile } from '../../../src/adapters/etcd/data-dir/bolt-file.ts';
+import { encrypt } from '../../../src/cluster/backup/formats/encryption.ts';
+import { gunzip } from '../../../src/cluster/backup/formats/gunzip.ts';
 import {
   keyFromCaKey,
   keyFromFile,
   SnapshotKey,
-} from '../../../src/backup/formats/snapshot-key.ts';
-import { unpackSnapshot } from '../../../src/backup/formats/unpack-snapshot.ts';
-import { readBoltFile } from '../../../src/etcd/data-dir/bolt-file.ts';
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts';
-import { databaseOf } from '../../unit/backup/formats/databases.ts';
+} from '../../../src/cluster/backup/formats/snapshot-key.ts';
+import { unpackSnapshot } from '../../../src/cluster/backup/formats/unpack-snapshot.ts';
+import type { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
+import { databaseOf } from '../../unit/cluster/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
 
 const fixture = (name: string) =>

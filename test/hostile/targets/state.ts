@@ -2,20 +2,23 @@ import { mkdtempSync } from 'node:fs';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { removeStaleScratch } from '../../../src/backup/restore/offline/scratch-directory.ts';
 import {
   parseDeb822Sources,
   parseOneLineSources,
   parseOsRelease,
-} from '../../../src/etcd/binaries/apt.ts';
-import { readCached } from '../../../src/etcd/binaries/cache.ts';
-import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
-import { readIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
-import { inspectDataDir, readWalFiles } from '../../../src/etcd/data-dir/inspect-data-dir.ts';
-import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
-import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
+} from '../../../src/adapters/etcd/binaries/apt.ts';
+import { readCached } from '../../../src/adapters/etcd/binaries/cache.ts';
+import { parseEtcdVersion } from '../../../src/adapters/etcd/binaries/etcd-version.ts';
+import { readIdentity } from '../../../src/adapters/etcd/data-dir/identity-file.ts';
+import {
+  inspectDataDir,
+  readWalFiles,
+} from '../../../src/adapters/etcd/data-dir/inspect-data-dir.ts';
+import { acquireStateLock } from '../../../src/adapters/etcd/data-dir/state-lock.ts';
+import { readPidFile } from '../../../src/adapters/etcd/process/pid-file.ts';
+import { removeStaleScratch } from '../../../src/cluster/restore/offline/scratch-directory.ts';
 import { identity } from '../../support/builders.ts';
-import { databaseOf } from '../../unit/backup/formats/databases.ts';
+import { databaseOf } from '../../unit/cluster/backup/formats/databases.ts';
 import type { Target } from '../fuzz.ts';
 
 type Reader = (directory: string, input: Uint8Array) => Promise<unknown>;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
-import { openS3Store, type S3Store } from '../../../src/backup/store/s3/store.ts';
-import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
+import { openS3Store, type S3Store } from '../../../src/adapters/object-stores/s3/store.ts';
+import { parseStoreUrl } from '../../../src/base/config/store-url.ts';
 import { isDocumented, type Target } from '../fuzz.ts';
 
 const listing = [

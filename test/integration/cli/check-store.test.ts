@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { StoreReport } from '../../../src/backup/store/check-store.ts';
+import type { StoreReport } from '../../../src/adapters/object-stores/check-store.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { fileTestStore, s3TestStore } from '../../support/shelf.ts';
 

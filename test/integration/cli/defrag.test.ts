@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
+import { createEndpointPool } from '../../../src/adapters/etcd/client/endpoint-pool.ts';
+import { loadEtcd3 } from '../../../src/adapters/etcd/client/load-etcd3.ts';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';

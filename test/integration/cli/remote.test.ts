@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { type RemoteControl, serveRemoteControl } from '../../../src/control/remote-server.ts';
+import {
+  type RemoteControl,
+  serveRemoteControl,
+} from '../../../src/node/admin-api/remote-server.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { CertificateAuthority, type LeafOptions } from '../../support/certificates.ts';
 import { degraded } from '../../unit/cli/status-example.ts';

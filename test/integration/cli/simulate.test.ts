@@ -1,8 +1,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { drawScenario } from '../../../src/simulation/draw.ts';
-import { runScenario } from '../../../src/simulation/run-scenario.ts';
+import { drawScenario } from '../../../src/tools/simulation/draw.ts';
+import { runScenario } from '../../../src/tools/simulation/run-scenario.ts';
 
 const run = promisify(execFile);
 const program = new URL('../../../dist/src/cli/main.js', import.meta.url).pathname;

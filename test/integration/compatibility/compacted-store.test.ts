@@ -2,9 +2,9 @@ import { mkdir, mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { SnapshotKey } from '../../../src/backup/formats/snapshot-key.ts';
-import { openFileStore } from '../../../src/backup/store/directory/store.ts';
-import { readKeysAt } from '../../../src/etcd/data-dir/database-keys.ts';
+import { readKeysAt } from '../../../src/adapters/etcd/data-dir/database-keys.ts';
+import { openFileStore } from '../../../src/adapters/object-stores/directory/store.ts';
+import { SnapshotKey } from '../../../src/cluster/backup/formats/snapshot-key.ts';
 import { BusyLog, saveEmptySnapshot } from '../../support/busy-backup.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';

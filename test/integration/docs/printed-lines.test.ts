@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { partitionBlocker } from '../../../src/playground/network.ts';
+import { partitionBlocker } from '../../../src/tools/playground/network.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { childEnvironment } from '../../support/test-node.ts';
 

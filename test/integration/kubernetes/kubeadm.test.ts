@@ -6,8 +6,8 @@ import { bootBlocker } from '../../support/booted-machine.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { hasKubernetes, kubernetesBinary } from '../../support/kubernetes/binaries.ts';
 import { waitUntil } from '../../support/wait-until.ts';
-import { AdoptingMachine } from '../adoption/adopting-machine.ts';
-import { startKubelet } from '../adoption/kubelet.ts';
+import { AdoptingMachine } from '../cluster/adoption/adopting-machine.ts';
+import { startKubelet } from '../cluster/adoption/kubelet.ts';
 
 /** kubeadm rejects loopback addresses. This one exists only in the machine's network namespace. */
 const host = '10.0.0.4';

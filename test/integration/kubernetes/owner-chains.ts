@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { RawKeys } from '../../../src/etcd/client/raw-keys.ts';
+import { RawKeys } from '../../../src/adapters/etcd/client/raw-keys.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import type { KubernetesObject, Manifest } from '../../support/kubernetes/api-client.ts';
 import type { ControlPlane } from '../../support/kubernetes/control-plane.ts';

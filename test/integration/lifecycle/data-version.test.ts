@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { readVersions } from '../../../src/etcd/client/maintenance.ts';
-import { readDataVersion } from '../../../src/etcd/data-dir/data-version.ts';
+import { readVersions } from '../../../src/adapters/etcd/client/maintenance.ts';
+import { readDataVersion } from '../../../src/adapters/etcd/data-dir/data-version.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { waitUntil } from '../../support/wait-until.ts';

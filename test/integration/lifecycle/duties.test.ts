@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { signal } from '../../../src/playground/processes.ts';
+import { signal } from '../../../src/tools/playground/processes.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { type FileTestStore, fileTestStore } from '../../support/shelf.ts';
 import { waitUntil } from '../../support/wait-until.ts';

@@ -1,7 +1,7 @@
 import { cp, mkdir, readdir, readlink, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { manifestFile } from '../../../src/etcd/binaries/cache.ts';
+import { manifestFile } from '../../../src/adapters/etcd/binaries/cache.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { KillSwitch } from '../../support/kill-switch.ts';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { createEtcdEndpoint } from '../../../src/etcd/client/create-endpoint.ts';
-import { RawKeys } from '../../../src/etcd/client/raw-keys.ts';
-import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
-import { openUserAdmin } from '../../../src/etcd/users/user-admin.ts';
+import { createEtcdEndpoint } from '../../../src/adapters/etcd/client/create-endpoint.ts';
+import { RawKeys } from '../../../src/adapters/etcd/client/raw-keys.ts';
+import { readPidFile } from '../../../src/adapters/etcd/process/pid-file.ts';
+import { openUserAdmin } from '../../../src/adapters/etcd/users/user-admin.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { EtcdGateway } from '../../support/etcd-gateway.ts';
 import { EtcdProcess, waitUntilEtcdHealthy } from '../../support/etcd-launcher.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { EtcdEndpoint } from '../../../src/etcd/client/endpoint.ts';
-import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { loadEtcd3 } from '../../../src/etcd/client/load-etcd3.ts';
-import { beginPause, endPause } from '../../../src/etcd/membership/pause.ts';
+import type { EtcdEndpoint } from '../../../src/adapters/etcd/client/endpoint.ts';
+import { createEndpointPool } from '../../../src/adapters/etcd/client/endpoint-pool.ts';
+import { loadEtcd3 } from '../../../src/adapters/etcd/client/load-etcd3.ts';
+import { beginPause, endPause } from '../../../src/adapters/etcd/e2d-keys/pause.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { fragment } from '../../support/fragment.ts';
 import type { TestNode } from '../../support/test-node.ts';

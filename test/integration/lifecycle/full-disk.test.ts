@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { readMachineMarker, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
+import { readMachineMarker, writeMachineMarker } from '../../../src/cluster/disk/machine-marker.ts';
 import { TestCluster } from '../../support/cluster.ts';
 
 const rootTest = process.getuid?.() === 0 ? test : test.skip;

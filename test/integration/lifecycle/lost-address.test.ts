@@ -10,7 +10,7 @@ const natAddress = '203.0.113.9';
  * A script that answers each input line with the addresses that etcd needs but the machine lacks.
  */
 const probeScript = `
-  import { missingAddressFinder } from './src/config/missing-address.ts';
+  import { missingAddressFinder } from './src/base/config/missing-address.ts';
   import { createInterface } from 'node:readline';
   const everywhere = { clientListen: ['http://0.0.0.0:2379'], peerListen: ['http://[::]:2380'] };
   const finders = ['${localAddress}', '${natAddress}'].map((ip) => missingAddressFinder({

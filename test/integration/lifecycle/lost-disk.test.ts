@@ -8,7 +8,7 @@ import {
 } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';
 import type { TestNode } from '../../support/test-node.ts';
-import { writeFakeEtcd } from '../etcd-binaries/fake-etcd.ts';
+import { writeFakeEtcd } from '../adapters/etcd/binaries/fake-etcd.ts';
 
 /** These flags rule out the health check timeout and the hourly removal limit as causes. */
 const flags = ['--health-check-timeout', '5m', '--max-removals-per-hour', '100'];

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { identityPath } from '../../../src/etcd/data-dir/identity-file.ts';
+import { identityPath } from '../../../src/adapters/etcd/data-dir/identity-file.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import { expectEqualData } from '../../support/cluster-assertions.ts';
 import { watchForDisruption } from '../../support/disruption.ts';

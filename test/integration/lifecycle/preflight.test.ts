@@ -2,8 +2,11 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
-import { findEtcd } from '../../../src/etcd/binaries/find.ts';
-import { parseFlags, startWithFlags } from '../../../src/rolling-restart/preflight/try-flags.ts';
+import { findEtcd } from '../../../src/adapters/etcd/binaries/find.ts';
+import {
+  parseFlags,
+  startWithFlags,
+} from '../../../src/cluster/rolling-restart/preflight/try-flags.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import type { TestNode } from '../../support/test-node.ts';

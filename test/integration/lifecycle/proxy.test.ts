@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { IsolatedNode } from '../../../src/playground/network.ts';
+import type { IsolatedNode } from '../../../src/tools/playground/network.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { expectNoMembershipChange, expectNothingLost } from '../../support/cluster-assertions.ts';
 import type { HealthyView } from '../../support/healthy-view.ts';

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { gossipKeyOfCa } from '../../../src/peers/gossip-key.ts';
+import { gossipKeyOfCa } from '../../../src/cluster/peers/gossip-key.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import type { ClusterTls } from '../../support/cluster-tls.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { createEndpointPool } from '../../../src/etcd/client/endpoint-pool.ts';
-import { readClusterRecord } from '../../../src/etcd/membership/cluster-record.ts';
-import { requestResize } from '../../../src/etcd/membership/cluster-requests.ts';
-import { clusterRecordKey } from '../../../src/etcd/membership/keys.ts';
+import { createEndpointPool } from '../../../src/adapters/etcd/client/endpoint-pool.ts';
+import { readClusterRecord } from '../../../src/adapters/etcd/e2d-keys/cluster-record.ts';
+import { requestResize } from '../../../src/adapters/etcd/e2d-keys/cluster-requests.ts';
+import { clusterRecordKey } from '../../../src/adapters/etcd/e2d-keys/keys.ts';
 import { announceNode } from '../../support/announced-node.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { waitUntil } from '../../support/wait-until.ts';

@@ -2,9 +2,12 @@ import { chmod, cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { EtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
-import { installToCache, withWorkDir } from '../../../src/etcd/binaries/install-to-cache.ts';
-import { readBinaryVersion } from '../../../src/etcd/binaries/probe-binaries.ts';
+import type { EtcdVersion } from '../../../src/adapters/etcd/binaries/etcd-version.ts';
+import {
+  installToCache,
+  withWorkDir,
+} from '../../../src/adapters/etcd/binaries/install-to-cache.ts';
+import { readBinaryVersion } from '../../../src/adapters/etcd/binaries/probe-binaries.ts';
 import { stableLeader, TestCluster } from '../../support/cluster.ts';
 import type { ContinuousWriter } from '../../support/continuous-writer.ts';
 import { watchForDisruption } from '../../support/disruption.ts';

@@ -2,8 +2,11 @@ import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { parseEtcdVersion } from '../../../src/etcd/binaries/etcd-version.ts';
-import { installToCache, withWorkDir } from '../../../src/etcd/binaries/install-to-cache.ts';
+import { parseEtcdVersion } from '../../../src/adapters/etcd/binaries/etcd-version.ts';
+import {
+  installToCache,
+  withWorkDir,
+} from '../../../src/adapters/etcd/binaries/install-to-cache.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
 import { runE2d, type TestNode } from '../../support/test-node.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestCluster } from '../../support/cluster.ts';
 import { cacheDir } from '../../support/etcd-versions.ts';
-import { writeFakeEtcd } from '../etcd-binaries/fake-etcd.ts';
+import { writeFakeEtcd } from '../adapters/etcd/binaries/fake-etcd.ts';
 
 test('S23: an upgrade from etcd 3.5.16 to 3.6 is refused, and 3.5.16 still starts', async () => {
   const older = join(cacheDir, '3.5.16');

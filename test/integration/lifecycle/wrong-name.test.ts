@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { signal } from '../../../src/playground/processes.ts';
+import { signal } from '../../../src/tools/playground/processes.ts';
 import { TestCluster } from '../../support/cluster.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 import { staysTrue } from '../../support/wait-until.ts';

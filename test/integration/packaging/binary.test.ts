@@ -11,7 +11,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { processesIn } from '../../../src/playground/processes.ts';
+import { processesIn } from '../../../src/tools/playground/processes.ts';
 import { startClusterAndWrite } from './installed-node.ts';
 import { copyProject } from './project-copy.ts';
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { killAllIn } from '../../../src/playground/processes.ts';
+import { killAllIn } from '../../../src/tools/playground/processes.ts';
 import { minimalEnvironment } from '../../support/isolation.ts';
 import { LoopbackBlock } from '../../support/loopback.ts';
 

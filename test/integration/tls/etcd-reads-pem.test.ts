@@ -5,7 +5,10 @@ import { get } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkEtcdCanRead, type PemContent } from '../../../src/pki/etcd-compatibility.ts';
+import {
+  checkEtcdCanRead,
+  type PemContent,
+} from '../../../src/adapters/x509/etcd-compatibility.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 import { EtcdProcess } from '../../support/etcd-launcher.ts';
 import { freePort } from '../../support/free-port.ts';

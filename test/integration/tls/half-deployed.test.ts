@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import type { SecureVersion } from 'node:tls';
 import { firstValueFrom, of } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import { FileCertificateManager } from '../../../src/certificates/manager.ts';
-import { examineTrust, readTrustedCas } from '../../../src/certificates/trusted-cas.ts';
-import { systemClock } from '../../../src/clock/clock.ts';
+import { systemClock } from '../../../src/base/clock/clock.ts';
+import { FileCertificateManager } from '../../../src/cluster/certificates/manager.ts';
+import { examineTrust, readTrustedCas } from '../../../src/cluster/certificates/trusted-cas.ts';
 import { CertificateAuthority } from '../../support/certificates.ts';
 
 const [oldCa, newCa] = [new CertificateAuthority('before'), new CertificateAuthority('now')];

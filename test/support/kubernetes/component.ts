@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { isRunning, killAndWait } from '../../../src/playground/processes.ts';
+import { isRunning, killAndWait } from '../../../src/tools/playground/processes.ts';
 import { minimalEnvironment } from '../isolation.ts';
 import { waitUntil } from '../wait-until.ts';
 import { kubernetesBinary } from './binaries.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { privateKeyPem } from '../../../src/pki/keys.ts';
+import { privateKeyPem } from '../../../src/adapters/x509/keys.ts';
 import { CertificateAuthority } from '../certificates.ts';
 import { stableLeader, TestCluster } from '../cluster.ts';
 import type { ClusterTls } from '../cluster-tls.ts';

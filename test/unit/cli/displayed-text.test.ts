@@ -1,15 +1,15 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
+import { sanitize } from '../../../src/base/errors/sanitize.ts';
+import { formatLogLine } from '../../../src/base/log/format-log-line.ts';
 import { renderInspect } from '../../../src/cli/inspect/render.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { processTerminal } from '../../../src/cli/output/terminal.ts';
 import { renderRebuild } from '../../../src/cli/restore/preview.ts';
 import { linesOf } from '../../../src/cli/snapshot/render.ts';
 import { renderHealth, renderProgress, renderStatus } from '../../../src/cli/status/render.ts';
-import { sanitize } from '../../../src/errors/sanitize.ts';
-import { formatLogLine } from '../../../src/log/format-log-line.ts';
 import { metricsText } from '../../../src/node/reports/metrics-text.ts';
-import { highlightSvg } from '../../../src/visualize/highlight.ts';
+import { highlightSvg } from '../../../src/tools/visualize/highlight.ts';
 import { awkwardCases, controlCharacter } from '../../support/awkward-text.ts';
 import { needsOperatorRun } from '../../support/inspect-example.ts';
 import { entry } from './restore-example.ts';

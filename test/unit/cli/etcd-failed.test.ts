@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { EtcdError, toEtcdError } from '../../../src/adapters/etcd/client/etcd-error.ts';
 import { etcdFailedError } from '../../../src/cli/etcd-failed.ts';
-import { EtcdError, toEtcdError } from '../../../src/etcd/client/etcd-error.ts';
 
 test('a lost quorum suggests saving a snapshot file instead of checking flags', () => {
   const { message, remedy } = etcdFailedError(new EtcdError('no-leader', 'etcdserver: no leader'));

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { options } from '../../../src/base/config/options.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { commonFlags } from '../../../src/cli/common-flags.ts';
 import { commandHelp, commandsAbout, groupsOf, overviewHelp } from '../../../src/cli/help.ts';
-import { options } from '../../../src/config/options.ts';
 
 test('the example flag for variables and config keys belongs to the command', () => {
   const shown = commands.flatMap(({ words, flags, ...more }) => {

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { writeIdentity } from '../../../src/adapters/etcd/data-dir/identity-file.ts';
 import { loadNodeConfig } from '../../../src/cli/load-node-config.ts';
-import { writeIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
-import { commandLine, environment } from '../config/machine.ts';
+import { commandLine, environment } from '../base/config/machine.ts';
 
 const [publicAddress, privateAddress, bridge] = ['198.51.100.7', '10.0.0.2', '172.17.0.1'].map(
   (address) => ({

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { codes } from '../../../src/base/errors/codes.ts';
+import { E2dError } from '../../../src/base/errors/e2d-error.ts';
 import { presentError } from '../../../src/cli/present-error.ts';
-import { codes } from '../../../src/errors/codes.ts';
-import { E2dError } from '../../../src/errors/e2d-error.ts';
 
 const cause = new Error('disk full', { cause: 'ENOSPC' });
 const expected = new E2dError('It failed.', { code: 'E2D_X', remedy: 'Free some space.', cause });

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { toggleWith } from '../../../src/base/config/kinds.ts';
+import { option } from '../../../src/base/config/option.ts';
+import { options } from '../../../src/base/config/options.ts';
 import { readArguments } from '../../../src/cli/read-arguments.ts';
-import { toggleWith } from '../../../src/config/kinds.ts';
-import { option } from '../../../src/config/option.ts';
-import { options } from '../../../src/config/options.ts';
 
 function read(...args: readonly string[]) {
   const { given, positionals, problems } = readArguments(args, options);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { optionNames, options } from '../../../src/base/config/options.ts';
 import { commands } from '../../../src/cli/commands.ts';
 import { nodeSelectionFlags } from '../../../src/cli/common-flags.ts';
 import { runCli } from '../../../src/cli/run-cli.ts';
-import { optionNames, options } from '../../../src/config/options.ts';
 
 async function e2d(...args: readonly string[]) {
   const output = { out: '', err: '' };

@@ -9,11 +9,11 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readMerged } from '../../../src/backup/chain/merged-format.ts';
-import { parseMergedName } from '../../../src/backup/chain/merged-names.ts';
-import { SnapshotKey } from '../../../src/backup/formats/snapshot-key.ts';
-import { openFileStore } from '../../../src/backup/store/directory/store.ts';
-import { ShutdownLog } from '../../../src/shutdown/shutdown-log.ts';
+import { openFileStore } from '../../../src/adapters/object-stores/directory/store.ts';
+import { readMerged } from '../../../src/cluster/backup/change-log/segments/merged-format.ts';
+import { parseMergedName } from '../../../src/cluster/backup/change-log/segments/merged-names.ts';
+import { SnapshotKey } from '../../../src/cluster/backup/formats/snapshot-key.ts';
+import { ShutdownLog } from '../../../src/cluster/shutdown/shutdown-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, unpack } from './releases.ts';
 

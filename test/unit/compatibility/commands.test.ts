@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest';
+import { createFindings } from '../../../src/base/config/raw-values.ts';
+import { readValues } from '../../../src/base/config/values.ts';
 import { findCommand, parseInvocation } from '../../../src/cli/run-cli.ts';
-import { createFindings } from '../../../src/config/raw-values.ts';
-import { readValues } from '../../../src/config/values.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { readFixture, releases } from './releases.ts';
 

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openBundles } from '../../../src/cli/bundle/open-bundles.ts';
-import { readLog, readText } from '../../../src/inspect-page/page/read-log.ts';
-import { openLogs } from '../../../src/journal/open-logs.ts';
+import { openLogs } from '../../../src/node/event-log/open-logs.ts';
+import { readLog, readText } from '../../../src/tools/inspect-page/page/read-log.ts';
 import { callE2d } from '../../support/call-e2d.ts';
 import { fixturePath, readFixture, releases, unpack } from './releases.ts';
 

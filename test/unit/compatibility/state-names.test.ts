@@ -5,8 +5,8 @@ import { currentId, releasedId } from '../../../machines/renamed-states.ts';
 import { publicNameOf, retiredNames, statesNamed } from '../../../machines/state-names.ts';
 import { findTopics } from '../../../src/cli/explain/search.ts';
 import { releasedIdOf, topicsOf } from '../../../src/cli/explain/topics.ts';
-import { withDescendants } from '../../../src/visualize/chart.ts';
-import { ownCharts } from '../../../src/visualize/own-charts.ts';
+import { withDescendants } from '../../../src/node/chart-model/chart.ts';
+import { ownCharts } from '../../../src/node/chart-model/own-charts.ts';
 
 /** The public state names of all releases. Never remove a line. */
 const released = readFileSync(new URL('released-state-names.txt', import.meta.url), 'utf8')

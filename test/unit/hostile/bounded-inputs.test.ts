@@ -3,30 +3,33 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { StateValue } from 'xstate';
-import { storeError } from '../../../src/backup/store/store-error.ts';
-import { parseStoreUrl } from '../../../src/backup/store/store-url.ts';
+import { EtcdError } from '../../../src/adapters/etcd/client/etcd-error.ts';
+import { readBoltFile } from '../../../src/adapters/etcd/data-dir/bolt-file.ts';
+import { readIdentity } from '../../../src/adapters/etcd/data-dir/identity-file.ts';
+import { readSmallFile } from '../../../src/adapters/etcd/data-dir/small-file.ts';
+import { acquireStateLock } from '../../../src/adapters/etcd/data-dir/state-lock.ts';
+import { readPidFile } from '../../../src/adapters/etcd/process/pid-file.ts';
+import { storeError } from '../../../src/adapters/object-stores/store-error.ts';
+import { badConfig } from '../../../src/base/config/bad-config.ts';
+import { fromFile } from '../../../src/base/config/config-file.ts';
+import { parseDurationMs } from '../../../src/base/config/durations.ts';
+import { realHostEnvironment } from '../../../src/base/config/host-environment.ts';
+import { options } from '../../../src/base/config/options.ts';
+import { createFindings } from '../../../src/base/config/raw-values.ts';
+import { parseStoreUrl } from '../../../src/base/config/store-url.ts';
+import { nearest } from '../../../src/base/config/suggest.ts';
 import { matchesShape } from '../../../src/cli/client/shape.ts';
 import { readArguments } from '../../../src/cli/read-arguments.ts';
-import { badConfig } from '../../../src/config/bad-config.ts';
-import { fromFile } from '../../../src/config/config-file.ts';
-import { parseDurationMs } from '../../../src/config/durations.ts';
-import { realHostEnvironment } from '../../../src/config/host-environment.ts';
-import { options } from '../../../src/config/options.ts';
-import { createFindings } from '../../../src/config/raw-values.ts';
-import { nearest } from '../../../src/config/suggest.ts';
-import { EtcdError } from '../../../src/etcd/client/etcd-error.ts';
-import { readBoltFile } from '../../../src/etcd/data-dir/bolt-file.ts';
-import { readIdentity } from '../../../src/etcd/data-dir/identity-file.ts';
-import { readSmallFile } from '../../../src/etcd/data-dir/small-file.ts';
-import { acquireStateLock } from '../../../src/etcd/data-dir/state-lock.ts';
-import { readPidFile } from '../../../src/etcd/process/pid-file.ts';
-import { decodeHeader } from '../../../src/journal/decode-line.ts';
-import { formatName, LineProblem } from '../../../src/journal/line-syntax.ts';
-import { decodeAnnouncement, encodeAnnouncement } from '../../../src/peers/announcement-codec.ts';
+import {
+  decodeAnnouncement,
+  encodeAnnouncement,
+} from '../../../src/cluster/peers/announcement-codec.ts';
+import { decodeHeader } from '../../../src/node/event-log/decode-line.ts';
+import { formatName, LineProblem } from '../../../src/node/event-log/line-syntax.ts';
 import { peer } from '../../support/builders.ts';
 import { cpuTimer } from '../../support/cpu-time.ts';
-import { databaseOf } from '../backup/formats/databases.ts';
-import { refusal } from '../config/machine.ts';
+import { refusal } from '../base/config/machine.ts';
+import { databaseOf } from '../cluster/backup/formats/databases.ts';
 
 /** Regression tests for fuzzing finds. Each input here once cost too much or broke its parser. */
 const long = 'x'.repeat(100_000);

@@ -1,13 +1,13 @@
 import { afterAll, describe, expect, test } from 'vitest';
-import { renderBackupMeta } from '../../../src/backup/catalogue/backup-meta.ts';
-import { Catalogue } from '../../../src/backup/catalogue/read-catalogue.ts';
+import { classifyExit } from '../../../src/adapters/etcd/process/classify-exit.ts';
+import { E2dError } from '../../../src/base/errors/e2d-error.ts';
 import { table } from '../../../src/cli/output/table.ts';
 import { presentError } from '../../../src/cli/present-error.ts';
 import { renderSnapshots } from '../../../src/cli/snapshot/render-list.ts';
 import { printWarnings } from '../../../src/cli/snapshot/session.ts';
 import { renderStatus } from '../../../src/cli/status/render.ts';
-import { E2dError } from '../../../src/errors/e2d-error.ts';
-import { classifyExit } from '../../../src/etcd/process/classify-exit.ts';
+import { renderBackupMeta } from '../../../src/cluster/backup/listing/backup-meta.ts';
+import { Catalogue } from '../../../src/cluster/backup/listing/read-catalogue.ts';
 import { record } from '../../hostile/targets/catalogue.ts';
 import { MockS3Service } from '../../hostile/targets/store.ts';
 import { MemoryStore } from '../../support/memory-store.ts';

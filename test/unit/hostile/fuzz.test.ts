@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, test } from 'vitest';
-import { SeededRandom } from '../../../src/simulation/seeded-random.ts';
+import { SeededRandom } from '../../../src/tools/simulation/seeded-random.ts';
 import { type FuzzStats, fuzz, type Target } from '../../hostile/fuzz.ts';
 import { targets } from '../../hostile/targets.ts';
 

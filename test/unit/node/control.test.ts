@@ -2,15 +2,15 @@ import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { controlSocketOf } from '../../../src/base/config/paths.ts';
+import { E2dError } from '../../../src/base/errors/e2d-error.ts';
+import { createLog } from '../../../src/base/log/create-log.ts';
 import { askNode } from '../../../src/cli/client/control-client.ts';
-import { controlSocketOf } from '../../../src/config/paths.ts';
-import { markerLocationOf, writeMachineMarker } from '../../../src/disk/machine-marker.ts';
-import { E2dError } from '../../../src/errors/e2d-error.ts';
-import { createLog } from '../../../src/log/create-log.ts';
+import { markerLocationOf, writeMachineMarker } from '../../../src/cluster/disk/machine-marker.ts';
 import { NodeControl } from '../../../src/node/control.ts';
 import { freePort } from '../../support/free-port.ts';
+import { load } from '../base/config/machine.ts';
 import { degraded } from '../cli/status-example.ts';
-import { load } from '../config/machine.ts';
 
 test('a node answers while it waits to start, and then keeps its socket and port', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'e2d-control-'));

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { parseMetrics } from '../../../src/etcd/client/read-metrics.ts';
-import { createLog } from '../../../src/log/create-log.ts';
+import { parseMetrics } from '../../../src/adapters/etcd/client/read-metrics.ts';
+import { createLog } from '../../../src/base/log/create-log.ts';
 import { MetricsWatch } from '../../../src/node/metrics-watch.ts';
-import { VirtualTime } from '../../../src/simulation/virtual-time.ts';
+import { VirtualTime } from '../../../src/tools/simulation/virtual-time.ts';
 import { probed, settledVoter } from '../../support/chart-run.ts';
 
 /** The counters of an etcd whose syncs take either 1 ms or 800 ms. */

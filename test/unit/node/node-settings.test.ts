@@ -3,7 +3,7 @@ import type { Identity } from '../../../machines/facts.ts';
 import { announcementOf } from '../../../machines/node/announcement.ts';
 import { settingsOf } from '../../../src/node/node-settings.ts';
 import { settledVoter } from '../../support/chart-run.ts';
-import { load } from '../config/machine.ts';
+import { load } from '../base/config/machine.ts';
 
 test('S23: announces to peers that an operator has pinned the etcd version', async () => {
   const announcesPin = async (flags: Record<string, string>, more: Partial<Identity> = {}) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { EtcdProcess } from '../../../src/etcd/process/etcd-process.ts';
+import type { EtcdProcess } from '../../../src/adapters/etcd/process/etcd-process.ts';
 import { createEffects } from '../../../src/node/effects.ts';
 import { identity } from '../../support/builders.ts';
 import { type HostScript, nodeOn, runningEtcd } from './scripted-host.ts';

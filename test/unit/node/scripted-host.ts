@@ -1,9 +1,9 @@
 import type { Identity } from '../../../machines/facts.ts';
-import type { EtcdProcess } from '../../../src/etcd/process/etcd-process.ts';
+import type { EtcdProcess } from '../../../src/adapters/etcd/process/etcd-process.ts';
+import type { NodeResources } from '../../../src/cluster/shared/resources.ts';
 import type { Host } from '../../../src/node/host.ts';
-import type { NodeResources } from '../../../src/runtime/resources.ts';
 import { hostCheck } from '../../support/builders.ts';
-import { load } from '../config/machine.ts';
+import { load } from '../base/config/machine.ts';
 
 /** The state of a host before e2d starts on it. */
 export interface HostScript {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createLog } from '../../../src/log/create-log.ts';
+import { createLog } from '../../../src/base/log/create-log.ts';
 import { logAdminRequest } from '../../../src/node/control.ts';
 
 test.each([

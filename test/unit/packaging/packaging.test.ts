@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { fromFile } from '../../../src/base/config/config-file.ts';
+import { optionNames, optionOf } from '../../../src/base/config/options.ts';
+import { createFindings } from '../../../src/base/config/raw-values.ts';
 import { commands } from '../../../src/cli/commands.ts';
-import { fromFile } from '../../../src/config/config-file.ts';
-import { optionNames, optionOf } from '../../../src/config/options.ts';
-import { createFindings } from '../../../src/config/raw-values.ts';
 import { licences } from '../../../src/packaging/licences.ts';
 import { productionPackages } from '../../../src/packaging/lock-file.ts';
 import { manPage } from '../../../src/packaging/man-page.ts';

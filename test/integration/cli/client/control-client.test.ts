@@ -3,10 +3,10 @@ import { createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import { askLocalStatus } from '../../../../src/cli/client/ask-reports.ts';
 import { askNode } from '../../../../src/cli/client/control-client.ts';
-import { systemClock } from '../../../../src/clock/clock.ts';
-import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
 import { ChartRun } from '../../../support/chart-run.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LockWatch } from '../../../../src/cli/cluster/wait.ts';
-import { scriptedEndpoint } from '../../etcd/scripted-endpoint.ts';
+import { scriptedEndpoint } from '../../adapters/etcd/scripted-endpoint.ts';
 
 /** Polls once a second for a minute, with one member down. Returns what was printed. */
 async function printedWith(leaseAt: (seconds: number) => { readonly leaseId?: string }) {

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import type { InspectReport } from '../../../../machines/inspect-report.ts';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import { watchNode } from '../../../../src/cli/inspect/watch.ts';
-import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { suspectingRun } from '../../../support/inspect-example.ts';
 import { waitUntil } from '../../../support/wait-until.ts';
 

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import type { Member } from '../../../../machines/facts.ts';
 import type { Decision } from '../../../../machines/lifecycle/decision.ts';
 import { disagreementLines, disagreementRecord } from '../../../../src/cli/replay/disagreements.ts';
-import type { Entry } from '../../../../src/journal/entry.ts';
-import { Disagreements } from '../../../../src/journal/replay/disagreements.ts';
-import type { TimelineEntry } from '../../../../src/journal/replay/timeline.ts';
+import type { Entry } from '../../../../src/node/event-log/entry.ts';
+import { Disagreements } from '../../../../src/node/event-log/replay/disagreements.ts';
+import type { TimelineEntry } from '../../../../src/node/event-log/replay/timeline.ts';
 import { member, statuses } from '../../../support/builders.ts';
-import { removalRun } from '../../journal/replay/recorded-run.ts';
+import { removalRun } from '../../node/event-log/replay/recorded-run.ts';
 
 const { header } = removalRun();
 const firstMs = Date.parse('2026-01-31T03:12:00Z');

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { isTransition, stateLines } from '../../../../src/cli/replay/states.ts';
 import { moment, resolvePosition } from '../../../../src/cli/replay/timeline-position.ts';
-import type { Timeline, TimelineEntry } from '../../../../src/journal/replay/timeline.ts';
-import { removalRun } from '../../journal/replay/recorded-run.ts';
+import type { Timeline, TimelineEntry } from '../../../../src/node/event-log/replay/timeline.ts';
+import { removalRun } from '../../node/event-log/replay/recorded-run.ts';
 
 const { header, entries } = removalRun();
 const nodes = ['a', 'a-node-with-a-long-name'].map((label) => ({ label, node: label }));

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import type { NodeConfig } from '../../../../src/base/config/node-config.ts';
 import { type MembersGiven, memberPlanOf } from '../../../../src/cli/restore/member-plan.ts';
-import type { NodeConfig } from '../../../../src/config/node-config.ts';
 
 const own = 'http://10.0.0.1:2380';
 const three = `a=${own},b=http://10.0.0.2:2380,c=http://10.0.0.3:2380`;

@@ -4,15 +4,15 @@ import { revisionReached } from '../../../../machines/backup/stored-lineage.ts';
 import { rankSources } from '../../../../machines/recovery/rank-sources.ts';
 import type { StatusReport } from '../../../../machines/status-report.ts';
 import { unknown } from '../../../../machines/verdict.ts';
-import type { RestoreReceipt } from '../../../../src/backup/restore/receipt.ts';
 import { renderApproval, renderRollback } from '../../../../src/cli/restore/preview.ts';
 import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
 import {
   renderIntent,
   renderRecoverySources,
 } from '../../../../src/cli/restore/render-recovery.ts';
-import { discardedRangeOf } from '../../../../src/recovery/plan-restore.ts';
-import { sourcesOf } from '../../../../src/recovery/stored-sources.ts';
+import { discardedRangeOf } from '../../../../src/cluster/recovery/plan-restore.ts';
+import { sourcesOf } from '../../../../src/cluster/recovery/stored-sources.ts';
+import type { RestoreReceipt } from '../../../../src/cluster/restore/receipt.ts';
 import { narrowTo } from '../../../support/narrow-terminal.ts';
 import { entry, record } from '../restore-example.ts';
 import { degraded, surveying } from '../status-example.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { InspectedStep } from '../../../../machines/inspect-report.ts';
 import { withdrawalRequest } from '../../../../machines/paths/restore-from-snapshot/effect-inputs.ts';
-import { DamagedSegmentError } from '../../../../src/backup/chain/change-log-errors.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
+import { DamagedSegmentError } from '../../../../src/cluster/backup/change-log/segments/change-log-errors.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
 test('keeps the whole cause of a withdrawn proposal, including the lost revisions', () => {

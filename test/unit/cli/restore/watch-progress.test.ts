@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { RestoreStaging } from '../../../../src/backup/restore/staging.ts';
+import { systemClock } from '../../../../src/base/clock/clock.ts';
 import { RestoreWatch } from '../../../../src/cli/restore/watch.ts';
-import { systemClock } from '../../../../src/clock/clock.ts';
+import { RestoreStaging } from '../../../../src/cluster/restore/staging.ts';
 import { InspectedRun } from '../../../support/inspect-example.ts';
 
 test('a node logs the progress of a restore, and the command prints each line once', async () => {

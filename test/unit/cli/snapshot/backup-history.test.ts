@@ -1,15 +1,15 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { Catalogue } from '../../../../src/backup/catalogue/read-catalogue.ts';
-import { BackupReader } from '../../../../src/backup/snapshots/backup-reader.ts';
-import { requirePlan } from '../../../../src/backup/snapshots/follow-plan.ts';
-import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
-import { previewPlan } from '../../../../src/recovery/restore-point.ts';
+import { openFileStore } from '../../../../src/adapters/object-stores/directory/store.ts';
+import { requirePlan } from '../../../../src/cluster/backup/change-log/follow-plan.ts';
+import { BackupReader } from '../../../../src/cluster/backup/listing/backup-reader.ts';
+import { Catalogue } from '../../../../src/cluster/backup/listing/read-catalogue.ts';
+import { previewPlan } from '../../../../src/cluster/recovery/restore-point.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 import { storedValue } from '../../../support/kubernetes/stored-values.ts';
 import { savedForms } from '../../../support/saved-text.ts';
-import { putOf } from '../../backup/chain/samples.ts';
+import { putOf } from '../../cluster/backup/change-log/segments/samples.ts';
 import { del, type StoredHistory, second, storeOf, taken } from './stored-history.ts';
 
 const { signal } = new AbortController();

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
+import { loadValues } from '../../../../src/base/config/load-config.ts';
+import { controlSocketOf } from '../../../../src/base/config/paths.ts';
+import { snapshotConfigOf } from '../../../../src/base/config/snapshot-config.ts';
+import { storeReportOf } from '../../../../src/base/config/store-report.ts';
 import { findCommand, parseInvocation } from '../../../../src/cli/run-cli.ts';
 import { chooseStore } from '../../../../src/cli/snapshot/choose-store.ts';
-import { loadValues } from '../../../../src/config/load-config.ts';
-import { controlSocketOf } from '../../../../src/config/paths.ts';
-import { snapshotConfigOf } from '../../../../src/config/snapshot-config.ts';
-import { storeReportOf } from '../../../../src/config/store-report.ts';
-import { serveControl } from '../../../../src/control/control-server.ts';
-import type { ControlMethods } from '../../../../src/control/requests.ts';
-import { commandLine, environment } from '../../config/machine.ts';
+import { serveControl } from '../../../../src/node/admin-api/control-server.ts';
+import type { ControlMethods } from '../../../../src/node/admin-api/requests.ts';
+import { commandLine, environment } from '../../base/config/machine.ts';
 
 type Strings = Record<string, string>;
 

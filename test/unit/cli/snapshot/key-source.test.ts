@@ -1,17 +1,17 @@
 import { rm } from 'node:fs/promises';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { withSnapshotFile } from '../../../../src/backup/snapshots/keys-at.ts';
+import type { EtcdEndpoint } from '../../../../src/adapters/etcd/client/endpoint.ts';
+import type { RawKeys } from '../../../../src/adapters/etcd/client/raw-keys.ts';
 import { withOwnEtcd } from '../../../../src/cli/etcd/own-cluster.ts';
 import { confirm } from '../../../../src/cli/output/confirm.ts';
 import { runCli } from '../../../../src/cli/run-cli.ts';
 import { withRawKeys } from '../../../../src/cli/snapshot/live-keys.ts';
-import type { EtcdEndpoint } from '../../../../src/etcd/client/endpoint.ts';
-import type { RawKeys } from '../../../../src/etcd/client/raw-keys.ts';
+import { withSnapshotFile } from '../../../../src/cluster/backup/key-history/keys-at.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
-import { putOf } from '../../backup/chain/samples.ts';
+import { putOf } from '../../cluster/backup/change-log/segments/samples.ts';
 import { del, type StoredHistory, storeOf, taken } from './stored-history.ts';
 
-vi.mock('../../../../src/backup/snapshots/keys-at.ts', { spy: true });
+vi.mock('../../../../src/cluster/backup/key-history/keys-at.ts', { spy: true });
 vi.mock('../../../../src/cli/etcd/own-cluster.ts', { spy: true });
 vi.mock('../../../../src/cli/output/confirm.ts', { spy: true });
 vi.mock('../../../../src/cli/snapshot/live-keys.ts', { spy: true });

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
-import { openFileStore } from '../../../../src/backup/store/directory/store.ts';
-import { buildRecord, NOW_MS, objectsOf } from '../../backup/catalogue/build-entries.ts';
-import { storeRevisions } from '../../backup/chain/samples.ts';
+import { openFileStore } from '../../../../src/adapters/object-stores/directory/store.ts';
+import { storeRevisions } from '../../cluster/backup/change-log/segments/samples.ts';
+import { buildRecord, NOW_MS, objectsOf } from '../../cluster/backup/listing/build-entries.ts';
 
 export const second = (count: number) => NOW_MS + count * 1_000;
 export const del = (key: string): StoredEvent => ({ kind: 'delete', key: Buffer.from(key) });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { NodeEvent } from '../../../../machines/node/events.ts';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
+import { membersProbeEveryMs } from '../../../../src/cluster/shared/probe-intervals.ts';
 import { healthOf } from '../../../../src/node/reports/health.ts';
 import { statusReport } from '../../../../src/node/reports/status.ts';
-import { membersProbeEveryMs } from '../../../../src/runtime/probe-intervals.ts';
 import { member, peer, status, statuses } from '../../../support/builders.ts';
 import { observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -2,8 +2,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { serveControl } from '../../../../src/control/control-server.ts';
-import { splitBrainMessages } from '../../../../src/member/compare-members.ts';
+import { splitBrainMessages } from '../../../../src/cluster/local-member/compare-members.ts';
+import { serveControl } from '../../../../src/node/admin-api/control-server.ts';
 import { callE2d } from '../../../support/call-e2d.ts';
 
 const view = (name: string, leader: string | null, clusterId: string | null = 'c1') => ({

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
 import { renderHealth } from '../../../../src/cli/status/render.ts';
 import {
   type LastNotification,
@@ -6,7 +7,6 @@ import {
   type ServiceStatus,
   serviceStatusOf,
 } from '../../../../src/cli/systemd/next-notification.ts';
-import { E2dError } from '../../../../src/errors/e2d-error.ts';
 import { degraded } from '../status-example.ts';
 
 describe('the status for systemd', () => {

@@ -8,7 +8,7 @@ import {
   etcdManagerEntry,
   NOW_MS,
   singleEntry,
-} from '../../backup/catalogue/build-entries.ts';
+} from '../../cluster/backup/listing/build-entries.ts';
 
 function selectCandidates(
   entries: readonly SnapshotEntry[],

@@ -3,7 +3,7 @@ import { recentReplacements, replacementPauseMs } from '../../../../machines/bac
 import { recordRestoreTests } from '../../../../machines/backup/restore-tests.ts';
 import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
 import { snapshotIsDue } from '../../../../machines/backup/taking-snapshots.ts';
-import { changesWarning } from '../../../../src/backup/reports/snapshot-status.ts';
+import { changesWarning } from '../../../../src/cluster/backup/reports/snapshot-status.ts';
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-events.ts';
 import { peer, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, probed, settledVoter } from '../../../support/chart-run.ts';

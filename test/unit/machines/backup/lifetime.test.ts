@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { finalSnapshotLogEvents } from '../../../../src/backup/reports/final-snapshot-log-events.ts';
+import { finalSnapshotLogEvents } from '../../../../src/cluster/backup/reports/final-snapshot-log-events.ts';
 import {
   backupWalks,
   finished,

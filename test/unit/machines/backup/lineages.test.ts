@@ -19,7 +19,7 @@ import {
   HOUR_MS,
   NOW_MS,
   singleEntry,
-} from '../../backup/catalogue/build-entries.ts';
+} from '../../cluster/backup/listing/build-entries.ts';
 
 interface SnapshotSpec {
   readonly lineage: string;

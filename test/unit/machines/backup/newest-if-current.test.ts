@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
 import { newestIfCurrent, newestToContinue } from '../../../../machines/backup/stored-lineage.ts';
-import { buildEntry, buildRestoreTest } from '../../backup/catalogue/build-entries.ts';
+import { buildEntry, buildRestoreTest } from '../../cluster/backup/listing/build-entries.ts';
 
 const entry = buildEntry({ revision: 100 }) as E2dEntry;
 const { revision, raftTerm, raftIndex, members, encryptionKeyId } = entry.record;

@@ -3,7 +3,7 @@ import type { SnapshotRestoreTest } from '../../../../machines/backup/snapshot-f
 import {
   snapshotReport,
   snapshotWarnings,
-} from '../../../../src/backup/reports/snapshot-status.ts';
+} from '../../../../src/cluster/backup/reports/snapshot-status.ts';
 import { member, settings, status } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { currentLineage } from '../../../../machines/backup/lineages.ts';
-import { pruneStore } from '../../../../src/backup/snapshots/prune.ts';
+import { pruneStore } from '../../../../src/cluster/backup/retention/prune.ts';
 import { BackupFixture, nights, second } from '../../../support/built-backup.ts';
 
 const { signal } = new AbortController();

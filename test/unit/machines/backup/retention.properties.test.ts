@@ -11,7 +11,7 @@ import {
   HOUR_MS,
   NOW_MS,
   singleEntry,
-} from '../../backup/catalogue/build-entries.ts';
+} from '../../cluster/backup/listing/build-entries.ts';
 
 const RUNS = { numRuns: 400 };
 

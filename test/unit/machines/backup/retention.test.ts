@@ -10,7 +10,7 @@ import {
   HOUR_MS,
   NOW_MS,
   singleEntry,
-} from '../../backup/catalogue/build-entries.ts';
+} from '../../cluster/backup/listing/build-entries.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -11,7 +11,7 @@ import {
   DAY_MS,
   HOUR_MS,
   NOW_MS,
-} from '../../backup/catalogue/build-entries.ts';
+} from '../../cluster/backup/listing/build-entries.ts';
 
 const abandoned = buildEntry({ takenAtMs: NOW_MS - 2 * HOUR_MS, revision: 900 });
 const first = buildEntry({ takenAtMs: NOW_MS - HOUR_MS, revision: 500, ordinal: 1 });

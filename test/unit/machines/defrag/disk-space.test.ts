@@ -9,7 +9,7 @@ import type { Peer } from '../../../../machines/facts.ts';
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/peers/announcement-codec.ts';
+} from '../../../../src/cluster/peers/announcement-codec.ts';
 import { member, peer } from '../../../support/builders.ts';
 
 const mebibyte = 2 ** 20;

@@ -14,7 +14,7 @@ import {
   proposalOf,
   type RestoreProgress,
 } from '../../../../machines/lifecycle/plan.ts';
-import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
+import { SeededRandom } from '../../../../src/tools/simulation/seeded-random.ts';
 import { identity, lifecycleFacts, peer } from '../../../support/builders.ts';
 
 const choice: PinnedSnapshot = { id: 's1', sha256: '1'.repeat(64), revision: 9 };

@@ -7,7 +7,7 @@ import {
   planStep,
   proposalOf,
 } from '../../../../machines/lifecycle/plan.ts';
-import { SeededRandom } from '../../../../src/simulation/seeded-random.ts';
+import { SeededRandom } from '../../../../src/tools/simulation/seeded-random.ts';
 import { identity, lifecycleFacts, peer } from '../../../support/builders.ts';
 
 function stepOf(own: Identity, peers: readonly Peer[], nonce = 'n0'): PlanStep {

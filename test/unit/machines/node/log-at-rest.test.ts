@@ -6,7 +6,7 @@ import { refuseRestoreRequest } from '../../../../machines/restore-requests/refu
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/peers/announcement-codec.ts';
+} from '../../../../src/cluster/peers/announcement-codec.ts';
 import { hostCheck, identity } from '../../../support/builders.ts';
 import { ChartRun, prepared, probed } from '../../../support/chart-run.ts';
 

@@ -13,7 +13,7 @@ import {
   checkHazards,
   launchSteps,
 } from '../../../../machines/preflight/versions.ts';
-import { enforcePreflight } from '../../../../src/preflight/enforce.ts';
+import { enforcePreflight } from '../../../../src/base/preflight/enforce.ts';
 import { member, status } from '../../../support/builders.ts';
 
 const severities = (findings: readonly Finding[]) => findings.map((one) => one.severity).join();

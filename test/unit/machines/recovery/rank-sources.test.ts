@@ -6,9 +6,9 @@ import {
   type StoredSource,
   type Survivor,
 } from '../../../../machines/recovery/rank-sources.ts';
-import { E2dError } from '../../../../src/errors/e2d-error.ts';
-import { chooseSource, sourceRemedies } from '../../../../src/recovery/plan-recovery.ts';
-import type { StoredSources } from '../../../../src/recovery/stored-sources.ts';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
+import { chooseSource, sourceRemedies } from '../../../../src/cluster/recovery/plan-recovery.ts';
+import type { StoredSources } from '../../../../src/cluster/recovery/stored-sources.ts';
 
 type Status = NonNullable<Survivor['status']>;
 

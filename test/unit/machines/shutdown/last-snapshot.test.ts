@@ -3,7 +3,7 @@ import type { StoredChanges } from '../../../../machines/backup/snapshot-facts.t
 import { forgetSnapshots } from '../../../../machines/backup/taking-snapshots.ts';
 import type { Peer } from '../../../../machines/facts.ts';
 import type { NodeSettings } from '../../../../machines/node/settings.ts';
-import { finalSnapshotLogEvents } from '../../../../src/backup/reports/final-snapshot-log-events.ts';
+import { finalSnapshotLogEvents } from '../../../../src/cluster/backup/reports/final-snapshot-log-events.ts';
 import { member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { type ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

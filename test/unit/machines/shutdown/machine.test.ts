@@ -5,7 +5,7 @@ import { refuseRestoreRequest } from '../../../../machines/restore-requests/refu
 import {
   decodeAnnouncement,
   encodeAnnouncement,
-} from '../../../../src/peers/announcement-codec.ts';
+} from '../../../../src/cluster/peers/announcement-codec.ts';
 import {
   cleanShutdown,
   newMachine,

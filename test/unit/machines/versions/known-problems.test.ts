@@ -81,7 +81,7 @@ test('S23: etcd is never started with --force-new-cluster', () => {
     text.includes('force-new-cluster'),
   );
   // That file only rejects the flag when an operator passes it.
-  expect(mentioning.map(({ path }) => path)).toEqual(['src/etcd/flags/extra-arguments.ts']);
+  expect(mentioning.map(({ path }) => path)).toEqual(['src/base/config/extra-arguments.ts']);
 });
 
 test('every known problem names its sources', () => {

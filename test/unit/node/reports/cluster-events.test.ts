@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../../../machines/facts.ts';
+import type { LogEvent } from '../../../../src/cluster/shared/log-events.ts';
 import { clusterEventReporter } from '../../../../src/node/reports/cluster-events.ts';
-import type { LogEvent } from '../../../../src/runtime/log-events.ts';
 import { identity, member, peer, settings, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, prepared, probed, settledVoter } from '../../../support/chart-run.ts';
 import {

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import type { StatusReport } from '../../../../machines/status-report.ts';
-import { differencesOf, type MemberView } from '../../../../src/member/compare-members.ts';
+import {
+  differencesOf,
+  type MemberView,
+} from '../../../../src/cluster/local-member/compare-members.ts';
 import { healthOf, verdictOf } from '../../../../src/node/reports/health.ts';
 import { degraded } from '../../cli/status-example.ts';
 

@@ -1,6 +1,6 @@
 import { assert, expect, test } from 'vitest';
-import { statusOf } from '../../../../src/simulation/status-of.ts';
-import { machineAt, settledWorld } from '../../simulation/checkers/run-world.ts';
+import { statusOf } from '../../../../src/tools/simulation/status-of.ts';
+import { machineAt, settledWorld } from '../../tools/simulation/checkers/run-world.ts';
 
 test('status lists the members from the data only while etcd lists none', async () => {
   const { world, pass } = await settledWorld([], { size: 1 });

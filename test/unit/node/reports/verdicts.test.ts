@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { OwnData } from '../../../../machines/disk-facts.ts';
 import { renderStatus } from '../../../../src/cli/status/render.ts';
+import { recoverableLineage } from '../../../../src/cluster/recovery/refusals.ts';
 import { metricsText } from '../../../../src/node/reports/metrics-text.ts';
 import { type StatusInputs, statusReport } from '../../../../src/node/reports/status.ts';
 import { verdictsOf } from '../../../../src/node/reports/verdicts.ts';
-import { recoverableLineage } from '../../../../src/recovery/refusals.ts';
 import { member, status, statuses } from '../../../support/builders.ts';
 import { ChartRun, observed, probed, settledVoter } from '../../../support/chart-run.ts';
 

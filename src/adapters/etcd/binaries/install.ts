@@ -1,0 +1,89 @@
+import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { cacheDirOf, readCache } from './cache.ts';
+import type { EtcdBinaries, EtcdSearch } from './etcd-binaries.ts';
+import { matchesPin, supportOf, type VersionPin } from './etcd-version.ts';
+import { pinOf } from './find.ts';
+import { installPackages } from './install-packages.ts';
+import { installRelease } from './install-release.ts';
+import type { Installation } from './installation.ts';
+import type { OnProgress } from './progress.ts';
+import { chooseRelease } from './releases.ts';
+
+export interface EtcdInstallOptions extends Omit<EtcdSearch, 'binDir'> {
+  readonly onProgress: OnProgress;
+  /** The reasons why earlier attempts failed, for the error when nothing can be installed. */
+  readonly passedOver?: readonly string[];
+}
+
+/**
+ * Puts etcd into e2d's cache and returns it: the pinned version, else the newest release whose
+ * checksum is built in; from the official releases, else from the system's package manager. A
+ * version that is cached already is not fetched again. Throws an `E2dError`: `E2D_ETCD_CHECKSUM`,
+ * `E2D_ETCD_CACHE`, or `E2D_ETCD_NOT_FOUND` with every reason.
+ */
+export async function installEtcd(options: EtcdInstallOptions): Promise<EtcdBinaries> {
+  const pin = pinOf(options);
+  const { env, signal, onProgress } = options;
+  if (pin !== null) assertSupported(pin);
+  const installation = { pin, cacheDir: cacheDirOf(options), env, signal, onProgress };
+  const release = chooseRelease(pin, { env });
+  const desiredVersion = release?.version ?? pin?.text;
+  const cached = await readCache(installation.cacheDir);
+  const cachedMatch = cached.find(({ version }) => version === desiredVersion);
+  if (cachedMatch !== undefined) return cachedMatch;
+
+  const reasons = [...(options.passedOver ?? [])];
+  for (const { source, install } of installMethods(installation, release)) {
+    try {
+      const binaries = await install();
+      onProgress({ kind: 'installed', version: binaries.version, dir: binaries.dir });
+      return binaries;
+    } catch (error) {
+      signal.throwIfAborted();
+      if (error instanceof E2dError) throw error;
+      reasons.push(`${source}: ${textOf(error)}`);
+      onProgress({ kind: 'refused', source, reason: textOf(error) });
+    }
+  }
+  const fallback = cached.find(({ version }) => matchesPin(version, pin));
+  if (fallback !== undefined) return fallback;
+  throw notFound(pin, reasons);
+}
+
+interface InstallMethod {
+  readonly source: string;
+  readonly install: () => Promise<EtcdBinaries>;
+}
+
+function installMethods(
+  installation: Installation,
+  release: ReturnType<typeof chooseRelease>,
+): InstallMethod[] {
+  const fromRelease = async () => {
+    if (release === null) throw new Error('e2d has no built-in checksum for this release');
+    return installRelease(release, installation);
+  };
+  return [
+    { source: 'official releases', install: fromRelease },
+    { source: 'package manager', install: () => installPackages(installation) },
+  ];
+}
+
+function assertSupported(pin: VersionPin): void {
+  if (supportOf(`${pin.major}.${pin.minor}.${pin.patch ?? 0}`) !== 'refused') return;
+  throw new E2dError(`etcd ${pin.text} is not supported.`, {
+    code: 'E2D_ETCD_VERSION',
+    remedy: 'e2d runs etcd 3.5 and 3.6, and 3.4 with a warning.',
+  });
+}
+
+function notFound(pin: VersionPin | null, reasons: readonly string[]): E2dError {
+  const what = pin === null ? 'etcd' : `etcd ${pin.text}`;
+  const message = `Cannot find or install ${what}: ${reasons.join('; ')}.`;
+  return new E2dError(message, {
+    code: 'E2D_ETCD_NOT_FOUND',
+    remedy:
+      'Set --etcd-bin-dir to a directory with etcd and etcdctl, or set E2D_ETCD_RELEASES_URL ' +
+      'to a release mirror.',
+  });
+}

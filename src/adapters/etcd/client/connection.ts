@@ -1,0 +1,304 @@
+import { rootCertificates } from 'node:tls';
+import type { CallOptions as GrpcCallOptions, Interceptor } from '@grpc/grpc-js';
+import type { Etcd3, IResponseHeader } from 'etcd3';
+import type { DataOwner } from '../../../../machines/disk-facts.ts';
+import type { ClusterId } from '../../../../machines/facts.ts';
+import { idFromWire } from './decode.ts';
+import type { CallOptions } from './endpoint.ts';
+import {
+  EtcdError,
+  errorAtEndpoint,
+  isEtcdAuthError,
+  toEtcdError,
+  wasNeverSent,
+  withKnownCause,
+} from './etcd-error.ts';
+import { type Etcd3Vendor, loadEtcd3 } from './load-etcd3.ts';
+
+/** PEM data. Without `ca`, Node's default CAs are trusted. */
+export interface EndpointTls {
+  readonly ca?: Buffer;
+  readonly certificate?: Buffer;
+  readonly key?: Buffer;
+  /**
+   * The name that etcd's certificate must contain, if an address is dialled instead of the name.
+   */
+  readonly servername?: string;
+}
+
+export interface ConnectionOptions {
+  /**
+   * The client certificate and trusted CAs. A function is called again for every RPC, because
+   * certificates may be renewed.
+   */
+  readonly tls?: EndpointTls | (() => EndpointTls);
+  /**
+   * Maps a client URL with a host name to the URL to dial instead, which avoids the DNS lookup. The
+   * certificate must still contain the name.
+   */
+  readonly dialled?: ReadonlyMap<string, string>;
+  /**
+   * The auth token to send with every call, for a user who does not authenticate by certificate.
+   */
+  readonly token?: () => string | null;
+  /**
+   * Called for every failed call, because an operator may need to see errors that callers ignore.
+   */
+  readonly onError?: (error: EtcdError) => void;
+  /** The default timeout of a call. */
+  readonly timeoutMs?: number;
+  /**
+   * The cluster that must answer (S22). If another one does, a call fails with `wrong-member` and
+   * is never sent. Null accepts any cluster.
+   */
+  readonly clusterId?: ClusterId | null;
+}
+
+const defaultTimeoutMs = 2_000;
+
+/** Returns the current certificates, for a new connection. */
+export function currentEndpointTls({ tls }: ConnectionOptions): EndpointTls | undefined {
+  return typeof tls === 'function' ? tls() : tls;
+}
+
+/** Converts certificates to Node's socket options. */
+export function socketTls(tls: EndpointTls | undefined) {
+  if (tls === undefined) return {};
+  const { ca, certificate: cert, key, servername } = tls;
+  return { ca, cert, key, ...(servername === undefined ? {} : { servername }) };
+}
+
+/** The address to dial for an endpoint. */
+export interface DialTarget {
+  readonly url: string;
+  /** Undefined if the URL already contains the name. */
+  readonly servername?: string;
+}
+
+export function dialTargetOf(url: string, { dialled }: ConnectionOptions): DialTarget {
+  const dialUrl = dialled?.get(url);
+  return dialUrl === undefined ? { url } : { url: dialUrl, servername: new URL(url).hostname };
+}
+
+/** A restarted member is reached again within half a second, however long it was down. */
+const channelOptions = {
+  'grpc.initial_reconnect_backoff_ms': 100,
+  'grpc.max_reconnect_backoff_ms': 500,
+  'grpc.enable_http_proxy': 0,
+  'grpc.enable_channelz': 0,
+};
+
+/**
+ * gRPC never abandons a pending TCP connect, while the kernel retries it less and less often, down
+ * to once a minute. So an endpoint that is unresponsive for this long is dialled again, and is
+ * reached within seconds after a partition heals.
+ */
+const redialAfterMs = 4_000;
+
+/**
+ * gRPC reconnects silently, so another etcd may have taken over the address while a command waited
+ * for confirmation. A response identifies the cluster only for this long.
+ */
+const identifiesForMs = 500;
+
+/** An RPC, given etcd3's client and the call options to pass on. */
+export type Rpc<T> = (client: Etcd3, options: GrpcCallOptions) => Promise<T>;
+
+/**
+ * The connection to one endpoint. Every call has a deadline and fails with an `EtcdError`. A call
+ * is retried only if it was never sent.
+ */
+export class Connection {
+  readonly #url: string;
+  readonly #options: ConnectionOptions;
+  readonly #closing = new AbortController();
+  #client: Etcd3 | undefined;
+  #dials = 0;
+  #tlsInUse: EndpointTls | undefined;
+  /** The time of the last answer from etcd, or of the last dial when that was later. */
+  #lastResponseAtMs = 0;
+  #lastConnectError: EtcdError | null = null;
+  #lastResponder: DataOwner | null = null;
+
+  constructor(url: string, options: ConnectionOptions) {
+    this.#url = url;
+    this.#options = options;
+  }
+
+  /** Makes a call that a member answers from its own state. */
+  local<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
+    return this.#checkedCall(rpc, options, false);
+  }
+
+  /**
+   * Makes a call that needs a quorum. It fails with `no-leader` at once instead of waiting for a
+   * leader.
+   */
+  quorum<T>(rpc: Rpc<T>, options: CallOptions = {}): Promise<T> {
+    return this.#checkedCall(rpc, options, true);
+  }
+
+  /** Returns the IDs in the header of the last response. Null if that call failed or had none. */
+  lastResponder(): DataOwner | null {
+    return this.#lastResponder;
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#client?.close();
+  }
+
+  #checkedCall<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
+    const { clusterId = null } = this.#options;
+    const send = () => this.#call(rpc, options, requiresLeader);
+    return clusterId === null ? send() : this.#requireCluster(clusterId, options).then(send);
+  }
+
+  async #requireCluster(expected: ClusterId, options: CallOptions): Promise<void> {
+    const isRecent = performance.now() - this.#lastResponseAtMs < identifiesForMs;
+    if (isRecent && this.#lastResponder?.clusterId === expected) return;
+    // Neither call needs quorum. A learner answers only the second one.
+    const response = await this.#call(
+      ({ cluster }, call) => cluster.memberList({}, call),
+      options,
+      false,
+    ).catch((error: EtcdError) => {
+      if (error.code !== 'learner-refuses' && !isEtcdAuthError(error)) throw error;
+      return this.#call(({ maintenance }, call) => maintenance.status(call), options, false);
+    });
+    const found = responderOf(response)?.clusterId;
+    if (found !== expected) throw wrongClusterError(this.#url, found ?? 'unknown', expected);
+  }
+
+  async #call<T>(rpc: Rpc<T>, options: CallOptions, requiresLeader: boolean): Promise<T> {
+    const { signal, timeoutMs } = options;
+    const signals = [this.#closing.signal, ...(signal === undefined ? [] : [signal])];
+    const aborted = () => signals.some((abortSignal) => abortSignal.aborted);
+    const vendor = await loadEtcd3();
+    if (aborted()) throw this.#abortedError();
+    const deadline = Date.now() + (timeoutMs ?? this.#options.timeoutMs ?? defaultTimeoutMs);
+    const client = this.#currentClient() ?? this.#dial(vendor);
+    try {
+      const token = this.#options.token?.() ?? null;
+      const interceptors = [callInterceptor(vendor, signals, { leader: requiresLeader, token })];
+      const response = await rpc(client, { deadline, interceptors });
+      this.#lastResponseAtMs = performance.now();
+      this.#lastResponder = responderOf(response);
+      this.#lastConnectError = null;
+      return response;
+    } catch (thrown) {
+      this.#lastResponder = null;
+      const error = withKnownCause(toEtcdError(thrown), this.#lastConnectError);
+      if (wasNeverSent(error)) this.#lastConnectError = error;
+      if (error.code === 'deadline') this.#redialIfUnresponsive(client);
+      if (aborted()) throw this.#abortedError();
+      // When a call is abandoned, etcd3 closes the channels of all other calls. Those sent nothing.
+      const remainingMs = deadline - Date.now();
+      if (neverSent.test(error.message) && remainingMs > 0) {
+        return this.#call(rpc, { ...options, timeoutMs: remainingMs }, requiresLeader);
+      }
+      const endpointError = errorAtEndpoint(this.#url, error);
+      this.#options.onError?.(endpointError);
+      throw endpointError;
+    }
+  }
+
+  /**
+   * Returns the client, or closes it if the certificates have changed, because gRPC always
+   * reconnects with its original certificates.
+   */
+  #currentClient(): Etcd3 | undefined {
+    if (this.#client === undefined || currentEndpointTls(this.#options) === this.#tlsInUse)
+      return this.#client;
+    this.#client.close();
+    this.#client = undefined;
+    return undefined;
+  }
+
+  #dial({ createChannel, Etcd3, noRetries, withoutIpServerName }: Etcd3Vendor): Etcd3 {
+    this.#tlsInUse = currentEndpointTls(this.#options);
+    this.#dials += 1;
+    this.#lastResponseAtMs = performance.now();
+    // gRPC shares sockets between channels with equal options. The dial number forces a new socket.
+    const { url, servername } = dialTargetOf(this.#url, this.#options);
+    const grpcOptions = {
+      ...channelOptions,
+      channelFactoryOverride: createChannel,
+      ...(servername === undefined ? {} : { 'grpc.ssl_target_name_override': servername }),
+      'grpc.primary_user_agent': `e2d/${this.#dials}`,
+    };
+    this.#client = new Etcd3({
+      hosts: url,
+      ...credentialsOf(this.#tlsInUse),
+      grpcOptions,
+      faultHandling: { host: () => noRetries, global: noRetries },
+    });
+    return withoutIpServerName(this.#client);
+  }
+
+  #redialIfUnresponsive(client: Etcd3): void {
+    if (client !== this.#client || performance.now() - this.#lastResponseAtMs < redialAfterMs)
+      return;
+    this.#client = undefined;
+    client.close();
+  }
+
+  #abortedError(): EtcdError {
+    return new EtcdError('aborted', `The request to ${this.#url} was cancelled.`);
+  }
+}
+
+/** Returns the error for an address at which another cluster's etcd answers. */
+export function wrongClusterError(url: string, found: string, expected: ClusterId): EtcdError {
+  const message = `${url} is served by cluster ${found}, not ${expected} (S22).`;
+  return new EtcdError('wrong-member', message);
+}
+
+function responderOf(response: unknown): DataOwner | null {
+  const { header }: { header?: IResponseHeader | null } = Object(response);
+  if (!header) return null;
+  return { memberId: idFromWire(header.member_id), clusterId: idFromWire(header.cluster_id) };
+}
+
+function credentialsOf(tls: EndpointTls | undefined) {
+  if (tls === undefined) return {};
+  const { ca, certificate, key } = tls;
+  return {
+    credentials: {
+      rootCertificate: ca ?? Buffer.from(rootCertificates.join('\n')),
+      ...(key === undefined ? {} : { privateKey: key }),
+      ...(certificate === undefined ? {} : { certChain: certificate }),
+    },
+  };
+}
+
+/** The error text of gRPC for a call on a channel that was closed in the meantime. */
+const neverSent = /channel closed before call started/i;
+
+/**
+ * Cancels the call when a signal fires. With `leader` set, etcd fails it at once if there is no
+ * leader.
+ */
+function callInterceptor(
+  vendor: Etcd3Vendor,
+  signals: readonly AbortSignal[],
+  { leader: requiresLeader, token }: { readonly leader: boolean; readonly token: string | null },
+): Interceptor {
+  return (options, nextCall) => {
+    const call = nextCall(options);
+    const onAbort = () => call.cancelWithStatus(1, 'aborted');
+    return new vendor.InterceptingCall(call, {
+      start(metadata, _listener, next) {
+        if (requiresLeader) metadata.set('hasleader', 'true');
+        if (token !== null) metadata.set('token', token);
+        for (const abortSignal of signals) abortSignal.addEventListener('abort', onAbort);
+        next(metadata, {
+          onReceiveStatus(status, pass) {
+            for (const abortSignal of signals) abortSignal.removeEventListener('abort', onAbort);
+            pass(status);
+          },
+        });
+      },
+    });
+  };
+}

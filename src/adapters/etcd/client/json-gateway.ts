@@ -1,0 +1,39 @@
+import { request } from 'node:https';
+import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
+import type { EndpointTls } from './connection.ts';
+import type { CallOptions } from './endpoint.ts';
+import { EtcdError } from './etcd-error.ts';
+
+const defaultTimeoutMs = 5_000;
+
+/**
+ * Returns true if a member serves etcd's JSON gateway at an `https:` client URL. With auth enabled,
+ * that is a back door: the gateway calls etcd with its own certificate, so any client whose
+ * certificate has no CN gets the gateway's CN. Rejects with an `EtcdError`.
+ */
+export async function hasJsonGateway(
+  url: string,
+  { ca, certificate, key }: EndpointTls,
+  { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
+): Promise<boolean> {
+  const timeoutSignal = deadline(timeoutMs, signal);
+  const settings = {
+    method: 'POST',
+    agent: false,
+    signal: timeoutSignal,
+    ca,
+    cert: certificate,
+    key,
+  };
+  return new Promise((resolve, reject) => {
+    const outgoing = request(`${url}/v3/maintenance/status`, settings, (response) => {
+      response.destroy();
+      resolve(response.statusCode !== 404);
+    });
+    outgoing.on('error', (error) => {
+      const code = hasExpired(timeoutSignal) ? 'deadline' : 'unavailable';
+      reject(new EtcdError(code, `${url}: the request to the JSON gateway failed.`, error));
+    });
+    outgoing.end('{}');
+  });
+}

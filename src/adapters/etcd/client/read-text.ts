@@ -1,0 +1,50 @@
+import { request as requestHttp } from 'node:http';
+import { request as requestHttps } from 'node:https';
+import { deadline, hasExpired } from '../../../base/clock/deadline.ts';
+import { type EndpointTls, socketTls } from './connection.ts';
+import type { CallOptions } from './endpoint.ts';
+import { EtcdError } from './etcd-error.ts';
+
+const maxResponseBytes = 4 * 1024 * 1024;
+const defaultTimeoutMs = 1_000;
+
+/**
+ * Reads data that a member's client port serves only to a plain GET, such as raft status or
+ * metrics.
+ */
+export function readText(
+  url: string,
+  tls: EndpointTls | undefined,
+  { signal, timeoutMs = defaultTimeoutMs }: CallOptions,
+): Promise<string> {
+  const timeoutSignal = deadline(timeoutMs, signal);
+  const settings = {
+    agent: false,
+    signal: timeoutSignal,
+    ...socketTls(tls),
+  };
+  const send = url.startsWith('https:') ? requestHttps : requestHttp;
+  return new Promise((resolve, reject) => {
+    const fail = (error: Error) =>
+      reject(
+        new EtcdError(
+          hasExpired(timeoutSignal) ? 'deadline' : 'unavailable',
+          `The request to ${url} failed.`,
+          error,
+        ),
+      );
+    const request = send(url, settings, (response) => {
+      const chunks: Buffer[] = [];
+      let size = 0;
+      response.on('error', fail);
+      response.on('data', (chunk: Buffer) => {
+        chunks.push(chunk);
+        size += chunk.length;
+        if (size > maxResponseBytes) response.destroy(new Error('the response is too large'));
+      });
+      response.on('end', () => resolve(Buffer.concat(chunks).toString('utf8')));
+    });
+    request.on('error', fail);
+    request.end();
+  });
+}

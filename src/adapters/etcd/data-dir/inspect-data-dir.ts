@@ -1,0 +1,240 @@
+import { type FileHandle, lstat, open, readdir, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { HostCheck, OwnData } from '../../../../machines/disk-facts.ts';
+import { shellQuote } from '../../../../machines/shell-quote.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
+import { nullIfMissing } from '../../../base/files/missing.ts';
+import { readBoltFile } from './bolt-file.ts';
+import { dataFingerprintOf } from './data-fingerprint.ts';
+import { readDatabaseMembers } from './database-members.ts';
+import { readOwner } from './wal-owner.ts';
+import { recordAt, recordTypes, walNamesIn } from './wal-records.ts';
+
+type Found = Omit<HostCheck, 'stamp'>;
+
+const none: Found = { data: { kind: 'none' }, abandonedStart: false };
+const abandoned: Found = { data: { kind: 'none' }, abandonedStart: true };
+
+/**
+ * Names that are allowed in a data dir without `member/`. A restore is staged in `restoring`, whose
+ * content does not count until it is installed.
+ */
+const expectedNames = new Set(['e2d', 'lost+found', 'restoring']);
+
+/** Returns true for a name alongside `member/` that is not etcd's but is harmless. */
+function isAllowedInDataDir(name: string): boolean {
+  return expectedNames.has(name) || name.startsWith('.') || name.startsWith('member.');
+}
+
+/** Whether to open etcd's files as etcd does, or read-only. */
+type Access = 'as-etcd' | 'for-reading';
+
+/**
+ * Reads the state of the data dir before etcd starts, and whether an interrupted start left files
+ * behind. Never throws: data that cannot be accessed is `unknown`.
+ */
+export async function inspectDataDir(
+  dataDir: string,
+  access: Access = 'as-etcd',
+): Promise<HostCheck> {
+  try {
+    const found = await inspectContents(dataDir, access);
+    return { ...found, stamp: await dataFingerprintOf(join(dataDir, 'member')) };
+  } catch (error) {
+    return { data: await inaccessibleData(dataDir, error), abandonedStart: false, stamp: null };
+  }
+}
+
+async function inspectContents(dataDir: string, access: Access): Promise<Found> {
+  const names = await namesIn(dataDir);
+  if (names === null) return none;
+  if (names.includes('proxy')) {
+    return foreignDataDir(`${dataDir} is the data directory of an etcd v2 proxy, not of a member`);
+  }
+  if (names.includes('member')) return inspectMemberDir(join(dataDir, 'member'), access);
+  const foreign = names.filter((name) => !isAllowedInDataDir(name)).sort();
+  if (foreign.length === 0) return none;
+  const shown = foreign.slice(0, 3).join(', ');
+  const more = foreign.length > 3 ? ` and ${foreign.length - 3} more` : '';
+  return foreignDataDir(
+    `${dataDir} is not empty and is not an etcd data directory: it contains ${shown}${more}`,
+  );
+}
+
+async function inspectMemberDir(dir: string, access: Access): Promise<Found> {
+  if (!(await stat(dir)).isDirectory()) return unreadable(`${dir} is not a directory`);
+  await assertAccessible(dir, access);
+  const wal = await readWalFiles(join(dir, 'wal'));
+  if (wal.kind === 'missing') return inspectMemberWithoutWal(dir);
+  if (wal.kind === 'unused') return abandoned;
+  // etcd decides whether its own files are intact.
+  const member = await readOwner(join(dir, 'wal')).catch(() => null);
+  return { data: { kind: 'readable', member }, abandonedStart: false };
+}
+
+/**
+ * Rejects at the first file that etcd could not open. That says nothing about the file's content.
+ */
+async function assertAccessible(member: string, access: Access): Promise<void> {
+  for (const dir of ['snap', 'wal']) {
+    for (const name of (await namesIn(join(member, dir))) ?? []) {
+      const isWritten = access === 'as-etcd' && (name === 'db' || name.endsWith('.wal'));
+      const file = await open(join(member, dir, name), isWritten ? 'r+' : 'r');
+      await file.close();
+    }
+  }
+}
+
+/**
+ * Checks a member directory without a WAL. etcd creates the database before the WAL, so an unused
+ * database comes from an interrupted first start. With any other database, etcd would not notice
+ * the missing WAL and would start as a new member.
+ */
+async function inspectMemberWithoutWal(member: string): Promise<Found> {
+  const db = await readBoltFile(join(member, 'snap', 'db'));
+  if (db.kind === 'damaged')
+    return unreadable(`the database ${member}/snap/db is damaged: ${db.problem}`);
+  const files = (await namesIn(join(member, 'snap'))) ?? [];
+  const snapshots = files.filter((name) => name.endsWith('.snap') || name.endsWith('.snap.db'));
+  const inUse = db.kind === 'sound' && (db.rootBuckets ?? ['']).some((bucket) => bucket !== 'meta');
+  if (inUse && (await wasCreatingFirstWal(member))) return abandoned;
+  if (inUse || snapshots.length > 0) {
+    if (await looksUnmounted(join(member, 'wal'))) return unmountedWal(member);
+    return unreadable(`${member} has a database or snapshots but no write-ahead log (wal/*.wal)`);
+  }
+  return abandoned;
+}
+
+/**
+ * Returns true if etcd was creating its first WAL, in `wal.tmp`. At that point the database has all
+ * of its buckets but, unlike a used one, no members.
+ */
+async function wasCreatingFirstWal(member: string): Promise<boolean> {
+  if ((await namesIn(join(member, 'wal.tmp'))) === null) return false;
+  const listed = await readDatabaseMembers(join(member, 'snap', 'db')).catch(() => null);
+  return listed?.length === 0;
+}
+
+/**
+ * Returns true if a path looks like an unmounted disk: an empty directory or a dangling symlink
+ * (S1).
+ */
+async function looksUnmounted(path: string): Promise<boolean> {
+  const entry = await lstat(path).catch(() => null);
+  return entry?.isSymbolicLink() === true || (await namesIn(path))?.length === 0;
+}
+
+function unmountedWal(member: string): Found {
+  const problem =
+    `${member} has a database, but ${member}/wal has no write-ahead log: its disk may not be ` +
+    'mounted';
+  const remedy =
+    `mount the disk for ${member}/wal; if the log is permanently lost, move ${member} away so ` +
+    'that this node joins as a new member';
+  return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
+}
+
+async function namesIn(directory: string): Promise<readonly string[] | null> {
+  return readdir(directory).catch(nullIfMissing);
+}
+
+/** e2d must not move these files aside, so it cannot create a member here (S3). */
+function foreignDataDir(problem: string): Found {
+  const remedy = 'move its contents elsewhere, or start e2d with a different --data-dir';
+  return { data: { kind: 'unknown', problem, remedy }, abandonedStart: false };
+}
+
+function unreadable(problem: string): Found {
+  return { data: { kind: 'unreadable', problem }, abandonedStart: false };
+}
+
+const firstWalName = `${'0'.repeat(16)}-${'0'.repeat(16)}.wal`;
+/** Enough bytes to cover the first records, or at least the start of the deciding one. */
+const headBytes = 4096;
+
+export type WalFiles =
+  | { readonly kind: 'missing' }
+  /** The WAL exists but has no entry or vote, so this member never acknowledged anything. */
+  | { readonly kind: 'unused' }
+  | { readonly kind: 'used' };
+
+/**
+ * Finds out whether anything was ever written to `<member>/wal`. Only etcd can tell whether the WAL
+ * is intact, because it repairs the effects of a power loss, such as an empty last file.
+ */
+export async function readWalFiles(directory: string): Promise<WalFiles> {
+  const names = await walNamesIn(directory).catch(nullIfMissing);
+  if (names === null) return { kind: 'missing' };
+  const newest = names.at(-1);
+  if (newest === undefined) return { kind: 'missing' };
+  if (newest !== firstWalName) return { kind: 'used' };
+  const file = await open(join(directory, newest), 'r');
+  try {
+    return { kind: (await isUnusedWal(file)) ? 'unused' : 'used' };
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Returns true if a WAL was created but never used. A used WAL has an entry or a state among its
+ * first records. A file that does not begin like a WAL cannot come from a first start.
+ */
+async function isUnusedWal(file: FileHandle): Promise<boolean> {
+  const head = Buffer.alloc(headBytes);
+  await file.read(head, 0, headBytes, 0);
+  if (recordAt(head, 0)?.type !== recordTypes.crc) return false;
+  let offset = 0;
+  while (offset < headBytes) {
+    const record = recordAt(head, offset);
+    if (record === null) return true;
+    if (record.type === recordTypes.entry || record.type === recordTypes.state) return false;
+    offset = record.nextOffset;
+  }
+  return false;
+}
+
+/** These errors describe the path itself. Any other only means that it is not accessible now. */
+const invalidPathCodes = new Set(['ENOTDIR', 'ELOOP', 'ENAMETOOLONG']);
+
+/**
+ * Returns the state of the data after reading the data dir failed. A missing permission, an
+ * unresponsive disk or too many open files say nothing about the data itself (S1).
+ */
+export async function inaccessibleData(dataDir: string, error: unknown): Promise<OwnData> {
+  const { code = '', path = dataDir } = error as NodeJS.ErrnoException;
+  const problem = `${dataDir} cannot be read: ${textOf(error)}`;
+  if (invalidPathCodes.has(code)) return { kind: 'unreadable', problem };
+  if (code === 'EACCES' || code === 'EPERM') return permissionDenied(dataDir, path);
+  if (code === 'EIO') return { kind: 'unknown', problem, remedy: brokenDiskRemedy };
+  return { kind: 'unknown', problem };
+}
+
+const brokenDiskRemedy =
+  'check the kernel log; if the disk has failed permanently, mount an empty disk in its place';
+
+async function permissionDenied(dataDir: string, path: string): Promise<OwnData> {
+  const user = process.geteuid?.() ?? 0;
+  const group = process.getegid?.() ?? 0;
+  const { shown: visiblePath, uid } = await nearestVisible(path);
+  return {
+    kind: 'unknown',
+    problem: `e2d runs as user ${user} and cannot access ${visiblePath}, which belongs to user ${uid}`,
+    remedy:
+      uid === user
+        ? `chmod -R u+rwX ${shellQuote(dataDir)}`
+        : `chown -R ${user}:${group} ${shellQuote(dataDir)}`,
+  };
+}
+
+/** Returns the path itself, or its nearest ancestor whose owner can be read. */
+async function nearestVisible(
+  path: string,
+): Promise<{ readonly shown: string; readonly uid: number }> {
+  try {
+    return { shown: path, uid: (await lstat(path)).uid };
+  } catch (error) {
+    if (path === dirname(path)) throw error;
+    return nearestVisible(dirname(path));
+  }
+}

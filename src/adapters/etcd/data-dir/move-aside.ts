@@ -1,0 +1,52 @@
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { isTaken } from '../../../base/files/exists.ts';
+import { syncDirectory } from '../../../base/files/sync-directory.ts';
+
+const movedName = /^member\.(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z\.[a-z0-9-]+$/;
+
+/**
+ * Renames `<data-dir>/member` to `<data-dir>/member.<utc time>.<reason>`, and never deletes data
+ * (S3). Returns the new path, or null if there is nothing to move. The rename stays inside the data
+ * dir, which may be a mount point. Throws `E2D_MOVE_ASIDE` if nothing could be moved.
+ */
+export async function moveAside(
+  dataDir: string,
+  reason: string,
+  now: Date,
+): Promise<string | null> {
+  const from = join(dataDir, 'member');
+  const time = `${now.toISOString().slice(0, 19).replaceAll(/[-:]/g, '')}Z`;
+  const slug = reason
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/g, '-')
+    .replaceAll(/^-|-$/g, '');
+  const to = join(dataDir, `member.${time}.${slug === '' ? 'unknown' : slug}`);
+  if (await isTaken(to)) throw moveAsideError(from, `${to} already exists`);
+  try {
+    await rename(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw moveAsideError(from, textOf(error), error);
+  }
+  await syncDirectory(dataDir);
+  return to;
+}
+
+/** Parses the time at which a directory was moved aside from its name. Null for other names. */
+export function movedAsideAt(name: string): Date | null {
+  const parts = movedName.exec(name)?.slice(1);
+  if (parts === undefined) return null;
+  const [year, month, day, hour, minute, second] = parts;
+  const at = new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  return Number.isNaN(at.getTime()) ? null : at;
+}
+
+function moveAsideError(from: string, problem: string, cause?: unknown): E2dError {
+  return new E2dError(`Cannot move aside the data in ${from} (S3): ${problem}.`, {
+    code: 'E2D_MOVE_ASIDE',
+    remedy: `Check that ${from} is a directory on the same file system as the data directory.`,
+    cause,
+  });
+}

@@ -1,0 +1,69 @@
+import type {
+  ClusterId,
+  ErrorInfo,
+  Member,
+  MemberId,
+  MemberList,
+  MemberStatus,
+} from '../../../../machines/facts.ts';
+import type { CallOptions, EtcdEndpoint } from '../client/endpoint.ts';
+import type { EndpointPool } from '../client/endpoint-pool.ts';
+import { EtcdError, plainErrorOf } from '../client/etcd-error.ts';
+
+/** Each member's status from its own endpoint, or the error if it did not answer. */
+export interface MemberStatusResults {
+  readonly statuses: Readonly<Record<MemberId, MemberStatus>>;
+  /** The error of each member that did not answer. */
+  readonly faults: Readonly<Record<MemberId, ErrorInfo>>;
+  /** The endpoint at which each member answered. */
+  readonly found: ReadonlyMap<MemberId, EtcdEndpoint>;
+}
+
+/** Queries all members in parallel at their own client URLs. Never rejects. */
+export async function queryMembers(
+  { clusterId, members }: MemberList,
+  endpoints: EndpointPool,
+  options: CallOptions,
+): Promise<MemberStatusResults> {
+  const statuses: Record<MemberId, MemberStatus> = {};
+  const errors: Record<MemberId, ErrorInfo> = {};
+  const found = new Map<MemberId, EtcdEndpoint>();
+  const query = async (member: Member) => {
+    try {
+      const { status, endpoint } = await queryMember(member, clusterId, { endpoints, ...options });
+      statuses[member.id] = status;
+      found.set(member.id, endpoint);
+    } catch (error) {
+      errors[member.id] = plainErrorOf(error);
+    }
+  };
+  await Promise.all(members.map(query));
+  return { statuses, faults: errors, found };
+}
+
+/** Returns the first client URL's answer that has the expected member id and cluster id. */
+async function queryMember(
+  member: Member,
+  clusterId: ClusterId,
+  { endpoints, ...options }: CallOptions & { readonly endpoints: EndpointPool },
+): Promise<{ readonly status: MemberStatus; readonly endpoint: EtcdEndpoint }> {
+  if (member.clientUrls.length === 0) {
+    throw new EtcdError(
+      'unavailable',
+      `Member ${member.id} has not started: it has no client URL.`,
+    );
+  }
+  const query = async (url: string) => {
+    const endpoint = endpoints.at(url);
+    const status = await endpoint.status(options);
+    const answer = { status, endpoint };
+    // A URL such as localhost reaches the local etcd, which may be a different member.
+    if (status.memberId === member.id && status.clusterId === clusterId) return answer;
+    throw new EtcdError('wrong-member', `${url} is served by member ${status.memberId}.`);
+  };
+  try {
+    return await Promise.any(member.clientUrls.map(query));
+  } catch (error) {
+    throw error instanceof AggregateError ? error.errors[0] : error;
+  }
+}

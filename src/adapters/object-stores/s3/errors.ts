@@ -1,0 +1,100 @@
+import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import { type StoreErrorDetails, type StoreProblem, storeError } from '../store-error.ts';
+
+/** The relevant details of an SDK error. All of them are optional in the SDK. */
+interface S3Failure {
+  /** The error code from the service, e.g. `NoSuchKey`, or from the SDK itself. */
+  readonly name: string;
+  /** Null if there was no response. */
+  readonly status: number | null;
+  readonly attempts: number;
+}
+
+function propertyOf(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null && name in value
+    ? Object.getOwnPropertyDescriptor(value, name)?.value
+    : undefined;
+}
+
+export function failureOf(error: unknown): S3Failure {
+  const metadata = propertyOf(error, '$metadata');
+  const status = propertyOf(metadata, 'httpStatusCode');
+  const attempts = propertyOf(metadata, 'attempts');
+  return {
+    name: error instanceof Error ? error.name : '',
+    status: typeof status === 'number' ? status : null,
+    attempts: typeof attempts === 'number' ? attempts : 1,
+  };
+}
+
+/** The error names that services use for a full disk or an exhausted quota. */
+const FULL_ERROR_NAMES = new Set(['XMinioStorageFull', 'QuotaExceeded', 'InsufficientStorage']);
+/** The errors that the SDK throws before sending a request, if it finds no credentials. */
+const NO_CREDENTIALS_ERROR_NAMES = new Set(['CredentialsProviderError', 'TokenProviderError']);
+
+function classifyFailure({ name, status }: S3Failure): StoreProblem {
+  if (NO_CREDENTIALS_ERROR_NAMES.has(name) || status === 401 || status === 403) return 'denied';
+  if (FULL_ERROR_NAMES.has(name) || status === 507) return 'full';
+  if (status === 404) return 'missing';
+  if (status === 412) return 'exists';
+  return status === null ? 'unreachable' : 'failed';
+}
+
+/**
+ * Checks whether the service does not support `If-None-Match`. Most such services return 501, but
+ * some treat the header as invalid and return 400. If a 400 has another cause, the request fails
+ * again without the condition.
+ */
+export function isConditionUnsupported(error: unknown): boolean {
+  const { name, status } = failureOf(error);
+  const isBadRequest = ['InvalidArgument', 'InvalidRequest', 'BadRequest'].includes(name);
+  return status === 501 || (status === 400 && isBadRequest);
+}
+
+/** Tells whether a write collided with another request for its key. It stored nothing then. */
+export function isConflict(error: unknown): boolean {
+  const { name, status } = failureOf(error);
+  return status === 409 && ['ConditionalRequestConflict', 'OperationAborted'].includes(name);
+}
+
+/** Checks whether a failed write may actually have succeeded, because a response was lost. */
+export function isOutcomeUnknown(error: unknown): boolean {
+  const { status, attempts } = failureOf(error);
+  return status === null || status >= 500 || attempts > 1;
+}
+
+/**
+ * Returns the parts of an SDK error that are safe to report: status and code. Text from the service
+ * or from a credentials process could contain anything (S20).
+ */
+export function reasonOf(error: unknown): string {
+  const { name, status } = failureOf(error);
+  // Node.js errors, such as network errors, have a code and reveal only addresses.
+  const isNodeError =
+    typeof propertyOf(error, 'code') === 'string' && !NO_CREDENTIALS_ERROR_NAMES.has(name);
+  if (status === null && isNodeError) return textOf(error);
+  const isNamed = /^\w{1,64}$/.test(name) && !['Error', 'UnknownError'].includes(name);
+  const reason = isNamed ? name : 'no reason given';
+  return status === null ? reason : `${status} ${reason}`;
+}
+
+/** Converts an SDK error to an `E2dError`. An `E2dError` is returned unchanged. */
+export function s3Error(
+  error: unknown,
+  context: Pick<StoreErrorDetails, 'place' | 'doing'>,
+): E2dError {
+  if (error instanceof E2dError) return error;
+  const failure = failureOf(error);
+  const problem = classifyFailure(failure);
+  return storeError(problem, {
+    ...context,
+    cause: error,
+    detail: reasonOf(error),
+    ...(NO_CREDENTIALS_ERROR_NAMES.has(failure.name)
+      ? {
+          remedy:
+            'Provide credentials with a profile, environment variables, an instance role or flags.',
+        }
+      : {}),
+  });
+}

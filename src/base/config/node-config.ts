@@ -1,0 +1,230 @@
+import type { KubernetesService } from '../../../machines/k8s-endpoints/facts.ts';
+import type { DiscoveryMethod } from './discovery.ts';
+import type { StoreSettings } from './store-settings.ts';
+/**
+ * The complete configuration of one e2d. All defaults are applied, paths are absolute, and nothing
+ * is left to resolve.
+ */
+export interface NodeConfig {
+  /**
+   * The configured member name. If null, the identity's name is reused or a new one is generated.
+   */
+  readonly name: string | null;
+  /** The absolute path of etcd's data dir, which directly contains `member/`. */
+  readonly dataDir: string;
+  /**
+   * The absolute path of e2d's own files: identity, control socket, and etcd's pid file and log.
+   */
+  readonly stateDir: string;
+  /** The IP address or host name that replaces unspecified ones, without brackets. */
+  readonly host: string;
+  readonly urls: EtcdUrls;
+  readonly gossip: GossipConfig;
+  /** If null, e2d is reachable only by local users, through its socket. */
+  readonly remoteControl: RemoteControlConfig | null;
+  /** The address for health checks and metrics, or null if they are not served. */
+  readonly http: Endpoint | null;
+  /** The gossip seeds, which are retried forever. Empty only if `requiredSize` is 1. */
+  readonly bootstrapAddresses: readonly Endpoint[];
+  /** Further sources of other nodes, which are polled repeatedly. */
+  readonly discovery: {
+    readonly methods: readonly DiscoveryMethod[];
+    readonly doToken: string | null;
+  };
+  /** The machine's failure domain. If null, the zone that its cloud reports is used, if any. */
+  readonly zone: string | null;
+  /** The Kubernetes service through which clients find the cluster, or null. */
+  readonly kubernetesService: KubernetesService | null;
+  /** Nodes exchange gossip only if they have the same label. */
+  readonly gossipLabel: string | null;
+  readonly requiredSize: ClusterSize;
+  readonly healthCheckIntervalMs: number;
+  /** The time that a member must be missing without interruption before it may be removed (S11). */
+  readonly healthCheckTimeoutMs: number;
+  readonly bootstrapTimeoutMs: number;
+  /** The longest time that a learner may take to catch up before it is removed again (S13). */
+  readonly learnerTimeoutMs: number;
+  /** The most automatic removals in any hour, across the cluster; 0 forbids them (S14). */
+  readonly maxRemovalsPerHour: number;
+  /** The longest stall of a member that automatic defragmentation may cause. 0 turns it off. */
+  readonly defragMaxStallMs: number;
+  readonly etcd: EtcdConfig;
+  /** If null, etcd uses plain HTTP for clients and peers. */
+  readonly tls: TlsFiles | null;
+  /** The CA's private key (PEM). The gossip key is derived from it unless a key file is given. */
+  readonly caKeyFile: string | null;
+  /**
+   * The file of gossip keys, read again when it changes. Gossip is not encrypted when this and
+   * `caKeyFile` are both null.
+   */
+  readonly gossipKeyFile: string | null;
+  /** If null, no snapshots are taken or restored. */
+  readonly snapshots: SnapshotConfig | null;
+  /**
+   * What happens to etcd when e2d stops gracefully: it stops too, keeps running, or leaves the
+   * cluster and then stops.
+   */
+  readonly onExit: 'stop-etcd' | 'keep-etcd' | 'leave';
+  /** True in observe mode (`--observe`): the node changes nothing, and records what it would do. */
+  readonly observes: boolean;
+  readonly logLevel: LogLevel;
+  readonly logFormat: LogFormat;
+  readonly verbose: boolean;
+  /** Log messages about settings that are accepted but should be checked. */
+  readonly warnings: readonly string[];
+}
+
+type ClusterSize = 1 | 3 | 5 | 7;
+export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal';
+export type LogFormat = 'json' | 'pretty' | 'journal';
+
+/** A host without brackets (IPv4, IPv6 or name) and a port. */
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/**
+ * URLs as etcd takes them, without a trailing slash, IPv6 in brackets. Listen URLs hold IPs only.
+ */
+export interface EtcdUrls {
+  readonly clientListen: readonly string[];
+  readonly clientAdvertise: string;
+  readonly peerListen: readonly string[];
+  readonly peerAdvertise: string;
+}
+
+/**
+ * The address that gossip binds (`host` is an IP, possibly unspecified), and the one it advertises
+ * to peers (an IP).
+ */
+export interface GossipConfig extends Endpoint {
+  readonly advertise: Endpoint;
+}
+
+/**
+ * The listen address of the remote admin API (`host` is an IP, possibly unspecified), and its files
+ * for mutual TLS.
+ */
+export interface RemoteControlConfig extends Endpoint, KeyPairFiles {
+  /** The CAs that verify client certificates. */
+  readonly caCertFile: string;
+}
+
+interface EtcdConfig {
+  /** A directory with etcd, etcdctl and etcdutl that takes precedence. If null, e2d searches. */
+  readonly binDir: string | null;
+  /** The parent of `<version>/` directories, absolute. */
+  readonly cacheDir: string;
+  /**
+   * A pinned version such as `3.6.6`, or `3.6` for its newest patch. Null means the newest known.
+   */
+  readonly version: string | null;
+  /** The base URL of the release archives. Null means the official one. */
+  readonly releasesUrl: string | null;
+  /** Passed to etcd after e2d's own arguments. They include no flag that e2d sets. */
+  readonly extraArgs: readonly string[];
+  /** The environment variables that etcd may inherit, in addition to the harmless ones. */
+  readonly passEnv: readonly string[];
+}
+
+/** Absolute paths of PEM files that were readable when the configuration was loaded. */
+export interface TlsFiles {
+  /** One or more CAs for servers and clients. */
+  readonly caCertFile: string;
+  /** The CAs for members: `--peer-ca-cert`, or else the same as `caCertFile`. */
+  readonly peerCaCertFile: string;
+  /** True if etcd clients must present a certificate. Members always must. */
+  readonly clientCertAuth: boolean;
+  readonly server: KeyPairFiles;
+  readonly peer: KeyPairFiles;
+  /**
+   * The pair that e2d presents to etcd's client listeners: `--client-cert`, or else the peer pair.
+   */
+  readonly client: KeyPairFiles;
+  /** Null means TLS only. */
+  readonly migration: TlsMigrationStep | null;
+}
+
+/**
+ * A step of the migration from plain HTTP to TLS. With `prepare`, etcd can connect to other members
+ * over TLS, but still listens for them over HTTP. With `switch`, it listens for them over TLS. In
+ * both steps, clients may use either.
+ */
+export type TlsMigrationStep = 'prepare' | 'switch';
+
+export interface KeyPairFiles {
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/**
+ * The backup configuration: backup store, schedule, format, retention, restore tests and restores.
+ */
+export interface SnapshotConfig {
+  /** The backup store's URL as it was given. The backup store's own parser splits it. */
+  readonly url: string;
+  /**
+   * True if snapshots are compressed. Encrypted snapshots never are, because they would not shrink.
+   */
+  readonly compression: boolean;
+  /** The key that new snapshots are encrypted with. Null when they are not encrypted. */
+  readonly encryptionKeyFile: SnapshotKeyFile | null;
+  /**
+   * Every key that a snapshot in the store may need, the likeliest first. It is set even when new
+   * snapshots are not encrypted, because older ones may be.
+   */
+  readonly readKeyFiles: readonly SnapshotKeyFile[];
+  readonly intervalMs: number;
+  /** A five-field cron expression in UTC, or null. If set, `intervalMs` is its longest gap. */
+  readonly schedule: string | null;
+  /**
+   * The time within which every change should reach the backup store. Null means snapshots only.
+   */
+  readonly backupDelayMs: number | null;
+  /** The time between full snapshots while continuous backup is on. */
+  readonly fullIntervalMs: number;
+  /** A full snapshot is taken early if a restore would take longer. Null means no target. */
+  readonly restoreTimeTargetMs: number | null;
+  /** True to merge and index the change log in the background. */
+  readonly isCompacting: boolean;
+  readonly retention: SnapshotRetention;
+  /**
+   * The time between restore tests, each of which restores a snapshot into a scratch etcd. Null
+   * turns automatic restore tests off.
+   */
+  readonly verifyIntervalMs: number | null;
+  /**
+   * With `auto`, a cluster that lost all its data is restored automatically. With `manual`, it
+   * waits for an operator.
+   */
+  readonly restorePolicy: 'auto' | 'manual';
+  /**
+   * The time after which missing members of a lost cluster no longer block a restore. If null, they
+   * block it forever.
+   */
+  readonly presumeLostAfterMs: number | null;
+  /**
+   * If true, anyone who can write to the backup store can control the cluster, as with
+   * etcd-manager.
+   */
+  readonly controlStore: boolean;
+  readonly store: StoreSettings;
+}
+
+/** The absolute path of a file with the CA's private key (PEM), a 32-byte key, or either. */
+export interface SnapshotKeyFile {
+  readonly kind: 'ca-key' | 'key-file' | 'either';
+  readonly path: string;
+}
+
+/** The ages up to which all snapshots, hourly snapshots and daily snapshots are kept. */
+export interface SnapshotRetention {
+  readonly allMs: number;
+  readonly hourlyMs: number;
+  readonly dailyMs: number;
+  /** The maximum number of snapshots to keep, regardless of age. Null means no limit. */
+  readonly count: number | null;
+  /** Also prunes the lineages that the cluster was restored from. */
+  readonly prunesAncestors?: boolean;
+}

@@ -1,0 +1,156 @@
+import { readdir, stat } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import type { DataOwner } from '../../../machines/disk-facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
+import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
+import { readPublishedUrls } from '../../adapters/etcd/data-dir/published-urls.ts';
+import { readOwner } from '../../adapters/etcd/data-dir/wal-owner.ts';
+import { allPids, readCommandLine, readProcessLink } from '../../adapters/etcd/process/proc.ts';
+import { readStartedFlags, type StartedFlags } from '../../adapters/etcd/process/started-flags.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { runTool } from '../restore/offline/run-tool.ts';
+import { refused } from './errors.ts';
+import type { OwnCluster } from './node-options.ts';
+
+/** An etcd on this machine. The paths in its flags are translated to host paths. */
+export interface FoundEtcd {
+  /** Null if etcd is not running and only its data was found. */
+  readonly pid: number | null;
+  readonly flags: StartedFlags;
+  readonly dataDir: string;
+}
+
+/** Flags whose value is a file or directory. */
+const pathFlags = [
+  ...['data-dir', 'wal-dir', 'cert-file', 'key-file', 'trusted-ca-file'],
+  ...['peer-cert-file', 'peer-key-file', 'peer-trusted-ca-file'],
+];
+
+/**
+ * Finds the etcd to adopt: the one that uses `dataDir`, running or not, or else the only one
+ * running here. Returns null if none runs and no `dataDir` is given. Throws `E2D_ADOPT_REFUSED`.
+ */
+export async function findLocalEtcd(dataDir: string | null): Promise<FoundEtcd | null> {
+  const results = await Promise.allSettled((await allPids()).map(runningEtcd));
+  const running = results.flatMap((result) =>
+    result.status === 'fulfilled' ? (result.value ?? []) : [],
+  );
+  // A failure to inspect a process matters only if the wanted etcd is not found.
+  const failed = results.find((result) => result.status === 'rejected');
+  if (dataDir !== null) {
+    const directory = await memberDirectoryIn(dataDir);
+    const found = running.find((one) => one.dataDir === directory);
+    return found ?? stoppedEtcd(directory, failed?.reason);
+  }
+  const [found = null, ...others] = running;
+  if (found === null && failed !== undefined) throw failed.reason;
+  if (others.length === 0) return found;
+  const dataDirs = joinWithAnd(running.map((one) => one.dataDir));
+  throw refused(
+    `several etcd processes run on this machine, with data in ${dataDirs}`,
+    'Choose one with --data-dir.',
+  );
+}
+
+async function runningEtcd(pid: number): Promise<FoundEtcd | null> {
+  const [binary = ''] = (await readCommandLine(pid)) ?? [];
+  if (basename(binary) !== 'etcd') return null;
+  const started = await readStartedFlags(pid);
+  if (started === null) return null;
+  const flags = new Map(started);
+  for (const flag of pathFlags) {
+    const path = flags.get(flag);
+    if (path !== undefined) flags.set(flag, await hostPathOf(pid, path));
+  }
+  return { pid, flags, dataDir: flags.get('data-dir') ?? '' };
+}
+
+/** Translates a path of a process, which may run in a container, to the path on the host. */
+async function hostPathOf(pid: number, path: string): Promise<string> {
+  const processPath = resolve((await readProcessLink(pid, 'cwd')) ?? '/', path);
+  const wanted = await stat(`/proc/${pid}/root${processPath}`).catch(() => null);
+  // etcd-manager mounts the host's file system at /rootfs.
+  for (const hostPath of [processPath, processPath.replace(/^\/rootfs(?=\/)/, '')]) {
+    const found = await stat(hostPath).catch(() => null);
+    if (found !== null && found.ino === wanted?.ino && found.dev === wanted.dev) return hostPath;
+  }
+  throw refused(
+    `it runs in a container, and its path ${processPath} is a different path on the host`,
+    'Stop that container permanently, then pass the host path of its data directory with ' +
+      '--data-dir.',
+  );
+}
+
+/**
+ * Returns the directory that holds the member's data: `dataDir` itself, or the subdirectory that
+ * etcd-manager uses for its current cluster.
+ */
+async function memberDirectoryIn(dataDir: string): Promise<string> {
+  const tokens = await readdir(join(dataDir, 'data')).catch(() => []);
+  const [token, ...others] = tokens;
+  const isEtcdManagerDir = (await stat(join(dataDir, 'state')).catch(() => null)) !== null;
+  if (!isEtcdManagerDir || token === undefined) return dataDir;
+  if (others.length === 0) return join(dataDir, 'data', token);
+  throw refused(
+    `${dataDir}/data holds etcd-manager data for ${tokens.length} clusters`,
+    'Pass the directory of the cluster that ran last with --data-dir.',
+  );
+}
+
+/**
+ * Reconstructs the flags of a stopped etcd from its data. Throws `E2D_ADOPT_REFUSED` if an etcd is
+ * running after all. `problem` may explain why that process was not recognised.
+ */
+async function stoppedEtcd(dataDir: string, problem: unknown): Promise<FoundEtcd> {
+  const { own: localMember } = await readClusterFromData(dataDir);
+  if (await isLocked(join(dataDir, 'member', 'snap', 'db'))) {
+    const why = problem === undefined ? '' : ` (${textOf(problem).replace(/\.$/, '')})`;
+    throw refused(
+      `a process has the database in ${dataDir} open, and its flags cannot be determined${why}`,
+      'Stop that etcd, disable whatever starts it, and run this command again.',
+    );
+  }
+  const tlsFlags = await etcdManagerTlsFlags(dataDir);
+  const flags = new Map([['name', localMember.name], ['data-dir', dataDir], ...tlsFlags]);
+  return { pid: null, flags, dataDir };
+}
+
+/** Checks whether any process, even in a container, holds the lock that etcd takes on a file. */
+async function isLocked(path: string): Promise<boolean> {
+  const environment = { PATH: process.env['PATH'] ?? '' };
+  const run = { args: ['-n', '-s', path, 'true'], environment, timeoutMs: 5_000 };
+  const { code } = await runTool('flock', { ...run, signal: new AbortController().signal });
+  return code !== 0;
+}
+
+/** Reads the member list from one member's data. Throws `E2D_ADOPT_REFUSED`. */
+export async function readClusterFromData(dataDir: string): Promise<OwnCluster & DataOwner> {
+  const { data } = await inspectDataDir(dataDir);
+  const database = join(dataDir, 'member', 'snap', 'db');
+  const members = await readDatabaseMembers(database).catch(() => []);
+  const owner = await readOwner(join(dataDir, 'member', 'wal')).catch(() => null);
+  const localMember = members.find(({ id }) => id === owner?.memberId);
+  if (data.kind === 'readable' && owner !== null && localMember !== undefined) {
+    const clientUrls = await readPublishedUrls(dataDir, localMember.id).catch(() => null);
+    const own = { ...localMember, clientUrls: clientUrls ?? localMember.clientUrls };
+    return { ...owner, own, members };
+  }
+  const why = 'problem' in data ? data.problem : `${dataDir} contains no member data`;
+  throw refused(why, 'Pass the data directory of the etcd to adopt with --data-dir.');
+}
+
+/** Returns the TLS flags for the certificates that etcd-manager issued for this data, if any. */
+async function etcdManagerTlsFlags(dataDir: string): Promise<readonly [string, string][]> {
+  const directory = join(dataDir, '../../pki', basename(dataDir));
+  if ((await stat(join(directory, 'peers/me.crt')).catch(() => null)) === null) return [];
+  return [
+    ['cert-file', join(directory, 'clients/server.crt')],
+    ['key-file', join(directory, 'clients/server.key')],
+    ['trusted-ca-file', join(directory, 'clients/ca.crt')],
+    ['client-cert-auth', 'true'],
+    ['peer-cert-file', join(directory, 'peers/me.crt')],
+    ['peer-key-file', join(directory, 'peers/me.key')],
+    ['peer-trusted-ca-file', join(directory, 'peers/ca.crt')],
+  ];
+}

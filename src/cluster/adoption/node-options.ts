@@ -1,0 +1,197 @@
+import { dirname, join } from 'node:path';
+import { Document, isMap, parseAllDocuments, parseDocument, visit } from 'yaml';
+import type { Member } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { isLoopbackPeerUrl, memberName } from '../../../machines/quorum.ts';
+import type { StartedFlags } from '../../adapters/etcd/process/started-flags.ts';
+import { hostPort, isUnspecified } from '../../base/config/address.ts';
+import { extraArgumentProblems } from '../../base/config/extra-arguments.ts';
+import { hostOf } from '../../base/config/host-of.ts';
+import type { OptionName } from '../../base/config/options.ts';
+import { refused } from './errors.ts';
+
+/** A node's options, as written in its config file. */
+export type NodeOptions = Readonly<Partial<Record<OptionName, string | readonly string[]>>>;
+
+/** The members of a cluster. `own` is the one on this machine. */
+export interface OwnCluster {
+  readonly own: Omit<Member, 'learner'>;
+  readonly members: readonly Omit<Member, 'learner'>[];
+}
+
+/** The valid values of `--required-cluster-size`. */
+const validSizes = [1, 3, 5, 7];
+
+/**
+ * Returns the options with which `e2d run` keeps a member's name, addresses, certificates and other
+ * flags. Throws `E2D_ADOPT_REFUSED` if e2d cannot run the member that way.
+ */
+export function nodeOptions(flags: StartedFlags, cluster: OwnCluster): NodeOptions {
+  const { own, members } = cluster;
+  refuseUnsupportedFlags(flags);
+  refuseUnsupportedMembers(cluster);
+  const host = hostOf(own.peerUrls[0] ?? '');
+  const size = validSizes.find((one) => one >= members.length);
+  if (size === undefined)
+    throw refused(
+      `its cluster has ${members.length} members, and e2d supports at most 7`,
+      'Remove members first with "etcdctl member remove".',
+    );
+  const extra = extraFlags(flags);
+  const [clientUrl] = flags.get('advertise-client-urls')?.split(',') ?? own.clientUrls;
+  return {
+    name: own.name,
+    'data-dir': flags.get('data-dir') ?? '',
+    host,
+    // Damaged data may lack the client URL. The config file or the default then applies.
+    ...(clientUrl === undefined
+      ? {}
+      : { 'client-addr': listenAddress(clientUrl, flags.get('listen-client-urls'), host) }),
+    'peer-addr': listenAddress(own.peerUrls[0] ?? '', flags.get('listen-peer-urls'), host),
+    'required-cluster-size': String(size),
+    ...(size === 1
+      ? {}
+      : { 'bootstrap-addrs': members.map(({ peerUrls }) => hostOf(peerUrls[0] ?? '')).sort() }),
+    ...tlsOptions(flags),
+    ...(extra.length === 0 ? {} : { 'etcd-extra-args': extra }),
+  };
+}
+
+/** Derives the value of `--client-addr` or `--peer-addr` from an advertised URL. */
+function listenAddress(advertised: string, listens = '', host: string): string {
+  const url = new URL(advertised);
+  const port = Number(url.port || (url.protocol === 'https:' ? 443 : 80));
+  const advertisedHost = hostOf(advertised);
+  // An address that only works on this machine is replaced with the host of the peer URL.
+  if (advertisedHost !== host && !isLoopbackPeerUrl(advertised))
+    return hostPort(advertisedHost, port);
+  const wildcardHost = listens
+    .split(',')
+    .filter((url) => URL.canParse(url))
+    .map(hostOf)
+    .find(isUnspecified);
+  return wildcardHost === undefined ? `:${port}` : hostPort(wildcardHost, port);
+}
+
+function tlsOptions(flags: StartedFlags): NodeOptions {
+  const files = {
+    'ca-cert': flags.get('trusted-ca-file'),
+    'peer-ca-cert': flags.get('peer-trusted-ca-file'),
+    'server-cert': flags.get('cert-file'),
+    'server-key': flags.get('key-file'),
+    'peer-cert': flags.get('peer-cert-file'),
+    'peer-key': flags.get('peer-key-file'),
+  };
+  if (files['server-cert'] === undefined) return {};
+  const isSingleCa = files['ca-cert'] === files['peer-ca-cert'];
+  // etcd's own gateway also uses the server certificate as its client certificate.
+  const client = { 'client-cert': files['server-cert'], 'client-key': files['server-key'] };
+  const requiresClientCerts =
+    flags.get('client-cert-auth') === 'true' || files['ca-cert'] !== undefined;
+  const all = {
+    ...files,
+    ...(isSingleCa ? { 'peer-ca-cert': undefined } : client),
+    'client-cert-auth': requiresClientCerts ? undefined : 'false',
+  };
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined));
+}
+
+/** Returns the flags that e2d passes to etcd unchanged. */
+function extraFlags(flags: StartedFlags): readonly string[] {
+  return (
+    [...flags]
+      // Newer etcd versions reject this flag, and it is off by default in every version.
+      .filter(([flag, value]) => flag !== 'enable-v2' || value === 'true')
+      .map(([flag, value]) => `--${flag}=${value}`)
+      .filter((argument) => extraArgumentProblems([argument]).length === 0)
+      .map(quoteExtraArgument)
+  );
+}
+
+/** Quotes for the parser of `etcd-extra-args`, which knows quotes but no backslash escapes. */
+export function quoteExtraArgument(argument: string): string {
+  return /[\s"']/.test(argument) ? `'${argument.replaceAll("'", `'"'"'`)}'` : argument;
+}
+
+function refuseUnsupportedFlags(flags: StartedFlags): void {
+  const dataDir = flags.get('data-dir') ?? '';
+  const wal = flags.get('wal-dir');
+  const walDir = join(dataDir, 'member', 'wal');
+  if (wal !== undefined && wal !== walDir) {
+    throw refused(
+      `its write-ahead log is in ${wal}, and e2d requires it in the data directory`,
+      `Stop etcd, move the log to ${walDir} or mount its disk there, and start etcd without ` +
+        '--wal-dir.',
+    );
+  }
+  if ([flags.get('auto-tls'), flags.get('peer-auto-tls')].includes('true')) {
+    throw refused(
+      'it uses self-signed certificates (auto-TLS), which do not authenticate anyone',
+      'First give all members certificates from one CA. See "e2d pki init".',
+    );
+  }
+  const usesTls = [flags.has('cert-file'), flags.has('peer-cert-file')];
+  if (usesTls[0] !== usesTls[1]) {
+    const [plain, secured] = usesTls[0] ? ['peers', 'clients'] : ['clients', 'peers'];
+    throw refused(
+      `it uses TLS for ${secured} but plain HTTP for ${plain}, and e2d requires TLS for both or ` +
+        'neither',
+      `Restart the members one at a time with TLS enabled for ${plain} too.`,
+    );
+  }
+}
+
+function refuseUnsupportedMembers({ own, members }: OwnCluster): void {
+  if (members.length === 1) return;
+  const loopbackMember = members.find(({ peerUrls }) => peerUrls.every(isLoopbackPeerUrl));
+  if (loopbackMember !== undefined) {
+    throw refused(
+      `the peer URL of member ${memberName(loopbackMember)}, ${loopbackMember.peerUrls.join()}, is unreachable ` +
+        'from other machines',
+      `Set a reachable peer URL: etcdctl member update ${loopbackMember.id} --peer-urls=...`,
+    );
+  }
+  const sameNameUrls = members
+    .filter(({ name }) => name === own.name)
+    .map(({ peerUrls }) => peerUrls[0] ?? '');
+  if (sameNameUrls.length === 1) return;
+  throw refused(
+    `the members at ${joinWithAnd(sameNameUrls)} have the same name, "${own.name}"`,
+    'Restart them one at a time, each with a unique --name. Their data and membership are kept.',
+  );
+}
+
+/** Throws `E2D_ADOPT_REFUSED` if the member uses TLS, because e2d would turn it off. */
+export function refuseUnknownTls({ own }: Pick<OwnCluster, 'own'>): void {
+  if (![...own.peerUrls, ...own.clientUrls].some((url) => url.startsWith('https:'))) return;
+  throw refused(
+    'it uses TLS, and its certificate files cannot be determined',
+    'Pass --ca-cert, --server-cert, --server-key, --peer-cert and --peer-key.',
+  );
+}
+
+/** Returns the usual path of the CA key, next to the CA certificate. It may not exist. */
+export function defaultCaKeyPath(caCert: string): string {
+  return join(dirname(caCert), 'ca.key');
+}
+
+/** `restart` is the command that applies a change to the file. */
+const introduction = (restart: string) =>
+  ` e2d configuration for this machine. "e2d run" and all other commands read it.
+ "e2d run --help" lists all options. To apply a change: ${restart}`;
+
+/** Sets these options in the text of a config file, and keeps its other options and comments. */
+export function withOptions(before: string | null, options: NodeOptions, restart: string): string {
+  const documents: readonly Document[] = parseAllDocuments(before ?? '', { schema: 'failsafe' });
+  const source: Document =
+    documents.find(({ contents }) => isMap(contents)) ??
+    parseDocument(before ?? '', { schema: 'failsafe' });
+  // Setting an option that has an anchor must not change the options that refer to it.
+  visit(source, { Alias: (_, alias) => source.createNode(alias.resolve(source)?.toJS(source)) });
+  const isEmpty = !isMap(source.contents);
+  const document = isEmpty ? new Document({}, { schema: 'failsafe' }) : source;
+  if (isEmpty)
+    document.commentBefore = source.commentBefore ?? source.comment ?? introduction(restart);
+  for (const [name, value] of Object.entries(options)) document.set(name, value);
+  return document.toString({ lineWidth: 0 });
+}

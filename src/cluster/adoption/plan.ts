@@ -1,0 +1,235 @@
+import { stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { ClusterId } from '../../../machines/facts.ts';
+import { isSameAddress } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { inspectDataDir } from '../../adapters/etcd/data-dir/inspect-data-dir.ts';
+import { flagValue } from '../../adapters/etcd/process/adopt.ts';
+import {
+  type Credentials,
+  readCommandLine,
+  readCredentials,
+  readProcessLink,
+} from '../../adapters/etcd/process/proc.ts';
+import { badConfig } from '../../base/config/bad-config.ts';
+import { fromFile } from '../../base/config/config-file.ts';
+import type { HostEnvironment } from '../../base/config/host-environment.ts';
+import { loadConfig } from '../../base/config/load-config.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { createFindings } from '../../base/config/raw-values.ts';
+import { isKnownToExist } from '../../base/files/exists.ts';
+import { nullIfMissing } from '../../base/files/missing.ts';
+import { readText } from '../../base/files/text.ts';
+import { outdatedFlags } from '../tls-migration/outdated-flags.ts';
+import { refused } from './errors.ts';
+import { type FoundEtcd, findLocalEtcd, readClusterFromData } from './find-etcd.ts';
+import {
+  defaultCaKeyPath,
+  type NodeOptions,
+  nodeOptions,
+  refuseUnknownTls,
+  withOptions,
+} from './node-options.ts';
+import { isActive, refuseHiddenPaths, restartCommand, serviceOf } from './own-service.ts';
+import {
+  findDormantUnit,
+  findSupervisor,
+  refuseDependents,
+  type Supervisor,
+} from './supervisor.ts';
+
+/** The plan for e2d to take over one etcd on this machine. */
+export interface AdoptionPlan {
+  readonly found: FoundEtcd;
+  /** The cluster that its data belongs to. */
+  readonly clusterId: ClusterId;
+  readonly supervisor: Supervisor;
+  /** An enabled unit that would start this etcd later but does not run it now, or null. */
+  readonly waiting: string | null;
+  /** True if the etcd process keeps running without a restart. */
+  readonly isKept: boolean;
+  /** The config file, its new text, and the options that the adoption sets in it. */
+  readonly file: string;
+  readonly text: string;
+  readonly options: NodeOptions;
+  /** The new config file as `e2d run` will read it. */
+  readonly config: NodeConfig;
+  /** The systemd unit that runs e2d, or null if an operator starts e2d. */
+  readonly unit: string | null;
+  /** The user that etcd runs as. */
+  readonly owner: Credentials;
+  /** True if the e2d service is already running on this data directory. */
+  readonly isOurs: boolean;
+}
+
+/** What the operator asked for. All paths are absolute. */
+export interface AdoptionRequest {
+  /** The node's config file, which may not exist yet. */
+  readonly file: string;
+  /** Null selects the data directory in that file, or else that of the only running etcd. */
+  readonly dataDir: string | null;
+  /** The static pod manifest of etcd, or null to detect its supervisor. */
+  readonly manifest: string | null;
+  /** Options that override those derived from etcd's flags. */
+  readonly options: NodeOptions;
+}
+
+/** Finds the etcd to adopt and plans its adoption. Throws `E2D_ADOPT_REFUSED`. */
+export async function planAdoption(
+  request: AdoptionRequest,
+  environment: HostEnvironment,
+  signal: AbortSignal,
+): Promise<AdoptionPlan> {
+  const { file } = request;
+  const { before, known } = await readConfigFile(file);
+  // An interrupted adoption continues with the same data directory.
+  const found = await findLocalEtcd(request.dataDir ?? known);
+  if (found === null) {
+    throw refused('no etcd is running on this machine', 'Pass its data directory with --data-dir.');
+  }
+  const { dataDir, pid } = found;
+  if (known !== null && known !== dataDir) {
+    throw refused(
+      `${file} belongs to another node, whose data is in ${known}`,
+      'Pass --cluster-name NAME to use a separate config file.',
+    );
+  }
+  const unit = await serviceOf(file, signal);
+  const cluster = await readClusterFromData(dataDir);
+  const options = {
+    ...nodeOptions(found.flags, cluster),
+    ...(await caKeyOption(found)),
+    ...(await etcdBinaryOptions(found, unit)),
+    ...request.options,
+  };
+  const text = withOptions(before, options, restartCommand(file, unit));
+  const config = await parseConfigText(file, text, environment);
+  if (config.observes) {
+    throw refused(
+      `${file} configures observe mode`,
+      'Remove "observe" and "state-dir" from that file first.',
+    );
+  }
+  if (config.tls === null) refuseUnknownTls(cluster);
+  const isOurs = known !== null && (await isActive(unit, signal));
+  if (unit !== null && !isOurs) await refuseHiddenPaths(config);
+  const supervisor = await supervisorOf(request.manifest, found, signal);
+  const waiting = supervisor.kind === 'nobody' ? await findDormantUnit(dataDir, signal) : null;
+  const disabled = supervisor.kind === 'unit' ? supervisor.name : waiting;
+  if (disabled !== null) await refuseDependents(disabled, signal);
+  return {
+    found,
+    clusterId: cluster.clusterId,
+    supervisor,
+    file,
+    text,
+    options,
+    config,
+    unit,
+    waiting,
+    isOurs,
+    owner: await ownerOf(found),
+    isKept: pid !== null && supervisor.kind === 'nobody' && (await matchesConfig(pid, config)),
+  };
+}
+
+/**
+ * Uses the database's owner, because the data directory may belong to a user who cannot read it.
+ */
+async function ownerOf({ pid, dataDir }: FoundEtcd): Promise<Credentials> {
+  const running = pid === null ? null : await readCredentials(pid);
+  if (running !== null) return running;
+  const { uid, gid } = await stat(join(dataDir, 'member', 'snap', 'db'));
+  return { uid, gid, groups: [] };
+}
+
+interface ConfigFile {
+  /** The current text of the file, or null if it does not exist yet. */
+  readonly before: string | null;
+  /** The data directory set in the file, if it holds a member's data. Otherwise null. */
+  readonly known: string | null;
+}
+
+async function readConfigFile(file: string): Promise<ConfigFile> {
+  const before = await readText(file).catch(nullIfMissing);
+  const findings = createFindings();
+  const options = before === null ? [] : fromFile(file, before, findings);
+  if (findings.problems.length > 0) throw badConfig(findings, 'e2d adopt --help');
+  const dataDir = options.find(({ option }) => option === 'data-dir')?.text;
+  const hasData = dataDir !== undefined && (await inspectDataDir(dataDir)).data.kind === 'readable';
+  return { before, known: hasData ? dataDir : null };
+}
+
+/** kubeadm keeps the CA key next to the CA certificate. */
+async function caKeyOption({ flags }: FoundEtcd): Promise<NodeOptions> {
+  const caCertFile = flags.get('trusted-ca-file');
+  if (caCertFile === undefined || caCertFile !== flags.get('peer-trusted-ca-file')) return {};
+  const key = defaultCaKeyPath(caCertFile);
+  return (await isKnownToExist(key)) ? { 'ca-key': key } : {};
+}
+
+/** Directories where the service finds etcd without `--etcd-bin-dir`. */
+const standardBinDirectories = [
+  '/usr/local/sbin',
+  '/usr/local/bin',
+  '/usr/sbin',
+  '/usr/bin',
+  '/sbin',
+  '/bin',
+];
+
+/** Returns the options that tell e2d where the etcd binary is, or where it may install one. */
+async function etcdBinaryOptions({ pid }: FoundEtcd, unit: string | null): Promise<NodeOptions> {
+  const cache = unit === null ? {} : { 'etcd-cache-dir': '/var/cache/e2d' };
+  const binary = pid === null ? null : await readProcessLink(pid, 'exe');
+  const directory = dirname(binary ?? '/usr/bin/etcd');
+  if (standardBinDirectories.includes(directory)) return cache;
+  // A binary inside a container is not accessible from the host.
+  const isOnHost = await isKnownToExist(join(directory, 'etcdctl'));
+  return isOnHost ? { ...cache, 'etcd-bin-dir': directory } : cache;
+}
+
+/** Parses a config file's text as `e2d run` will. Throws the same errors as `loadConfig`. */
+function parseConfigText(
+  file: string,
+  text: string,
+  environment: HostEnvironment,
+): Promise<NodeConfig> {
+  const findings = createFindings();
+  const given = fromFile(file, text, findings);
+  // The service does not inherit this command's environment variables.
+  const env = Object.fromEntries(
+    Object.entries(environment.env).filter(([name]) => !name.startsWith('E2D_')),
+  );
+  return loadConfig({ ...findings, given }, { ...environment, env }, { isStrict: true });
+}
+
+async function supervisorOf(
+  manifest: string | null,
+  { pid, dataDir }: FoundEtcd,
+  signal: AbortSignal,
+): Promise<Supervisor> {
+  if (manifest !== null) return { kind: 'manifest', path: manifest };
+  const supervisor = await findSupervisor({ pid, dataDir }, signal);
+  if (supervisor.kind !== 'other') return supervisor;
+  throw refused(
+    supervisor.who,
+    'Disable it permanently so that it cannot restart etcd, then run ' +
+      `"e2d adopt --data-dir ${shellQuote(dataDir)}". For a static pod, pass its manifest ` +
+      'with --manifest.',
+  );
+}
+
+/** Checks whether the process already has the name, addresses and TLS flags that e2d would use. */
+async function matchesConfig(pid: number, config: NodeConfig): Promise<boolean> {
+  const args = (await readCommandLine(pid)) ?? [];
+  const hasAddress = (flag: string, wanted: string) =>
+    (flagValue(args, flag) ?? '').split(',').some((url) => isSameAddress(url, wanted));
+  return (
+    flagValue(args, 'name') === config.name &&
+    flagValue(args, 'data-dir') !== null &&
+    hasAddress('initial-advertise-peer-urls', config.urls.peerAdvertise) &&
+    hasAddress('advertise-client-urls', config.urls.clientAdvertise) &&
+    outdatedFlags({ pid, args }, config) === null
+  );
+}

@@ -1,0 +1,230 @@
+import { chown, rename, stat } from 'node:fs/promises';
+import { uptime } from 'node:os';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { createEndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import { ensureDataDir } from '../../adapters/etcd/data-dir/ensure-data-dir.ts';
+import { pidOfEtcdOn } from '../../adapters/etcd/process/adopt.ts';
+import { EtcdLog } from '../../adapters/etcd/process/etcd-log.ts';
+import { pidFilePath, writePidFile } from '../../adapters/etcd/process/pid-file.ts';
+import {
+  identifyProcess,
+  type ProcessIdentity,
+  readMachineId,
+  readProcessLink,
+} from '../../adapters/etcd/process/proc.ts';
+import type { StartedFlags } from '../../adapters/etcd/process/started-flags.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
+import type { TlsFiles } from '../../base/config/node-config.ts';
+import { type E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import { nullIfMissing } from '../../base/files/missing.ts';
+import { endpointTls } from '../certificates/tls.ts';
+import { readTrustedCas, type TrustedCas } from '../certificates/trusted-cas.ts';
+import { type EtcdCluster, probeCluster } from '../membership/transfer-leadership.ts';
+import { refused, unfinishedError } from './errors.ts';
+import type { FoundEtcd } from './find-etcd.ts';
+import { setUpService, startCommand, writeOptions } from './own-service.ts';
+import type { AdoptionPlan } from './plan.ts';
+import { acquireRestartLock, type HandOverHost, neverAborts, serveTimeoutMs } from './restart.ts';
+import { disabledManifestPath } from './supervisor.ts';
+import { propertyOf, systemctl } from './systemd.ts';
+
+const exitTimeoutMs = 120_000;
+
+/** Returns whether e2d already manages this member. If so, it waits until its service serves. */
+export async function resumeIfAdopted(plan: AdoptionPlan, host: HandOverHost): Promise<boolean> {
+  const { unit, isOurs, config } = plan;
+  if (!isOurs) return (await host.readStatus(config.stateDir)) !== null;
+  if (unit !== null) await startService({ ...plan, unit }, host);
+  return true;
+}
+
+/**
+ * Runs `work` with connections to the etcd to adopt, at its current address, and to its peers.
+ * S22: they accept only the cluster of its data, because that address may lead to another etcd.
+ */
+export async function withFoundEtcd<T>(
+  { config, found, clusterId }: AdoptionPlan,
+  work: (cluster: EtcdCluster) => Promise<T>,
+): Promise<T> {
+  const { tls } = await endpointTls(config.tls);
+  const endpoints = createEndpointPool({ clusterId, ...(tls && { tls }) });
+  try {
+    return await work({ own: endpoints.at(clientUrlOf(found)), endpoints });
+  } finally {
+    endpoints.close();
+  }
+}
+
+/** Returns the client URL of a running etcd. Without the flag, etcd uses localhost. */
+function clientUrlOf({ flags }: FoundEtcd): string {
+  return flags.get('advertise-client-urls')?.split(',')[0] ?? 'http://localhost:2379';
+}
+
+/** Carries out the plan. Throws `E2D_ADOPT_REFUSED` or `E2D_ADOPT_UNFINISHED`. */
+export async function adopt(
+  plan: AdoptionPlan,
+  cluster: EtcdCluster,
+  host: HandOverHost,
+): Promise<void> {
+  const { unit, isKept, config, found } = plan;
+  const { own, endpoints } = cluster;
+  const { signal } = host;
+  if (isKept) {
+    const { version } = await own.status({ signal, timeoutMs: 5_000 });
+    await prepareAdoption(plan, signal);
+    await handOverProcess(plan, version);
+    if (unit !== null) await startService({ ...plan, unit }, host);
+    return;
+  }
+  const member = { own, name: config.name ?? '', probe: () => probeCluster(cluster, signal) };
+  const lock = found.pid === null ? null : await acquireRestartLock(member, signal);
+  await prepareAdoption(plan, signal).catch(async (problem) => {
+    await lock?.release(own);
+    throw problem;
+  });
+  await host.uninterrupted(async (waiting) => {
+    await disableSupervisor(plan);
+    if (unit !== null) await startService({ ...plan, unit }, { ...host, signal: waiting });
+    // After the restart, the member may have another address.
+    await lock?.release(endpoints.at(config.urls.clientAdvertise));
+  });
+}
+
+/** Writes the configuration that e2d needs to run this member. etcd keeps running. */
+async function prepareAdoption(plan: AdoptionPlan, signal: AbortSignal): Promise<void> {
+  const { config, owner, file, text, unit, waiting } = plan;
+  if (waiting !== null) await systemctl(['disable', '--now', waiting], signal);
+  await writeOptions(file, text, owner);
+  if (unit !== null) await setUpService(unit, { config, owner, file }, signal);
+}
+
+/** Writes a pid file for the running etcd, so that e2d adopts it without a restart. */
+async function handOverProcess(
+  { found: { pid, flags }, config, owner }: AdoptionPlan,
+  version: string,
+): Promise<void> {
+  const identity = pid === null ? null : await identifyProcess(pid);
+  const exe = await readProcessLink(pid ?? 0, 'exe');
+  if (identity === null || exe === null) {
+    throw refused(
+      'it exited during the adoption',
+      'Start it as before, and run this command again.',
+    );
+  }
+  const { stateDir, dataDir } = config;
+  await ensureDataDir(stateDir);
+  await writePidFile(stateDir, {
+    ...identity,
+    machineId: await readMachineId(),
+    exe,
+    dataDir,
+    version,
+    name: config.name ?? '',
+    clientUrl: config.urls.clientAdvertise,
+    authorities: await trustedAtStart(
+      identity,
+      flags,
+      config.tls,
+      systemClock.wallTime().getTime(),
+    ),
+    // This process logs elsewhere, so an earlier etcd's log must not be used to explain its exit.
+    logOffset: (await stat(new EtcdLog(stateDir).path).catch(() => null))?.size ?? 0,
+  });
+  if (process.geteuid?.() !== 0) return;
+  for (const path of [stateDir, pidFilePath(stateDir)]) await chown(path, owner.uid, owner.gid);
+}
+
+/**
+ * Permanently disables etcd's previous supervisor, and waits for etcd to exit. Throws
+ * `E2D_ADOPT_UNFINISHED` if etcd does not exit or is restarted.
+ */
+async function disableSupervisor({
+  supervisor,
+  found: { pid },
+  config,
+}: AdoptionPlan): Promise<void> {
+  if (supervisor.kind === 'unit') {
+    // systemd cancels a stop if something starts the unit at the same time.
+    await systemctl(['disable', '--now', supervisor.name], neverAborts).catch((cause) => {
+      throw stillRunningError(config.dataDir, cause);
+    });
+  }
+  if (supervisor.kind === 'manifest') {
+    // An interrupted run may already have moved it.
+    await rename(supervisor.path, disabledManifestPath(supervisor.path)).catch(nullIfMissing);
+  }
+  const isStillRunning = pid !== null && (await pidOfEtcdOn(config.dataDir)) === pid;
+  if (supervisor.kind === 'nobody' && isStillRunning) process.kill(pid, 'SIGTERM');
+  const untilMs = systemClock.nowMs() + exitTimeoutMs;
+  // Several checks in a row catch an etcd that is restarted immediately.
+  for (let checks = 0; checks < 4; checks += 1) {
+    const isAlive = pid !== null && (await identifyProcess(pid)) !== null;
+    const running = isAlive ? pid : await pidOfEtcdOn(config.dataDir);
+    if (running !== null) checks = 0;
+    const isRestarted = running !== null && running !== pid;
+    if (isRestarted || systemClock.nowMs() > untilMs) throw stillRunningError(config.dataDir);
+    await pause(250, systemClock, neverAborts);
+  }
+}
+
+function stillRunningError(dataDir: string, cause?: unknown): E2dError {
+  const why = cause === undefined ? '' : ` (${textOf(cause)})`;
+  return unfinishedError(
+    `etcd is still running on ${dataDir}: it did not stop, or something restarted it${why}.`,
+    'Disable whatever starts it, and run this command again.',
+    cause,
+  );
+}
+
+/** Starts the e2d service if it is not running, and waits until its etcd has quorum. */
+async function startService(
+  { unit, file, config, isOurs }: AdoptionPlan & { readonly unit: string },
+  { readStatus, signal }: Pick<HandOverHost, 'readStatus' | 'signal'>,
+): Promise<void> {
+  await systemctl(['enable', unit], neverAborts);
+  await systemctl([isOurs ? 'start' : 'restart', '--no-block', unit], neverAborts);
+  const untilMs = systemClock.nowMs() + serveTimeoutMs;
+  for (;;) {
+    const report = await readStatus(config.stateDir);
+    if (report?.quorum.state === 'held' && report.etcd.pid !== null) return;
+    const hasFailed = (await propertyOf(unit, 'ActiveState', neverAborts)) === 'failed';
+    if (hasFailed || systemClock.nowMs() > untilMs) {
+      throw unfinishedError(
+        `e2d ${hasFailed ? 'failed to start' : 'started, but its etcd is not serving yet'}.`,
+        `Run "journalctl -u ${shellQuote(unit)}" for the cause. To start e2d again, run ` +
+          `"${startCommand(file, unit)}".`,
+      );
+    }
+    await pause(500, systemClock, signal).catch((cause) => {
+      throw unfinishedError(
+        'Stopped waiting. e2d was started and continues in the background.',
+        'Run "e2d status" to check on it.',
+        cause,
+      );
+    });
+  }
+}
+
+/** Linux reports a process's start time in these units on every supported architecture. */
+const ticksPerSecond = 100;
+
+/**
+ * Returns the CAs that a running etcd trusts, so that e2d restarts it when they change. etcd reads
+ * them only at its start, so they are unknown if a CA file has changed since.
+ */
+async function trustedAtStart(
+  { startTime }: ProcessIdentity,
+  flags: StartedFlags,
+  tls: TlsFiles | null,
+  nowMs: number,
+): Promise<TrustedCas | undefined> {
+  if (tls === null || flags.get('peer-trusted-ca-file') !== tls.peerCaCertFile) return undefined;
+  const clientCa = tls.clientCertAuth ? tls.caCertFile : undefined;
+  if (flags.get('trusted-ca-file') !== clientCa) return undefined;
+  const startedAtMs = nowMs - (uptime() - Number(startTime) / ticksPerSecond) * 1_000;
+  for (const file of [tls.peerCaCertFile, clientCa ?? tls.peerCaCertFile]) {
+    if ((await stat(file)).ctimeMs >= startedAtMs) return undefined;
+  }
+  return readTrustedCas(tls);
+}

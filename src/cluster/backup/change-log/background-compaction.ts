@@ -1,0 +1,50 @@
+import { deadline } from '../../../base/clock/deadline.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
+import type { Compactor, CompactorDeps } from './segments/compactor.ts';
+import { sourcesPerMerge } from './segments/merged-names.ts';
+
+/** Spreads a backlog over many runs: a day of segments takes about an hour. */
+const maxMergesPerRun = 24;
+const runTimeoutMs = 10 * 60_000;
+
+/**
+ * Compacts one change log while this node writes it. Only new segments start a run, so a quiet
+ * cluster costs nothing. S19: a failure is logged, and the next run tries again.
+ */
+export class BackgroundCompaction {
+  readonly #deps: CompactorDeps;
+  readonly #signal: AbortSignal;
+  #compactor: Compactor | null = null;
+  #segmentsUntilRun = sourcesPerMerge;
+  #isRunning = false;
+  #isFailing = false;
+
+  /** Aborting `signal` stops it. */
+  constructor(deps: CompactorDeps, signal: AbortSignal) {
+    this.#deps = deps;
+    this.#signal = signal;
+  }
+
+  /** Notes that a segment was uploaded. Resolves when any run that it starts has ended. */
+  async noteSegment(): Promise<void> {
+    this.#segmentsUntilRun -= 1;
+    if (this.#segmentsUntilRun > 0 || this.#isRunning || this.#signal.aborted) return;
+    [this.#isRunning, this.#segmentsUntilRun] = [true, sourcesPerMerge];
+    try {
+      this.#compactor ??= new (await import('./segments/compactor.ts')).Compactor(this.#deps);
+      const signal = deadline(runTimeoutMs, this.#signal);
+      await this.#compactor.run({ signal, maxMerges: maxMergesPerRun });
+      // The next run is due as soon as the remaining segments are enough for a merge.
+      this.#segmentsUntilRun -= this.#compactor.pendingSegments % sourcesPerMerge;
+      this.#isFailing = false;
+    } catch (error) {
+      if (this.#isFailing || this.#signal.aborted) return;
+      this.#isFailing = true;
+      this.#deps.onProblem(
+        `Change log compaction failed and will be retried. No data is at risk: ${textOf(error)}`,
+      );
+    } finally {
+      this.#isRunning = false;
+    }
+  }
+}

@@ -1,0 +1,103 @@
+import {
+  parseSegmentName,
+  type SegmentName,
+} from '../../../../machines/backup/change-log-segments.ts';
+import { parseCoverageRecordName } from '../../../../machines/backup/coverage-records.ts';
+import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
+import { type E2dEntry, latestHistory } from '../../../../machines/backup/snapshot-order.ts';
+import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import type { ChangeLogGap } from './change-log-end.ts';
+import { lineageDirectory } from './segments/change-log-layout.ts';
+import { listLatestChangeLogs } from './segments/list-change-logs.ts';
+
+/** The last of the stored changes of a cluster. */
+export interface ChangesEnd extends Pick<SegmentName, 'seenMs'> {
+  /** The object key of the segment. */
+  readonly id: string;
+  readonly revision: number;
+}
+
+/** How far a change log reaches without a gap, and the last time that it covers. */
+interface LogExtent {
+  readonly revision: number;
+  readonly coveredMs: number;
+}
+
+/** Tracks how far a cluster's change logs reach, by listing only the names that are new. */
+export class ChangeLogTracker {
+  /** Changes after each restore or rollback, which makes what was seen before irrelevant. */
+  #historyKey = '';
+  /** The last key that was seen. */
+  #lastKey: string | null = null;
+  #end: ChangesEnd | null = null;
+  readonly #extents = new Map<string, LogExtent>();
+  /** The gaps that a complete listing has confirmed. */
+  #gaps: ReadonlySet<string> = new Set();
+
+  /**
+   * `snapshots` are the cluster's snapshots, newest first. Returns null if there is no change log.
+   */
+  async refresh(
+    objects: ObjectStore,
+    snapshots: readonly E2dEntry[],
+    { signal }: Bounds,
+  ): Promise<ChangesEnd | null> {
+    const [newest] = snapshots;
+    if (newest === undefined) return null;
+    const { lineage, ordinal } = newest.record;
+    const historyKey = `${ordinal} ${lineage}`;
+    if (historyKey !== this.#historyKey) [this.#lastKey, this.#end] = [null, null];
+    this.#historyKey = historyKey;
+    if (this.#lastKey !== null) {
+      const gaps = this.#applyListing(
+        await objects.list(lineageDirectory(lineage), { signal, after: this.#lastKey }),
+      );
+      // A segment from a second node may close the gap, and sort before the names that were listed.
+      if ([...gaps].every((gap) => this.#gaps.has(gap))) return this.#end;
+    }
+    const records = latestHistory(snapshots).map(({ record }) => record);
+    const logs = await listLatestChangeLogs(objects, records, { signal });
+    this.#extents.clear();
+    this.#gaps = this.#applyListing([...logs.values()].flat());
+    return this.#end;
+  }
+
+  /** Returns how far a snapshot's change log reaches, or undefined if none has been seen. */
+  reachOf(snapshotId: string): LogExtent | undefined {
+    return this.#extents.get(snapshotId);
+  }
+
+  /** Returns the confirmed gap at which a snapshot's change log stops, or null. */
+  gapIn(snapshotId: string): ChangeLogGap | null {
+    const afterRevision = this.#lastRevisionOf(snapshotId);
+    return this.#gaps.has(`${snapshotId} ${afterRevision}`) ? { snapshotId, afterRevision } : null;
+  }
+
+  #lastRevisionOf(snapshotId: string): number {
+    return this.#extents.get(snapshotId)?.revision ?? parseSnapshotId(snapshotId)?.revision ?? 0;
+  }
+
+  /** Returns the gaps that these names reveal. */
+  #applyListing(found: readonly { readonly key: string }[]): ReadonlySet<string> {
+    const gaps = new Set<string>();
+    for (const { key } of found) {
+      const [id = '', file = ''] = key.split('/').slice(-2);
+      const segment = parseSegmentName(file);
+      const record = segment === null ? parseCoverageRecordName(file) : null;
+      const idle = record?.kind === 'idle' ? record : null;
+      const name =
+        segment ?? (idle && { first: idle.revision + 1, last: idle.revision, seenMs: idle.atMs });
+      if (name === null) continue;
+      this.#lastKey = key;
+      const revision = this.#lastRevisionOf(id);
+      if (name.first > revision + 1) gaps.add(`${id} ${revision}`);
+      else if (name.last >= revision) {
+        this.#extents.set(id, { revision: name.last, coveredMs: name.seenMs });
+      }
+      // The change log of a new snapshot first has to catch up with the one before.
+      if (segment === null || segment.last <= (this.#end?.revision ?? 0)) continue;
+      this.#end = { id: key, revision: segment.last, seenMs: segment.seenMs };
+    }
+    return gaps;
+  }
+}

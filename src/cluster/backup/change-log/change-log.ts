@@ -1,0 +1,206 @@
+import type { FollowedChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import { CompactedError } from '../../../adapters/etcd/client/etcd-error.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import { pause } from '../../../base/clock/pause.ts';
+import { textOf } from '../../../base/errors/e2d-error.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import { ChangeFollower } from './change-follower.ts';
+import {
+  ChangeLogDivergedError,
+  ChangeLogEndedError,
+  ChangeLogSupersededError,
+  changeLogEndReason,
+  missingSegmentError,
+} from './change-log-end.ts';
+import type { ChangeSpool } from './change-spool.ts';
+import { CoverageWatch } from './coverage-watch.ts';
+import type { LogSource } from './log-source.ts';
+import { findLogStart, type LogStart } from './log-start.ts';
+import type { RecordQueue } from './record-queue.ts';
+import { watchChangeLog } from './watch-change-log.ts';
+
+const retryMs = 2_000;
+
+export interface ChangeLogDeps {
+  readonly snapshotId: string;
+  readonly endpoint: LogSource;
+  /** Set while the snapshot is not in the backup store yet. */
+  readonly start?: LogStart;
+  readonly clock: Clock;
+  readonly delayMs: number;
+  readonly spool: ChangeSpool;
+  readonly records: RecordQueue;
+  readonly open: () => Promise<StoreView>;
+  /** Called if etcd's history differs from this change log, as it does after a rollback. */
+  readonly onAbandoned: () => void;
+  readonly onProblem: (message: string) => void;
+}
+
+export type LogState = Omit<FollowedChanges, 'snapshotId' | 'waits'>;
+
+interface LogSession {
+  readonly log: LogStart;
+  readonly follower: ChangeFollower;
+  readonly coverage: CoverageWatch;
+}
+
+/** This node's work on the change log of one snapshot. */
+export class ChangeLog {
+  readonly snapshotId: string;
+  /** Null until the watch has started or failed. */
+  state: LogState | null = null;
+  onChange: () => void = () => undefined;
+  /** The last revision of this change log that is known to be in the backup store. */
+  storedRevision = 0;
+  readonly #deps: ChangeLogDeps;
+  readonly #stopController = new AbortController();
+  #running: Promise<unknown> | null = null;
+  #session: LogSession | null = null;
+  /** The last revision before a gap that a listing has shown. */
+  #gapAfter: number | null = null;
+
+  constructor(deps: ChangeLogDeps) {
+    this.#deps = deps;
+    this.snapshotId = deps.snapshotId;
+  }
+
+  /** Follows etcd until `stop`, or until the change log cannot be continued. */
+  run(): void {
+    // It rejects only when it is stopped.
+    this.#running = this.#run(this.#stopController.signal).catch(() => undefined);
+  }
+
+  /** True between `run` and `stop`. */
+  get isFollowing(): boolean {
+    return this.#running !== null && !this.#stopController.signal.aborted;
+  }
+
+  /** Null until the backup store has been read. */
+  get lineage(): string | null {
+    return this.#session?.log.start.lineage ?? null;
+  }
+
+  /** True if users or roles have changed, so that only a new snapshot completes the backup. */
+  get lacksUsers(): boolean {
+    return this.state?.usersChanged === true || this.#session?.log.users.haveChanged === true;
+  }
+
+  get endpoint(): LogSource {
+    return this.#deps.endpoint;
+  }
+
+  /** Aborts at `stop`. */
+  get stopSignal(): AbortSignal {
+    return this.#stopController.signal;
+  }
+
+  /** Resolves once the last segment is in the spool. */
+  async stop(): Promise<void> {
+    this.#stopController.abort();
+    await this.#running;
+  }
+
+  /** Reads up to the revision that the local etcd has now, which needs no quorum. */
+  async catchUp(signal: AbortSignal): Promise<void> {
+    this.#session ??= await this.#openSession(signal);
+    try {
+      await this.#session.follower.catchUp(signal);
+    } catch (error) {
+      await this.#recordGap(error, signal);
+      throw error;
+    }
+  }
+
+  /** S24: ends this change log, because no revision after this one can be restored. */
+  endAtGap(revision: number): void {
+    this.#gapAfter = revision;
+    this.#deps.spool.lost.add(this.snapshotId);
+    this.#update({ ended: missingSegmentError(revision).message, restorableUpTo: revision });
+  }
+
+  async recordIdle(signal: AbortSignal): Promise<void> {
+    await this.#session?.coverage.finish(signal);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, spool, onProblem, onAbandoned } = this.#deps;
+    for (;;) {
+      try {
+        this.#session ??= await this.#openSession(signal);
+        await this.#session.follower.follow(signal);
+        await spool.emptied(this.snapshotId, { signal });
+      } catch (error) {
+        signal.throwIfAborted();
+        if (error instanceof ChangeLogDivergedError) onAbandoned();
+        if (error instanceof ChangeLogSupersededError) return this.#update({ isSuperseded: true });
+        await this.#recordGap(error, signal);
+        const ended = changeLogEndReason(error);
+        if (ended !== null) return this.#update({ ended, ...this.#restoreLimitOf(error) });
+        this.#update({ isStuck: true });
+        onProblem(`Continuous backup is interrupted and will be retried: ${textOf(error)}`);
+        await pause(retryMs, clock, signal);
+      }
+    }
+  }
+
+  #restoreLimitOf(error: unknown): Pick<LogState, 'restorableUpTo'> {
+    if (this.#deps.spool.lost.has(this.snapshotId))
+      return { restorableUpTo: this.#gapAfter ?? this.storedRevision };
+    const restorableUpTo = error instanceof ChangeLogEndedError ? error.restorableUpTo : undefined;
+    return restorableUpTo === undefined ? {} : { restorableUpTo };
+  }
+
+  async #recordGap(error: unknown, signal: AbortSignal): Promise<void> {
+    if (!(error instanceof CompactedError) || this.#session === null) return;
+    const { records, clock } = this.#deps;
+    const { log, follower } = this.#session;
+    const [{ point }, upTo] = [follower.end, error.oldestRevision - 1];
+    // In this case only the last segment was compacted. It was needed only for comparison.
+    if (upTo <= point.revision) return;
+    records.add(log.start, { ...point, kind: 'gap', upTo, atMs: clock.wallTime().getTime() });
+    await records.flush(signal);
+  }
+
+  async #openSession(signal: AbortSignal): Promise<LogSession> {
+    const { snapshotId, endpoint, clock, delayMs, spool, records, open } = this.#deps;
+    await spool.prepare();
+    const view = await open();
+    const log =
+      this.#deps.start ?? (await findLogStart(view, snapshotId, { files: spool.files, signal }));
+    this.storedRevision = Math.max(this.storedRevision, log.anchor.after.revision);
+    let { storedBytes } = log;
+    const storedRevision = () => (spool.isHeld(snapshotId) ? null : this.storedRevision);
+    const { catalogue, keys } = view;
+    const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
+    const follower: ChangeFollower = new ChangeFollower(
+      {
+        endpoint,
+        clock,
+        delayMs,
+        spool,
+        watchForEnd: (watchSignal) =>
+          Promise.race([
+            coverage.watch(watchSignal),
+            watchChangeLog(watched, { clock, signal: watchSignal }),
+          ]),
+        onProgress: (revision, sizeBytes) => {
+          storedBytes += sizeBytes;
+          this.#update({ revision, storedBytes, ...(log.users.haveChanged && usersChanged) });
+        },
+      },
+      log,
+    );
+    const onUsersChanged = () => this.#update(usersChanged);
+    const deps = { endpoint, clock, delayMs, log, follower, records, onUsersChanged };
+    const coverage = new CoverageWatch(deps);
+    return { log, follower, coverage };
+  }
+
+  #update(patch: Partial<LogState>): void {
+    const { isStuck: _, ...previous } = this.state ?? { revision: 0 };
+    this.state = { ...previous, ...patch };
+    this.onChange();
+  }
+}
+
+const usersChanged = { usersChanged: true } as const;

@@ -1,0 +1,105 @@
+import { continuityOf } from '../../../../machines/backup/planner/ranges.ts';
+import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
+import {
+  type E2dEntry,
+  latestHistory,
+  snapshotsByLineage,
+} from '../../../../machines/backup/snapshot-order.ts';
+import type { ChangesReport } from '../../../../machines/status-report.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import { anyEtcdVersion, BackupReader } from '../listing/backup-reader.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import type { ChangeLogGap } from './change-log-end.ts';
+
+export type ContinuityReport = Required<Pick<ChangesReport, 'reachableFrom' | 'gaps'>>;
+
+/** One request lists this many names. Longer logs are listed less often, at the same cost. */
+const namesPerMinute = 1_000;
+const minuteMs = 60_000;
+const longestPauseMs = 60 * minuteMs;
+
+interface Reading {
+  readonly followedId: string;
+  /** Changes whenever a snapshot is added, removed or tested. */
+  readonly snapshotsKey: string;
+  readonly atMs: number;
+  readonly pauseMs: number;
+  readonly reachableFrom: string | null;
+  readonly gaps: readonly { readonly from: number; readonly to: number }[];
+}
+
+/** Asks the restore planner how far back the cluster can be restored, while this node backs up. */
+export class ContinuityWatch {
+  readonly #clock: Pick<Clock, 'nowMs'>;
+  readonly #followedId: () => string | null;
+  #reading: Reading | null = null;
+
+  constructor(clock: Pick<Clock, 'nowMs'>, followedId: () => string | null) {
+    this.#clock = clock;
+    this.#followedId = followedId;
+  }
+
+  /** True if this node writes a change log that the last reading does not know. */
+  get isOutdated(): boolean {
+    const followedId = this.#followedId();
+    return followedId !== null && followedId !== this.#reading?.followedId;
+  }
+
+  /** Returns null if outdated, because a new change log may have begun after a gap. */
+  report(): ContinuityReport | null {
+    if (this.#reading === null || this.isOutdated) return null;
+    const { reachableFrom, gaps, atMs } = this.#reading;
+    const checkedAgoMs = this.#clock.nowMs() - atMs;
+    return {
+      reachableFrom,
+      gaps: { count: gaps.length, latest: gaps.at(-1) ?? null, checkedAgoMs },
+    };
+  }
+
+  /** Lists the change logs again, if that is due. Returns a gap found in the followed one. */
+  async refresh(
+    store: StoreView,
+    listing: Listing,
+    { lineage, signal }: Bounds & { readonly lineage: string },
+  ): Promise<ChangeLogGap | null> {
+    const followedId = this.#followedId();
+    const snapshots = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
+    if (followedId === null || !snapshots.some(({ id }) => id === followedId)) return null;
+    const [atMs, snapshotsKey, last] = [this.#clock.nowMs(), keyOf(snapshots), this.#reading];
+    const isCurrent = last?.snapshotsKey === snapshotsKey && atMs < last.atMs + last.pauseMs;
+    if (isCurrent && !this.isOutdated) return null;
+    const backup = new BackupReader(store, listing, signal);
+    await backup.listLogs(lineage);
+    const { reachableFrom, gaps } = continuityIn(backup, lineage);
+    const names = [...backup.contents.logs.values()].reduce(
+      (sum, { listed, coverage }) => sum + listed.length + coverage.length,
+      0,
+    );
+    const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
+    this.#reading = { followedId, snapshotsKey, atMs, pauseMs, reachableFrom, gaps };
+    const log = backup.contents.logs.get(followedId);
+    if (!log?.breaks.some(({ kind }) => kind === 'missing')) return null;
+    return { snapshotId: followedId, afterRevision: log.end.revision };
+  }
+}
+
+/**
+ * Returns the time since which every revision of a lineage can be restored, and the gaps before it.
+ * The lineage's change logs must have been listed.
+ */
+export function continuityIn(backup: BackupReader, lineage: string, contents = backup.contents) {
+  const snapshots = latestHistory(snapshotsByLineage(contents.entries).get(lineage) ?? []);
+  const requester = { lineages: [lineage], isLineageCertain: true, etcdVersion: anyEtcdVersion };
+  const { unbrokenFromMs, gaps } = continuityOf(
+    { lineage, snapshots },
+    contents,
+    backup.requester(requester),
+  );
+  return { reachableFrom: unbrokenFromMs === null ? null : utcSeconds(unbrokenFromMs), gaps };
+}
+
+function keyOf(snapshots: readonly E2dEntry[]): string {
+  return snapshots.map(({ id, proof }) => `${id} ${proof?.provenAt}`).join();
+}

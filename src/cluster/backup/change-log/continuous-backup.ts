@@ -1,0 +1,276 @@
+import { Observable } from 'rxjs';
+import type { FollowedChanges, StoredChanges } from '../../../../machines/backup/snapshot-facts.ts';
+import type { ChangesReport } from '../../../../machines/status-report.ts';
+import type { ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import { BackgroundCompaction } from './background-compaction.ts';
+import { ChangeLog, type ChangeLogDeps } from './change-log.ts';
+import { type ChangeLogGap, changeLogEndReason } from './change-log-end.ts';
+import { ChangeSpool } from './change-spool.ts';
+import { EarlyChangeLog } from './early-change-log.ts';
+import { findLatestLogBase } from './find-log-to-continue.ts';
+import type { LogSource } from './log-source.ts';
+import { type StartedSnapshot, startOfEmptyLog } from './log-start.ts';
+import { RecordQueue } from './record-queue.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import type { WrittenSegment } from './segments/store-segment.ts';
+import { StoreUsageMeter } from './store-usage-meter.ts';
+
+/** Applies only if continuous backup is off, and then nothing is followed. */
+const defaultDelayMs = 5_000;
+
+interface ContinuousBackupDeps {
+  readonly clock: Clock;
+  readonly files: SegmentFiles;
+  readonly config: Pick<SnapshotConfig, 'backupDelayMs' | 'isCompacting'>;
+  /** Opens the backup store, or returns it if it is already open. */
+  readonly open: () => Promise<StoreView>;
+  readonly onProblem: (message: string) => void;
+}
+
+export type StoreUsageReport = Pick<ChangesReport, 'monthly'>;
+
+interface KnownSnapshot {
+  readonly id: string;
+  readonly lineage: string;
+}
+
+/** Identifies the cluster when a node completes a change log that another node may have written. */
+export interface LogOwner {
+  readonly lineage: string;
+  readonly endpoint: LogSource;
+}
+
+/**
+ * Owns the watches and the spool of continuous backup. The backup chart decides when a change log
+ * is followed, uploaded and completed.
+ */
+export class ContinuousBackup {
+  readonly #deps: ContinuousBackupDeps;
+  readonly #spool: ChangeSpool;
+  readonly #records: RecordQueue;
+  readonly #usage: StoreUsageMeter;
+  /** The change log that is followed, or was followed last. */
+  #log: ChangeLog | null = null;
+  #early: EarlyChangeLog | null = null;
+  /** Settles once the upload has released the spool, however it ended. */
+  #uploading: Promise<unknown> = Promise.resolve();
+  /** Settles once the last call of `storeLast` has ended. */
+  #storingLast: Promise<unknown> = Promise.resolve();
+  #newest: KnownSnapshot | null = null;
+  #abandonedId: string | null = null;
+  readonly #compactions = new WeakMap<ChangeLog, BackgroundCompaction>();
+
+  constructor(deps: ContinuousBackupDeps) {
+    this.#deps = deps;
+    this.#spool = new ChangeSpool(deps.files);
+    this.#usage = new StoreUsageMeter(deps.clock);
+    this.#records = new RecordQueue({
+      objects: async () => (await deps.open()).catalogue.store.objects,
+      isHeld: (snapshotId) => this.#spool.isHeld(snapshotId),
+      onStored: (sizeBytes) => this.#usage.note(sizeBytes),
+    });
+  }
+
+  /**
+   * Emits when the watch has started, and whenever more segments are ready for upload. It never
+   * completes: if the change log cannot be continued, the last emission says why.
+   */
+  follow(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint'>): Observable<FollowedChanges> {
+    return new Observable((subscriber) => {
+      const { snapshotId } = request;
+      const previous = this.#log;
+      const log = this.#early?.adopt(snapshotId) ?? this.#startLog(request);
+      this.#log = log;
+      const emit = () => {
+        const waits = this.#spool.waiting.length > 0;
+        if (log.state !== null) subscriber.next({ snapshotId, ...log.state, waits });
+      };
+      log.onChange = emit;
+      // The last segment of the previous change log needs an upload, too.
+      void Promise.resolve(previous?.stop()).then(emit);
+      return () => void log.stop();
+    });
+  }
+
+  /**
+   * Runs `save`, and starts watching etcd as soon as the snapshot's revision is known. Otherwise
+   * etcd could compact later revisions during a long upload. The segments are held until `follow`.
+   */
+  async followDuring<T>(
+    endpoint: LogSource,
+    save: (onStarted: (snapshot: StartedSnapshot) => void) => Promise<T>,
+  ): Promise<T> {
+    let early: EarlyChangeLog | undefined;
+    try {
+      const saved = await save((snapshot) => {
+        const { snapshotId } = snapshot.start;
+        void this.#early?.discard();
+        const log = this.#createLog({ snapshotId, endpoint, start: startOfEmptyLog(snapshot) });
+        const deps = { clock: this.#deps.clock, spool: this.#spool, records: this.#records };
+        early = new EarlyChangeLog(log, deps);
+        this.#early = early;
+      });
+      early?.discardUnlessAdoptedSoon();
+      return saved;
+    } catch (error) {
+      await early?.discard();
+      throw error;
+    }
+  }
+
+  /** Uploads all segments that are ready, in order. */
+  store(signal: AbortSignal): Promise<StoredChanges | null> {
+    const uploading = this.#uploading.then(() => this.#store(signal));
+    this.#uploading = uploading.catch(() => undefined);
+    return uploading;
+  }
+
+  /**
+   * Stores everything that the local etcd has now, with or without quorum. With `owner`, it may be
+   * any change log of that lineage, and the result is null if only a new snapshot would help.
+   */
+  storeLast(signal: AbortSignal, owner?: LogOwner): Promise<StoredChanges | null> {
+    const storing = this.#storeLast(this.#storingLast, signal, owner);
+    this.#storingLast = storing.catch(() => undefined);
+    return storing;
+  }
+
+  /** Like `storeLast`, but a running watch continues. Returns the last stored revision, or null. */
+  async storeNow(signal: AbortSignal, owner: LogOwner): Promise<number | null> {
+    const snapshotId = this.followedId;
+    if (snapshotId === null) return (await this.storeLast(signal, owner))?.revision ?? null;
+    const log = this.#createLog({ snapshotId, endpoint: owner.endpoint });
+    await log.catchUp(signal);
+    await this.store(signal);
+    await log.recordIdle(signal);
+    const isComplete = !log.lacksUsers && !this.#spool.lost.has(snapshotId);
+    return isComplete ? Math.max(log.storedRevision, log.state?.revision ?? 0) : null;
+  }
+
+  /** Notes a snapshot that was just taken from the cluster, and from which a log can start. */
+  noteSnapshot(snapshot: KnownSnapshot): void {
+    this.#newest = snapshot;
+  }
+
+  /** Notes a gap that a listing has shown. It ends that change log, if this node writes it. */
+  noteGap({ snapshotId, afterRevision }: ChangeLogGap): void {
+    if (snapshotId === this.followedId) this.#log?.endAtGap(afterRevision);
+  }
+
+  async #storeLast(previous: Promise<unknown>, signal: AbortSignal, owner: LogOwner | undefined) {
+    await previous;
+    signal.throwIfAborted();
+    await this.close();
+    // Upload the spooled segments first, because etcd may not respond in time.
+    await this.store(signal);
+    if (owner === undefined) return this.#complete(this.#log, signal);
+    if (this.#deps.config.backupDelayMs === null) return null;
+    for await (const log of this.#logsToContinue(owner, signal)) {
+      const stored = await this.#complete(log, signal).catch((error: unknown) => {
+        if (changeLogEndReason(error) === null) throw error;
+        return null;
+      });
+      if (stored !== null && !log.lacksUsers) return stored;
+    }
+    return null;
+  }
+
+  /** Yields the log that this node wrote last, the newest stored one, and a new one. */
+  async *#logsToContinue({ lineage, endpoint }: LogOwner, signal: AbortSignal) {
+    const own = this.#log?.lineage === lineage ? this.#log : null;
+    const { snapshotId } = own ?? {};
+    if (own !== null) {
+      yield own.endpoint === endpoint
+        ? own
+        : this.#createLog({ snapshotId: own.snapshotId, endpoint });
+    }
+    const base = await findLatestLogBase(await this.#deps.open(), { lineage, endpoint, signal });
+    const newest = this.#newest?.lineage === lineage ? this.#newest : null;
+    for (const id of new Set([base?.id, newest?.id])) {
+      if (id !== undefined && id !== snapshotId)
+        yield this.#createLog({ snapshotId: id, endpoint });
+    }
+  }
+
+  async #complete(log: ChangeLog | null, signal: AbortSignal): Promise<StoredChanges | null> {
+    // The backup chart may have started a new watch since it cancelled this call.
+    signal.throwIfAborted();
+    this.#log = log;
+    await log?.catchUp(signal);
+    const stored = await this.store(signal);
+    await log?.recordIdle(signal);
+    return stored;
+  }
+
+  /** Stops all watches. */
+  async close(): Promise<void> {
+    await Promise.all([this.#log?.stop(), this.#early?.discard()]);
+  }
+
+  /** The snapshot whose change log is being written; null for none. */
+  get followedId(): string | null {
+    return this.#log?.isFollowing ? this.#log.snapshotId : null;
+  }
+
+  /** The snapshot whose change log differs from etcd's history; null while none is known. */
+  get abandonedId(): string | null {
+    return this.#abandonedId;
+  }
+
+  report(): StoreUsageReport {
+    return { monthly: this.#usage.monthly() };
+  }
+
+  async #store(signal: AbortSignal): Promise<StoredChanges | null> {
+    const { clock, config, open } = this.#deps;
+    const { objects } = (await open()).catalogue.store;
+    // A restore must know of changed users before it sees the segments after the change.
+    if (this.#records.hasWarning) await this.#records.flush(signal);
+    for (;;) {
+      const segment = await this.#spool.storeFirst(objects, { signal });
+      const log = this.#log;
+      if (segment === null) {
+        if (!log?.storedRevision || this.#spool.lost.has(log.snapshotId)) return null;
+        return { snapshotId: log.snapshotId, revision: log.storedRevision, atMs: clock.nowMs() };
+      }
+      this.#usage.note(segment.sizeBytes);
+      if (segment.start.snapshotId !== log?.snapshotId) continue;
+      log.storedRevision = Math.max(log.storedRevision, segment.name.last);
+      if (config.isCompacting && log.isFollowing) this.#compact(log, segment, objects);
+    }
+  }
+
+  /** Never delays an upload. The compaction stops with the change log's watch. */
+  #compact(log: ChangeLog, { start, key }: WrittenSegment, objects: ObjectStore): void {
+    const onStored = (sizeBytes: number) => this.#usage.note(sizeBytes);
+    const deps = { objects, start, key, onStored, onProblem: this.#deps.onProblem };
+    const compaction = this.#compactions.get(log) ?? new BackgroundCompaction(deps, log.stopSignal);
+    this.#compactions.set(log, compaction);
+    void compaction.noteSegment();
+  }
+
+  #createLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+    const { clock, config, open, onProblem } = this.#deps;
+    return new ChangeLog({
+      ...request,
+      clock,
+      open,
+      onProblem,
+      spool: this.#spool,
+      records: this.#records,
+      delayMs: config.backupDelayMs ?? defaultDelayMs,
+      onAbandoned: () => {
+        this.#abandonedId = request.snapshotId;
+      },
+    });
+  }
+
+  #startLog(request: Pick<ChangeLogDeps, 'snapshotId' | 'endpoint' | 'start'>): ChangeLog {
+    const log = this.#createLog(request);
+    log.run();
+    return log;
+  }
+}

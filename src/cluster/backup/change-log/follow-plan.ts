@@ -1,0 +1,216 @@
+import type {
+  Refusal,
+  RestorePlan,
+  RestorePoint,
+  RestoreRequest,
+} from '../../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../../machines/backup/snapshot-entry.ts';
+import {
+  parseRestorePointName,
+  restorePointName,
+} from '../../../../machines/backup/snapshot-id.ts';
+import { largest } from '../../../../machines/largest.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
+import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
+import { findEntry } from '../listing/find.ts';
+import { BrokenChangeLogError, DamagedSegmentError } from './segments/change-log-errors.ts';
+
+/** A request to the restore planner. */
+export interface Query {
+  readonly request: RestoreRequest;
+  /** The node that is looking for a snapshot to restore. */
+  readonly seeker: RestoreRequester;
+  /** True if the command only reads the backup, so its errors must not speak of a restore. */
+  readonly isReadOnly?: boolean;
+  /** Tells the user how to ask for a nearby point; by default with the flags of a restore. */
+  readonly optionFor?: (point: RestorePoint) => string;
+  /** Collects the damage that the query finds, so that later advice avoids it. */
+  readonly revealed?: RevealedDamage;
+}
+
+/** Damage that a listing does not show, in the form that the planner takes. */
+export interface RevealedDamage {
+  readonly unusable: Map<string, string>;
+  readonly brokenSegments: Set<string>;
+}
+
+/** Reads `latest`, `ID`, `ID@REVISION` or `ID@latest`. Throws `E2D_SNAPSHOT_UNKNOWN`. */
+export function parseRestoreRequest(
+  name: string,
+  entries: readonly SnapshotEntry[],
+): RestoreRequest {
+  const [, historyId] = /^(.+)@latest$/.exec(name) ?? [];
+  if (historyId !== undefined) return { kind: 'latest', from: findEntry(entries, historyId).id };
+  const { id, revision } = parseRestorePointName(name);
+  if (id === 'latest')
+    return revision === null ? { kind: 'latest' } : { kind: 'revision', revision };
+  const from = findEntry(entries, id).id;
+  return revision === null ? { kind: 'snapshot', id: from } : { kind: 'revision', revision, from };
+}
+
+/** Returns the name that `parseRestoreRequest` reads as this point. */
+export function nameOfPoint({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? entry.id : restorePointName(entry.id, revision);
+}
+
+/** Returns a name that means this plan's state, whatever is stored later. */
+export function nameOfPlan({ entry, revision, ranges, isPinned }: RestorePlan): string {
+  const isSnapshotOnly = revision === null || (ranges.length === 0 && !isPinned);
+  return isSnapshotOnly ? entry.id : restorePointName(entry.id, revision);
+}
+
+/** Returns the plan for a query, or throws the planner's refusal. */
+export async function requirePlan(backup: BackupReader, query: Query): Promise<RestorePlan> {
+  const outcome = await backup.plan(query.request, query.seeker);
+  if (outcome.kind === 'refusal') throw refusalToError(outcome, query);
+  return outcome;
+}
+
+/** These errors rule out one snapshot. An error of the backup store ends the restore (S1). */
+const unusableCodes = new Set([
+  'E2D_SNAPSHOT_CORRUPT',
+  'E2D_SNAPSHOT_EMPTY',
+  'E2D_SNAPSHOT_FORMAT',
+  'E2D_SNAPSHOT_KEY',
+  'E2D_SNAPSHOT_NEWER',
+]);
+
+/** A snapshot's database can hold a few more revisions than its record says. */
+export class SnapshotTooNewError extends E2dError {
+  constructor(revision: number) {
+    super(`Its database is already at revision ${revision}.`, { code: 'E2D_CHAIN_BROKEN' });
+  }
+}
+
+function rulesOutSnapshot(error: unknown): error is E2dError {
+  if (error instanceof SnapshotTooNewError) return true;
+  return error instanceof E2dError && unusableCodes.has(error.code);
+}
+
+/**
+ * Runs `work` with the plan for a query. If a snapshot or a segment turns out to be damaged, asks
+ * the planner for another way.
+ */
+export async function runWithPlan<T>(
+  backup: BackupReader,
+  query: Query,
+  work: (plan: RestorePlan) => Promise<T>,
+): Promise<T> {
+  const unusable = new Map<string, string>();
+  const brokenSegments = new Set<string>();
+  let failure: E2dError | undefined;
+  for (;;) {
+    const plan = await backup.plan(query.request, { ...query.seeker, unusable, brokenSegments });
+    if (plan.kind === 'refusal') throw finalError(plan, query, failure);
+    try {
+      return await work(plan);
+    } catch (error) {
+      if (rulesOutSnapshot(error) && !(error instanceof SnapshotTooNewError))
+        query.revealed?.unusable.set(plan.entry.id, error.message);
+      if (query.request.kind === 'snapshot') throw error;
+      if (error instanceof BrokenChangeLogError) {
+        const key = segmentAfter(error.lastGoodRevision, plan);
+        if (key === undefined) throw error;
+        brokenSegments.add(key);
+        query.revealed?.brokenSegments.add(key);
+      } else if (rulesOutSnapshot(error)) unusable.set(plan.entry.id, error.message);
+      else throw error;
+      failure = error;
+    }
+  }
+}
+
+/**
+ * S28: a listing does not show damage inside a segment, so only this error can tell the operator
+ * which point to restore instead. A failed replay already names its own revision.
+ */
+function finalError(refusal: Refusal, query: Query, failure: E2dError | undefined): E2dError {
+  if (!(failure instanceof BrokenChangeLogError)) return refusalToError(refusal, query, failure);
+  if (!(failure instanceof DamagedSegmentError) || refusal.nearest.length === 0) return failure;
+  const safe = lastReachable(failure, refusal, query.request);
+  const { restorePoints, remedy: choices } = refusalToError(refusal, query);
+  const remedy = `${describeNearestPoints(refusal.nearest)} ${choices}`;
+  return new DamagedSegmentError(
+    { ...failure.damage, safe },
+    { remedy, restorePoints, cause: failure.cause },
+  );
+}
+
+/** S15: another node may have stored some of the damaged revisions in segments of its own. */
+function lastReachable(
+  { damage }: DamagedSegmentError,
+  { nearest }: Refusal,
+  request: RestoreRequest,
+) {
+  if (request.kind !== 'latest' && request.kind !== 'revision') return damage.safe;
+  const targetRevision =
+    request.kind === 'latest' ? damage.last : Math.min(request.revision, damage.last);
+  const earlier = nearest
+    .map(({ revision }) => revision)
+    .filter((revision) => revision < targetRevision);
+  return largest(earlier, damage.safe);
+}
+
+function segmentAfter(revision: number, { ranges }: RestorePlan): string | undefined {
+  const range = ranges.find(({ last }) => last > revision);
+  return range?.chain.segments.find(({ last }) => last > revision && last >= range.first)?.key;
+}
+
+const listRangesRemedy =
+  'To see what can be restored, run "e2d snapshot list --ranges" with the same backup store ' +
+  'options.';
+const errorsByReason: Readonly<Record<Refusal['reason'], { code: string; remedy: string }>> = {
+  gap: { code: 'E2D_CHAIN_BROKEN', remedy: listRangesRemedy },
+  notCovered: { code: 'E2D_CHAIN_BROKEN', remedy: listRangesRemedy },
+  noSnapshot: { code: 'E2D_SNAPSHOT_UNKNOWN', remedy: listRangesRemedy },
+  damaged: { code: 'E2D_SNAPSHOT_CORRUPT', remedy: listRangesRemedy },
+  ambiguous: {
+    code: 'E2D_SNAPSHOT_UNKNOWN',
+    remedy:
+      'Find the newest snapshot of the right lineage with "e2d snapshot list". Then pass ' +
+      'ID@latest for its newest revision, or ID with --to-time or --to-revision.',
+  },
+  key: {
+    code: 'E2D_SNAPSHOT_KEY',
+    remedy: 'To see all snapshots whose key is missing, run "e2d snapshot list".',
+  },
+  newer: {
+    code: 'E2D_SNAPSHOT_NEWER',
+    remedy: 'Use the etcd version that wrote the snapshot, or a newer one.',
+  },
+};
+
+export function refusalToError(
+  { reason, message: refused, unreachable, nearest }: Refusal,
+  { request, optionFor, isReadOnly }: Partial<Query> = {},
+  cause?: E2dError,
+): E2dError {
+  const { code, remedy } = errorsByReason[reason];
+  const message =
+    isReadOnly && unreachable
+      ? `Cannot read the data at ${unreachable.point}: ${unreachable.why}`
+      : refused;
+  const options = { code: cause?.code ?? code, cause };
+  if (nearest.length === 0) return new E2dError(message, { ...options, remedy });
+  // A bare revision could mean another history than the one that the request named.
+  const isNamed = request !== undefined && 'from' in request;
+  const choices = nearest.map(optionFor ?? (isNamed ? nameOfPoint : restoreOption)).join(' or ');
+  const lineages = new Set(nearest.map(({ entry }) => entry.record.lineage));
+  const isInRevisionBump = request?.kind === 'revision' && lineages.size > 1;
+  const jump = isInRevisionBump ? ' A restore between them made the revision number jump.' : '';
+  return new E2dError(`${message} ${describeNearestPoints(nearest)}${jump}`, {
+    ...options,
+    restorePoints: nearest.map(nameOfPoint),
+    remedy:
+      remedy === listRangesRemedy ? `Use ${choices} instead.` : `${remedy} Or use ${choices}.`,
+  });
+}
+
+function describeNearestPoints(nearest: readonly RestorePoint[]): string {
+  const points = nearest.map(({ revision }) => `revision ${revision}`).join(' and ');
+  return `The nearest restorable ${nearest.length === 1 ? 'point is' : 'points are'} ${points}.`;
+}
+
+function restoreOption({ entry, revision }: RestorePoint): string {
+  return revision === entry.record.revision ? `snapshot ${entry.id}` : `--to-revision ${revision}`;
+}

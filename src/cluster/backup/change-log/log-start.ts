@@ -1,0 +1,109 @@
+import type { ChainPoint } from '../../../../machines/backup/change-log-segments.ts';
+import { snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import { ChangeLogEndedError, ChangeLogSupersededError } from './change-log-end.ts';
+import type { SegmentFiles } from './segment-files.ts';
+import { lineageDirectory, listChangeLog } from './segments/change-log-layout.ts';
+import { listChangeLogs } from './segments/list-change-logs.ts';
+import { type ChangeLogBase, RunningHash } from './segments/running-hash.ts';
+import { requireBaseSnapshot } from './watch-change-log.ts';
+
+/**
+ * The last complete segment. The follower reads it from etcd again after a restart or a takeover,
+ * which shows whether etcd's history is still the stored one.
+ */
+export interface Anchor {
+  readonly before: { readonly revision: number; readonly digest: string };
+  readonly after: ChainPoint;
+  /** When its last revision was seen, by the wall clock. */
+  readonly seenMs: number;
+}
+
+/** A snapshot whose revision is fixed. Its upload may still be under way. */
+export interface StartedSnapshot {
+  readonly start: ChangeLogBase;
+  readonly key: SnapshotKey | null;
+  /** A fingerprint of etcd's users and roles. */
+  readonly usersMark: string | undefined;
+  readonly takenAtMs: number;
+}
+
+/** Where a node starts or continues a change log. */
+export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
+  readonly anchor: Anchor;
+  /** The last time at which the cluster is known to have had no later revision than the anchor. */
+  readonly coveredMs: number;
+  /**
+   * Whether users or roles have changed since the snapshot, and the last point without a change.
+   */
+  readonly users: { readonly sameAt: ChainPoint; readonly haveChanged: boolean };
+  readonly storedBytes: number;
+}
+
+export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): LogStart {
+  const { revision, digest, point } = RunningHash.from(snapshot.start, snapshot.key);
+  return {
+    ...snapshot,
+    anchor: { before: { revision, digest }, after: point, seenMs: takenAtMs },
+    coveredMs: takenAtMs,
+    users: { sameAt: point, haveChanged: false },
+    storedBytes: 0,
+  };
+}
+
+/** Finds the end of a stored change log. Throws `ChangeLogEndedError` if it cannot be continued. */
+export async function findLogStart(
+  { catalogue, keys }: StoreView,
+  snapshotId: string,
+  { files, signal }: Bounds & { readonly files: Pick<SegmentFiles, 'pointBefore'> },
+): Promise<LogStart> {
+  const { objects } = catalogue.store;
+  const listing = await catalogue.list({ signal });
+  const record = requireBaseSnapshot(listing, snapshotId);
+  if (await hasNewerLog(record, { listing, objects, signal })) {
+    throw new ChangeLogSupersededError('a newer snapshot has a change log');
+  }
+  const log = await listChangeLog(objects, record, { keys, signal });
+  if (log.breaks.some(({ kind }) => kind === 'forked')) {
+    throw new ChangeLogEndedError('the backup store has two different histories', log.end.revision);
+  }
+  // Refilling a gap from etcd would leave the later segments looking like another history.
+  if (log.breaks.length > 0)
+    throw new ChangeLogEndedError('a segment is missing from the backup store', log.end.revision);
+  const { start, key, end, coverage, storedBytes } = log;
+  const { usersMark, takenAt } = record;
+  const empty = startOfEmptyLog({ start, key, usersMark, takenAtMs: Date.parse(takenAt) });
+  const last = log.segments.at(-1);
+  const before = last && (await files.pointBefore(last, { objects, keys, signal }));
+  const anchor = last && before ? { before, after: end, seenMs: last.seenMs } : empty.anchor;
+  const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
+  const idle = coverage
+    .filter(({ kind, revision, mark }) => kind === 'idle' && marks.get(revision) === mark)
+    .filter(({ revision }) => revision <= end.revision)
+    .sort((a, b) => a.revision - b.revision || a.atMs - b.atMs)
+    .at(-1);
+  const users = {
+    // Users are checked before each idle record.
+    sameAt: idle ? { revision: idle.revision, mark: idle.mark } : empty.users.sameAt,
+    haveChanged: coverage.some(({ kind }) => kind === 'users'),
+  };
+  const coveredMs = Math.max(anchor.seenMs, idle?.atMs ?? 0);
+  return { ...empty, anchor, coveredMs, users, storedBytes };
+}
+
+async function hasNewerLog(
+  { id, lineage }: SnapshotRecord,
+  { listing, objects, signal }: Bounds & { listing: Listing; objects: ObjectStore },
+): Promise<boolean> {
+  const ids = (snapshotsByLineage(listing.entries).get(lineage) ?? []).map((entry) => entry.id);
+  const newer = ids.slice(0, Math.max(0, ids.indexOf(id)));
+  if (newer.length === 0) return false;
+  // "~" sorts after every name in the snapshot's own directory.
+  const after = `${lineageDirectory(lineage)}${id}/~`;
+  const logs = await listChangeLogs(objects, lineage, { signal, after });
+  return newer.some((one) => logs.has(one));
+}

@@ -1,0 +1,78 @@
+import type { CoverageRecord } from '../../../../machines/backup/coverage-records.ts';
+import type { ObjectStore } from '../../../adapters/object-stores/object-store.ts';
+import { textBody } from '../../../adapters/object-stores/source.ts';
+import { isAlreadyExistsError } from '../../../adapters/object-stores/store-error.ts';
+import { coverageRecordKey } from './segments/change-log-layout.ts';
+import type { ChangeLogBase } from './segments/running-hash.ts';
+
+interface QueueDeps {
+  readonly objects: () => Promise<ObjectStore>;
+  /** Tells whether this snapshot is still being uploaded. */
+  readonly isHeld: (snapshotId: string) => boolean;
+  readonly onStored: (sizeBytes: number) => void;
+}
+
+interface QueuedRecord {
+  readonly start: ChangeLogBase;
+  readonly record: CoverageRecord;
+}
+
+/** Writes coverage records to the backup store, in order. */
+export class RecordQueue {
+  readonly #deps: QueueDeps;
+  #queued: readonly QueuedRecord[] = [];
+  #flushing: Promise<void> | null = null;
+
+  constructor(deps: QueueDeps) {
+    this.#deps = deps;
+  }
+
+  /** True while a `users` or `gap` record waits. */
+  get hasWarning(): boolean {
+    return this.#queued.some(({ record }) => record.kind !== 'idle');
+  }
+
+  /** A new record replaces a waiting `idle` record, so an outage does not make the queue grow. */
+  add(start: ChangeLogBase, record: CoverageRecord): void {
+    this.#queued = [...this.#queued.filter((one) => one.record.kind !== 'idle'), { start, record }];
+  }
+
+  discard(snapshotId: string): void {
+    this.#queued = this.#queued.filter(({ start }) => start.snapshotId !== snapshotId);
+  }
+
+  /**
+   * Never rejects: what fails stays queued. A missing record only makes restores refuse a time, and
+   * the next segment or snapshot reports a broken backup store.
+   */
+  async flush(signal: AbortSignal): Promise<void> {
+    // The upload that is under way may be cancelled by its own signal.
+    while (this.#flushing !== null) await this.#flushing;
+    this.startFlush(signal);
+    await this.#flushing;
+  }
+
+  /** Does not wait, and does nothing while an upload is under way. */
+  startFlush(signal: AbortSignal): void {
+    this.#flushing ??= this.#storeAll(signal)
+      .catch(() => undefined)
+      .finally(() => {
+        this.#flushing = null;
+      });
+  }
+
+  async #storeAll(signal: AbortSignal): Promise<void> {
+    const { objects, isHeld, onStored } = this.#deps;
+    for (;;) {
+      const next = this.#queued.find(({ start }) => !isHeld(start.snapshotId));
+      if (next === undefined) return;
+      const body = `${next.record.kind}\n`;
+      const key = coverageRecordKey(next.start, next.record);
+      await (await objects()).create(key, textBody(body), { signal }).catch((error: unknown) => {
+        if (!isAlreadyExistsError(error)) throw error;
+      });
+      this.#queued = this.#queued.filter((one) => one !== next);
+      onStored(body.length);
+    }
+  }
+}

@@ -1,0 +1,167 @@
+import { z } from 'zod';
+import type {
+  LiveHash,
+  StoredEvent,
+  StoredLease,
+  StoredRevision,
+} from '../../../../../machines/backup/change-log-segments.ts';
+import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
+
+/**
+ * A segment is text with one JSON object per line. It has a header, then each revision followed by
+ * its events, then a footer. A lease precedes the revision in which it appears, and a hash of all
+ * keys is added periodically. A missing footer means that the segment is truncated. As in etcd's
+ * own JSON, keys and values are base64 and lease IDs are strings.
+ */
+export const segmentVersion = 1;
+
+const hash = z.string().regex(/^[0-9a-f]{64}$/);
+const revision = z.int().positive();
+const bytes = z.string().transform((text) => Buffer.from(text, 'base64'));
+
+export const headerSchema = z.object({
+  version: z.literal(segmentVersion),
+  lineage: z.string().min(1),
+  /** The ID of the change log's base snapshot. */
+  snapshot: z.string().min(1),
+  first: revision,
+  /** The running hash of all events between the base snapshot and this segment. */
+  before: hash,
+});
+
+export type SegmentHeader = Readonly<z.infer<typeof headerSchema>>;
+
+const footerSchema = z.object({ last: revision, after: hash, events: z.int().positive() });
+
+export type SegmentFooter = Readonly<z.infer<typeof footerSchema>>;
+
+const leaseSchema = z.object({ lease: z.string(), grantedSeconds: z.int().nullable() });
+const revisionSchema = z.object({
+  revision,
+  seenMs: z.int(),
+  /** Set if the node was catching up. The revision was committed between this and `seenMs`. */
+  fromMs: z.int().exactOptional(),
+});
+const liveHashSchema = z.object({
+  hashOf: revision,
+  compactRevision: z.int(),
+  hash: z.int().nonnegative(),
+  etcdVersion: z.string(),
+});
+const putSchema = z.object({
+  put: bytes,
+  value: bytes,
+  create: revision,
+  version: revision,
+  lease: z.string().exactOptional(),
+});
+const deleteSchema = z.object({ delete: bytes });
+
+export type SegmentLine =
+  | { readonly kind: 'lease'; readonly lease: StoredLease }
+  | { readonly kind: 'hash'; readonly liveHash: LiveHash }
+  | ({ readonly kind: 'revision' } & Pick<StoredRevision, 'revision' | 'seen'>)
+  | { readonly kind: 'event'; readonly event: StoredEvent }
+  | { readonly kind: 'footer'; readonly footer: SegmentFooter };
+
+/** Keyed by the first field of a line. */
+const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
+  put: putSchema.transform(({ put: key, value, create: createRevision, version, lease }) => {
+    const leaseField = lease === undefined ? {} : { leaseId: lease };
+    const event = { kind: 'put', key, value, createRevision, version, ...leaseField } as const;
+    return { kind: 'event', event } as const;
+  }),
+  delete: deleteSchema.transform(({ delete: key }) => {
+    return { kind: 'event', event: { kind: 'delete', key } } as const;
+  }),
+  revision: revisionSchema.transform(({ revision, seenMs: toMs, fromMs = toMs }) => {
+    return { kind: 'revision', revision, seen: { fromMs, toMs } } as const;
+  }),
+  lease: leaseSchema.transform(({ lease: id, grantedSeconds }) => {
+    return { kind: 'lease', lease: { id, grantedSeconds } } as const;
+  }),
+  hashOf: liveHashSchema.transform(({ hashOf, ...rest }) => {
+    return { kind: 'hash', liveHash: { revision: hashOf, ...rest } } as const;
+  }),
+  last: footerSchema.transform((footer) => ({ kind: 'footer', footer }) as const),
+};
+
+/** Parses a line after the header. Returns null if it is not in e2d's format. */
+export function parseLine(line: Uint8Array): SegmentLine | null {
+  const text = textOf(line);
+  const common = parseCommonLine(text);
+  if (common !== null) return common;
+  const content = jsonOrNull(text);
+  if (typeof content !== 'object' || content === null) return null;
+  const [kind = ''] = Object.keys(content);
+  const parsed = Object.hasOwn(lineSchemas, kind) ? lineSchemas[kind]?.safeParse(content) : null;
+  return parsed?.success ? parsed.data : null;
+}
+
+/** Parses the first line. Returns null if it is not a header. */
+export function parseHeader(line: Uint8Array): SegmentHeader | null {
+  const parsed = headerSchema.safeParse(jsonOrNull(textOf(line)));
+  return parsed.success ? parsed.data : null;
+}
+
+function textOf(line: Uint8Array): string {
+  if (Buffer.isBuffer(line)) return line.toString('latin1');
+  return Buffer.from(line.buffer, line.byteOffset, line.length).toString('latin1');
+}
+
+const PUT =
+  /^\{"put":"([\w+/=]*)","value":"([\w+/=]*)","create":([1-9]\d{0,14}),"version":([1-9]\d{0,14})(?:,"lease":"(-?\d+)")?\}$/;
+const REVISION = /^\{"revision":([1-9]\d{0,14}),"seenMs":([1-9]\d{0,14})\}$/;
+
+/**
+ * Parses puts and revisions exactly as e2d writes them, several times faster than the schemas.
+ * Returns null for all other lines.
+ */
+function parseCommonLine(text: string): SegmentLine | null {
+  const match = REVISION.exec(text);
+  if (match !== null) {
+    const toMs = Number(match[2]);
+    return { kind: 'revision', revision: Number(match[1]), seen: { fromMs: toMs, toMs } };
+  }
+  const [, key, value = '', create, version, leaseId] = PUT.exec(text) ?? [];
+  if (key === undefined) return null;
+  const event = {
+    kind: 'put',
+    key: Buffer.from(key, 'base64'),
+    value: Buffer.from(value, 'base64'),
+    createRevision: Number(create),
+    version: Number(version),
+  } as const;
+  return { kind: 'event', event: leaseId === undefined ? event : { ...event, leaseId } };
+}
+
+/** Serializes an event, without a newline. The format must not change: the running hash uses it. */
+export function eventLine(event: StoredEvent): string {
+  const key = base64(event.key);
+  if (event.kind === 'delete') return `{"delete":"${key}"}`;
+  const { value, createRevision, version, leaseId } = event;
+  const lease = leaseId === undefined ? '' : `,"lease":"${leaseId}"`;
+  const versionFields = `"create":${createRevision},"version":${version}`;
+  return `{"put":"${key}","value":"${base64(value)}",${versionFields}${lease}}`;
+}
+
+export function revisionLine({ revision, seen }: Pick<StoredRevision, 'revision' | 'seen'>) {
+  const { fromMs, toMs: seenMs } = seen;
+  return jsonLine({ revision, seenMs, ...(fromMs === seenMs ? {} : { fromMs }) });
+}
+
+export function leaseLine({ id: lease, grantedSeconds }: StoredLease): string {
+  return jsonLine({ lease, grantedSeconds });
+}
+
+export function hashLine({ revision: hashOf, ...rest }: LiveHash): string {
+  return jsonLine({ hashOf, ...rest });
+}
+
+export function jsonLine(value: SegmentHeader | SegmentFooter | object): string {
+  return `${JSON.stringify(value)}\n`;
+}
+
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+}

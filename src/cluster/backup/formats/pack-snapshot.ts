@@ -1,0 +1,78 @@
+import { corruptError } from '../../../base/errors/format-errors.ts';
+import { ByteCounter } from './byte-counter.ts';
+import { ContentCheck, type ContentSummary } from './content-check.ts';
+import { encrypt } from './encryption.ts';
+import { gzip, gzipStored } from './gzip.ts';
+import type { SnapshotKey } from './snapshot-key.ts';
+
+export interface PackOptions {
+  /** Ignored for an encrypted snapshot, which is never compressed. */
+  readonly compression: 'gzip' | 'none';
+  /** Null for a snapshot that is not encrypted. */
+  readonly key: SnapshotKey | null;
+  /** The exact size of the content. Any other size is an error. */
+  readonly contentBytes: number;
+}
+
+export interface PackSummary extends ContentSummary {
+  readonly storedBytes: number;
+  readonly storedSha256: string;
+  readonly compression: 'gzip' | 'none';
+  readonly encryptionKeyId: string | null;
+}
+
+export interface PackedSnapshot {
+  /** The bytes to store; can be read once. */
+  readonly stored: AsyncIterable<Uint8Array>;
+  /** Throws unless `stored` has been read to its end. */
+  summary(): PackSummary;
+}
+
+/**
+ * Packs an etcd snapshot for the backup store. The result is always a gzip stream, whose content is
+ * compressed, encrypted, or neither. Reading `stored` throws `E2D_SNAPSHOT_EMPTY` or
+ * `E2D_SNAPSHOT_CORRUPT` if the content is not a complete database. Errors from `content` are
+ * passed through.
+ */
+export function packSnapshot(
+  content: AsyncIterable<Uint8Array>,
+  options: PackOptions,
+): PackedSnapshot {
+  const { key } = options;
+  const compression = key === null ? options.compression : 'none';
+  const counter = new ByteCounter();
+  let summary: PackSummary | null = null;
+
+  async function* checked(): AsyncGenerator<Uint8Array> {
+    const check = new ContentCheck();
+    for await (const chunk of content) {
+      check.add(chunk);
+      yield chunk;
+    }
+    const found = check.finish();
+    if (found.contentBytes !== options.contentBytes) {
+      throw corruptError(`received ${found.contentBytes} bytes instead of ${options.contentBytes}`);
+    }
+    contentSummary = found;
+  }
+  let contentSummary: ContentSummary | null = null;
+
+  async function* stored(): AsyncGenerator<Uint8Array> {
+    const plain = checked();
+    const inner = key === null ? plain : encrypt(plain, { key, plainBytes: options.contentBytes });
+    yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner));
+    if (contentSummary === null) return;
+    const encryptionKeyId = key?.id ?? null;
+    const storedBytes = counter.count;
+    const storedSha256 = counter.sha256();
+    summary = { ...contentSummary, storedBytes, storedSha256, compression, encryptionKeyId };
+  }
+
+  return {
+    stored: stored(),
+    summary() {
+      if (summary === null) throw new Error('the snapshot is not fully packed');
+      return summary;
+    },
+  };
+}

@@ -1,0 +1,70 @@
+import type { Observable } from 'rxjs';
+import type {
+  FollowedChanges,
+  PruneResult,
+  RestoreTestResult,
+  RestoreTestStatus,
+  StoredChanges,
+  StoreReading,
+  TakenSnapshot,
+} from '../../../machines/backup/snapshot-facts.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
+import type { LogOwner } from './change-log/continuous-backup.ts';
+
+/** A node's access to the backup store. Every method rejects if the backup store fails. */
+export interface SnapshotManager {
+  /** Returns true if no new snapshot of the running cluster has been stored for too long. */
+  areMissed(): boolean;
+  /** The most recent scheduled snapshot time, on the monotonic clock, or null. */
+  scheduledAtMs(): number | null;
+  /**
+   * Reads what the backup store has for a cluster with these lineages, latest first. An empty list
+   * means that the cluster is unknown.
+   */
+  read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading>;
+  /** Takes a snapshot from the endpoint, unless one with the same revision is already stored. */
+  take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot>;
+  /** Follows the changes since a stored snapshot. The stream never completes. */
+  followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges>;
+  /**
+   * Uploads the pending changes to the backup store. Null if there are none. With `areLast`, it
+   * first catches up with everything that etcd has.
+   */
+  storeChanges(
+    signal: AbortSignal,
+    which: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
+  ): Promise<StoredChanges | null>;
+  prune(lineage: string, signal: AbortSignal): Promise<PruneResult>;
+  restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus>;
+  runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult>;
+  /**
+   * Opens the backup store for its control files, after verifying that it is the right one (S1).
+   */
+  openControl(signal: AbortSignal): Promise<ObjectStore>;
+}
+
+export interface SnapshotRequest
+  extends Pick<
+    NodeEffects['takeSnapshot']['input'],
+    'lineage' | 'requiredSize' | 'machines' | 'mayContinue' | 'startsLog' | 'replaces'
+  > {
+  readonly trigger: SnapshotRecord['trigger'];
+  readonly endpoint: EtcdEndpoint;
+}
+
+/** The node's backup. */
+export interface SnapshotHost {
+  /** Null if no backup store is configured. */
+  readonly snapshots: SnapshotManager | null;
+}
+
+/** The part that an observing e2d has too. */
+export interface ReadOnlySnapshotHost {
+  readonly snapshots: Pick<
+    SnapshotManager,
+    'areMissed' | 'scheduledAtMs' | 'read' | 'followChanges' | 'openControl'
+  > | null;
+}

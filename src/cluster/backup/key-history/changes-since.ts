@@ -1,0 +1,82 @@
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type { History } from '../../../../machines/backup/histories.ts';
+import { changesAfter, type Gap } from '../../../../machines/backup/planner/changes.ts';
+import { newestIn } from '../../../../machines/backup/planner/runs.ts';
+import {
+  hasKeyFor,
+  lowestId,
+  minLogs,
+  windowSizes,
+} from '../../../../machines/backup/planner/view.ts';
+import { isBefore, type PointInTime } from '../../../../machines/backup/point-in-time.ts';
+import { takenAtMs } from '../../../../machines/backup/snapshot-order.ts';
+import { snapshotKeyError } from '../../../base/errors/format-errors.ts';
+import type { LookupHints } from '../change-log/segments/key-index.ts';
+import type { BackupReader, RestoreRequester } from '../listing/backup-reader.ts';
+import { allKeys, type KeySelection } from './key-selection.ts';
+
+type Step = { readonly kind: 'change'; readonly change: StoredRevision } | Gap;
+
+interface ChangeFilter extends Pick<LookupHints, 'isDeletionsOnly'> {
+  readonly selection?: KeySelection;
+  /** The last revision to read. It must be a revision of this history. */
+  readonly until?: number | undefined;
+}
+
+/**
+ * Yields the changes of one history after a point, in order, and the gaps between them. `latest`
+ * means after the newest snapshot. A point before the history means all of it.
+ */
+export async function* changesSince(
+  since: PointInTime,
+  history: History,
+  { backup, seeker }: { readonly backup: BackupReader; readonly seeker: RestoreRequester },
+  { selection = allKeys, until, ...hints }: ChangeFilter = {},
+): AsyncGenerator<Step> {
+  const { snapshots, lineage, heir: next } = history;
+  const start = snapshots.find((entry) => isBefore(entry, since)) ?? snapshots.at(-1);
+  if (start === undefined) return;
+  // An older snapshot's log can continue past `start`.
+  const startIndex = snapshots.indexOf(start);
+  for (const size of windowSizes(snapshots.length - startIndex)) {
+    await backup.listLogs(lineage, lowestId(snapshots.slice(0, startIndex + size)));
+    const logs = snapshots
+      .slice(startIndex)
+      .flatMap(({ id }) => backup.contents.logs.get(id) ?? []);
+    if (logs.filter((log) => newestIn(log) > 0).length >= minLogs) break;
+  }
+  const requester = backup.requester(seeker);
+  const { contents } = backup;
+  const after = Math.max(start.record.revision, since.kind === 'revision' ? since.revision : 0);
+  const endMs = next === undefined || until !== undefined ? Infinity : takenAtMs(next) + 1_000;
+  const sinceMs = since.kind === 'time' ? since.timeMs : -Infinity;
+  for (const step of changesAfter(after, history, contents, requester)) {
+    if (until !== undefined && ('kind' in step ? step.from : step.first) > until) return;
+    if ('kind' in step) {
+      const missingKeyEntry = snapshots.find(
+        (entry) =>
+          !hasKeyFor(entry, requester) &&
+          contents.logs
+            .get(entry.id)
+            ?.listed.some(({ first, last }) => first <= step.to && last >= step.from),
+      );
+      if (missingKeyEntry === undefined) yield step;
+      else
+        throw snapshotKeyError(
+          `The changes after snapshot ${missingKeyEntry.id} are encrypted with key ` +
+            `${missingKeyEntry.record.encryptionKeyId}, which was not provided.`,
+        );
+      continue;
+    }
+    // A segment's name has whole seconds.
+    const firstSegment = step.chain.segments.find(({ seenMs }) => seenMs + 1_000 > sinceMs);
+    if (firstSegment === undefined || firstSegment.first > step.last) continue;
+    const first = Math.max(step.first, firstSegment.first);
+    const range = { ...step, first, last: Math.min(step.last, until ?? Infinity) };
+    for await (const change of backup.selectedChanges([range], selection, hints)) {
+      // The next history may be a copy, whose original kept writing here.
+      if (change.seen.fromMs >= endMs) return;
+      if (change.seen.toMs > sinceMs) yield { kind: 'change', change };
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import { createHash } from 'node:crypto';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { RestorePlan } from '../../../../machines/backup/planner/types.ts';
+import { readKeysAt } from '../../../adapters/etcd/data-dir/database-keys.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+import { contentBytesOf, requireSpaceForFile } from '../../restore/disk-space.ts';
+import type { BackupReader } from '../listing/backup-reader.ts';
+import type { OpenSnapshots } from '../open-snapshots.ts';
+import { fetchSnapshot } from '../snapshots/fetch-snapshot.ts';
+
+export interface ReadContext extends Bounds {
+  readonly snapshots: OpenSnapshots;
+  readonly backup: BackupReader;
+}
+
+/** Downloads a plan's snapshot, and runs `read` with the file and its recorded revision. */
+export async function withSnapshotFile<T>(
+  { entry }: RestorePlan,
+  { snapshots, signal }: ReadContext,
+  read: (file: string, revision: number) => Promise<T>,
+): Promise<T> {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-keys-'));
+  try {
+    const file = join(directory, 'content');
+    await requireSpaceForFile(file, contentBytesOf(entry));
+    await fetchSnapshot(entry, snapshots, { to: file, signal, isScratch: true });
+    return await read(file, entry.kind === 'e2d' ? entry.record.revision : Infinity);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
+
+/** Returns all keys that a plan restores, in latin1, each with a digest of its value. */
+export async function keysAt(
+  plan: RestorePlan,
+  context: ReadContext,
+): Promise<ReadonlyMap<string, string>> {
+  const keys = await withSnapshotFile(plan, context, (file, revision) =>
+    readKeysAt(file, { revision, markOf: digestOf }),
+  );
+  for await (const { events } of context.backup.changes(plan.ranges)) {
+    for (const event of events) {
+      const key = Buffer.from(event.key).toString('latin1');
+      if (event.kind === 'put') keys.set(key, digestOf(event.value));
+      else keys.delete(key);
+    }
+  }
+  return keys;
+}
+
+function digestOf(value: Uint8Array): string {
+  return createHash('sha256').update(value).digest('base64');
+}

@@ -1,0 +1,255 @@
+import type {
+  StoredRevision,
+  WriteTimeRange,
+} from '../../../../machines/backup/change-log-segments.ts';
+import { planRestore } from '../../../../machines/backup/planner/plan-restore.ts';
+import type {
+  ChangeRange,
+  Refusal,
+  Requester,
+  RestorePlan,
+  RestoreRequest,
+  SegmentRange,
+  StoreContents,
+  Unread,
+} from '../../../../machines/backup/planner/types.ts';
+import { parseSnapshotId } from '../../../../machines/backup/snapshot-id.ts';
+import { type E2dEntry, isE2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { Bounds, StoredObject } from '../../../adapters/object-stores/object-store.ts';
+import { BrokenChangeLogError } from '../change-log/segments/change-log-errors.ts';
+import {
+  buildChangeLog,
+  lineageDirectory,
+  type StoredChangeLog,
+} from '../change-log/segments/change-log-layout.ts';
+import type { KeyFilter, LookupHints } from '../change-log/segments/key-index.ts';
+import { listChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import { readChangeLog } from '../change-log/segments/read-change-log.ts';
+import { RunningHash } from '../change-log/segments/running-hash.ts';
+import { type KeySelection, latin1Of, matcherOf } from '../key-history/key-selection.ts';
+import type { StoreView } from '../open-snapshots.ts';
+import type { Listing } from './read-catalogue.ts';
+
+/** A requester without its keys, which the reader adds. */
+export type RestoreRequester = Omit<Requester, 'keyIds'>;
+
+/** The etcd version of a requester that reads any snapshot, or checks the version itself. */
+export const anyEtcdVersion = '3.9999.0';
+
+type BaseSnapshot = Pick<SnapshotRecord, 'id' | 'lineage' | 'revision' | 'encryptionKeyId'>;
+
+export interface ChangesOptions {
+  /**
+   * Gets the running hash of a range. Its last value for each range is the hash at the range's end.
+   */
+  readonly onDigest?: (range: ChangeRange, digest: string) => void;
+  /** Skips segments that an index rules out. The caller still has to filter the events. */
+  readonly filter?: KeyFilter | undefined;
+  /** True to read the original segments, and none of their copies in merged objects. */
+  readonly isOriginalsOnly?: boolean;
+}
+
+export interface ReadProgress {
+  show(doneRevisions: number, totalRevisions: number): void;
+  end(): void;
+}
+
+/** Reads the backup store for the restore planner, and reads the changes that a plan names. */
+export class BackupReader {
+  /** Shows how far `selectedChanges` has read. */
+  progress: ReadProgress | undefined;
+  readonly #store: StoreView;
+  readonly #signal: AbortSignal;
+  #listing: Listing;
+  readonly #logs = new Map<string, StoredChangeLog>();
+  /** Every log that was ever listed, so that a plan stays readable after a new listing. */
+  readonly #everListed = new Map<string, StoredChangeLog>();
+  readonly #listedFrom = new Map<string, string>();
+  readonly #times = new Map<string, readonly WriteTimeRange[]>();
+
+  constructor(store: StoreView, listing: Listing, signal: AbortSignal) {
+    this.#store = store;
+    this.#listing = listing;
+    this.#signal = signal;
+  }
+
+  static async open(store: StoreView, { signal }: Bounds): Promise<BackupReader> {
+    return new BackupReader(
+      store,
+      await store.catalogue.list({ signal, withSuccessors: true }),
+      signal,
+    );
+  }
+
+  /** Continues from a listing that was made with `withSuccessors`. */
+  static of(store: StoreView, listing: Listing, { signal }: Bounds): BackupReader {
+    return new BackupReader(store, listing, signal);
+  }
+
+  get listing(): Listing {
+    return this.#listing;
+  }
+
+  get contents(): StoreContents {
+    const { entries, unknown } = this.#listing;
+    return { entries, unknown, logs: this.#logs, listedFrom: this.#listedFrom, times: this.#times };
+  }
+
+  requester(requester: RestoreRequester): Requester {
+    return { ...requester, keyIds: this.#store.keys.map(({ id }) => id) };
+  }
+
+  async plan(request: RestoreRequest, requester: RestoreRequester): Promise<RestorePlan | Refusal> {
+    const outcome = await this.#plan(request, requester);
+    if (outcome.kind === 'plan' || outcome.reason !== 'gap') return outcome;
+    // A running cluster can store a snapshot between two listings, which looks like a gap.
+    this.#listing = await this.#store.catalogue.list({
+      signal: this.#signal,
+      withSuccessors: true,
+    });
+    this.#logs.clear();
+    this.#listedFrom.clear();
+    return this.#plan(request, requester);
+  }
+
+  async #plan(
+    request: RestoreRequest,
+    requester: RestoreRequester,
+  ): Promise<RestorePlan | Refusal> {
+    for (;;) {
+      const outcome = planRestore(this.contents, request, this.requester(requester));
+      if (outcome.kind !== 'unread') return outcome;
+      await this.#read(outcome);
+    }
+  }
+
+  async #read(unread: Unread): Promise<void> {
+    if ('logsFrom' in unread) await this.listLogs(unread.lineage, unread.logsFrom);
+    else if ('logsOf' in unread) for (const entry of unread.logsOf) await this.logOf(entry);
+    else await this.readTimes(unread.timesOf);
+  }
+
+  /** Reads when each revision of these segments was written. */
+  async readTimes(segments: readonly SegmentRange[]): Promise<void> {
+    for (const { key, range } of segments) {
+      if (!this.#times.has(key)) this.#times.set(key, await this.#timesOf(range));
+    }
+  }
+
+  /** Lists the change logs of a lineage, from a snapshot id on. */
+  async listLogs(lineage: string, from = ''): Promise<void> {
+    const listedFrom = this.#listedFrom.get(lineage);
+    if (listedFrom !== undefined && listedFrom <= from) return;
+    const after = from === '' ? {} : { after: `${lineageDirectory(lineage)}${from}/` };
+    const found = await listChangeLogs(this.#objects, lineage, {
+      signal: this.#signal,
+      ...after,
+    });
+    this.addLogs(lineage, found, from);
+  }
+
+  /** Adds what `listChangeLogs` found, from a snapshot id on. */
+  addLogs(lineage: string, found: ReadonlyMap<string, readonly StoredObject[]>, from = ''): void {
+    const records = this.#listing.entries.filter(isE2dEntry).map(({ record }) => record);
+    const bases = new Map<string, BaseSnapshot>();
+    for (const id of found.keys()) {
+      const revision = parseSnapshotId(id)?.revision;
+      if (revision !== undefined) bases.set(id, { id, lineage, revision, encryptionKeyId: null });
+    }
+    for (const record of records) {
+      if (record.lineage === lineage && record.id >= from) bases.set(record.id, record);
+    }
+    for (const base of bases.values()) this.#buildLog(base, found.get(base.id) ?? []);
+    this.#listedFrom.set(lineage, from);
+  }
+
+  async logOf({ id, record }: E2dEntry): Promise<StoredChangeLog> {
+    const cached = this.#logs.get(id);
+    if (cached !== undefined) return cached;
+    const prefix = `${lineageDirectory(record.lineage)}${id}/`;
+    return this.#buildLog(record, await this.#objects.list(prefix, { signal: this.#signal }));
+  }
+
+  /** Without its key a log cannot be read, but its names still show how far it goes. */
+  #buildLog(base: BaseSnapshot, found: readonly StoredObject[]): StoredChangeLog {
+    const { keys } = this.#store;
+    const hasKey = keys.some(({ id }) => id === base.encryptionKeyId);
+    const log = buildChangeLog(hasKey ? base : { ...base, encryptionKeyId: null }, found, keys);
+    this.#logs.set(base.id, log);
+    this.#everListed.set(base.id, log);
+    return log;
+  }
+
+  async #timesOf(range: ChangeRange): Promise<readonly WriteTimeRange[]> {
+    const times: WriteTimeRange[] = [];
+    try {
+      for await (const { seen } of this.changes([range])) times.push(seen);
+      return times;
+    } catch (error) {
+      if (error instanceof BrokenChangeLogError) return [];
+      throw error;
+    }
+  }
+
+  /** Yields the revisions of these ranges in order. */
+  async *changes(
+    ranges: readonly ChangeRange[],
+    { onDigest, filter, isOriginalsOnly }: ChangesOptions = {},
+  ): AsyncGenerator<StoredRevision> {
+    for (const range of ranges) {
+      const log = this.#everListed.get(range.snapshotId);
+      const from = range.chain.segments.find(({ last }) => last >= range.first);
+      if (log === undefined || from === undefined)
+        throw new Error('The change log in the restore plan was never listed.');
+      // A log is checked from its snapshot on. A read that starts later can only be checked against
+      // the segment names.
+      const isFromStart = from.first === log.start.revision + 1;
+      const hash = isFromStart ? RunningHash.from(log.start, log.key) : undefined;
+      const endDigest = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';
+      const readOptions = { signal: this.#signal, from, to: range.last, ...(hash && { hash }) };
+      const chain = { ...log, ...range.chain, merged: isOriginalsOnly ? [] : log.merged };
+      for await (const change of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
+        onDigest?.(range, hash?.digest ?? endDigest);
+        if (change.revision >= range.first) yield change;
+      }
+    }
+  }
+
+  /**
+   * Throws `BrokenChangeLogError` if an original segment of these ranges is damaged. `changes` does
+   * not notice that while it can read a merged copy instead.
+   */
+  async checkOriginals(ranges: readonly ChangeRange[]): Promise<void> {
+    const compacted = ranges.filter(
+      (range) => this.#everListed.get(range.snapshotId)?.merged.length,
+    );
+    for await (const _ of this.changes(compacted, { isOriginalsOnly: true }))
+      this.#signal.throwIfAborted();
+  }
+
+  /** Like `changes`, with only the events of the selected keys, and no revision without any. */
+  async *selectedChanges(
+    ranges: readonly ChangeRange[],
+    selection: KeySelection,
+    hints: LookupHints = {},
+  ): AsyncGenerator<StoredRevision> {
+    const isSelected = matcherOf(selection);
+    const filter = selection.prefixes.includes('') ? undefined : { ...hints, matches: isSelected };
+    const start = (ranges[0]?.first ?? 1) - 1;
+    const total = (ranges.at(-1)?.last ?? 0) - start;
+    try {
+      for await (const change of this.changes(ranges, { filter })) {
+        this.progress?.show(change.revision - start, total);
+        const events = change.events.filter(({ key }) => isSelected(latin1Of(key)));
+        if (events.length > 0) yield { ...change, events };
+      }
+    } finally {
+      this.progress?.end();
+    }
+  }
+
+  get #objects() {
+    return this.#store.catalogue.store.objects;
+  }
+}

@@ -1,0 +1,401 @@
+import { isSnapshotTruncated } from '../../../../machines/backup/defects.ts';
+import type { SnapshotEntry, UnknownSnapshot } from '../../../../machines/backup/snapshot-entry.ts';
+import {
+  parseSnapshotId,
+  timeOfName,
+  utcSeconds,
+} from '../../../../machines/backup/snapshot-id.ts';
+import { snapshotsByLineage, sortSnapshots } from '../../../../machines/backup/snapshot-order.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../../machines/backup/snapshot-record.ts';
+import { mayBeNewer } from '../../../../machines/backup/stored-lineage.ts';
+import type {
+  Bounds,
+  OpenStore,
+  StoredObject,
+} from '../../../adapters/object-stores/object-store.ts';
+import { inParallel } from '../../../base/clock/in-parallel.ts';
+import { sanitize, truncateText } from '../../../base/errors/sanitize.ts';
+import { withLaterChanges } from '../change-log/segments/list-change-logs.ts';
+import { type BackupMeta, backupMetaSchema } from './backup-meta.ts';
+import { CachedObjectListing } from './cached-object-listing.ts';
+import { withCheckedWrites } from './checked-writes.ts';
+import {
+  DATA_FILE,
+  isRestoreTestFile,
+  META_FILE,
+  metaKey,
+  RECORD_FILE,
+  UPLOAD_MARKER_FILE,
+  type UploadMarker,
+  uploadMarkerSchema,
+} from './layout.ts';
+import { ObjectReader, type ReadResult } from './object-reader.ts';
+import { restoreTestSchema, snapshotRecordSchema } from './snapshot-record.ts';
+import { STORE_MARKER_FILE, type StoreMarker, storeMarkerSchema } from './store-marker.ts';
+
+/** The content of a backup store at the time of listing. */
+export interface Listing {
+  /** The names of all entries, usable or not. */
+  readonly names: readonly string[];
+  /** Newest first. */
+  readonly entries: readonly SnapshotEntry[];
+  /** One message for each directory that looks like a snapshot but is unusable. */
+  readonly problems: readonly string[];
+  /** The unusable directories that may still be snapshots, because their content is unknown. */
+  readonly unknown: readonly UnknownSnapshot[];
+  /** The marker that identifies the backup store, or null if there is none. */
+  readonly mark: { /** Null: it cannot be read. */ readonly id: string | null } | null;
+  /** The directories in which e2d started an upload that has not finished. */
+  readonly unfinished: readonly UnfinishedUpload[];
+}
+
+export interface UnfinishedUpload {
+  readonly id: string;
+  /** Its `e2d.begun.json`. */
+  readonly uploadMarker: StoredObject;
+}
+
+/**
+ * Checks the marker, and rejects if this is not the expected backup store. Resolves to the newest
+ * snapshot previously seen there, so that its loss can be detected, or to null if none is recorded.
+ * `hasSnapshot` checks whether the backup store has a snapshot.
+ */
+export type VerifyStoreIdentity = (
+  mark: Listing['mark'],
+  hasSnapshot: (snapshotId: string) => Promise<boolean>,
+) => Promise<UnknownSnapshot | null>;
+
+interface ListOptions extends Bounds {
+  readonly withSuccessors?: boolean;
+  /**
+   * Lists only the latest snapshots, and takes the rest from a cache up to an hour old. Use it to
+   * add or monitor snapshots, never to restore or remove them.
+   */
+  readonly isLatestEnough?: boolean;
+}
+
+interface Directory {
+  readonly id: string;
+  readonly files: ReadonlyMap<string, StoredObject>;
+}
+
+/** A directory that counts as a snapshot, because it has e2d's or etcd-manager's metadata. */
+interface SnapshotDirectory extends Directory {
+  readonly record: StoredObject | undefined;
+  readonly meta: StoredObject | undefined;
+}
+
+interface E2dFiles {
+  readonly data: StoredObject | undefined;
+  readonly record: StoredObject;
+  readonly bounds: Bounds;
+}
+
+interface ForeignFiles {
+  readonly data: StoredObject;
+  readonly meta: StoredObject;
+  readonly bounds: Bounds;
+}
+
+interface DirectoryResult {
+  readonly entry: SnapshotEntry | null;
+  readonly problems: readonly string[];
+  readonly unknown?: UnknownSnapshot;
+}
+
+type ReadFailure = Extract<ReadResult<unknown>, { ok: false }>;
+
+const READ_CONCURRENCY = 8;
+const MAX_ID_LENGTH = 256;
+
+/** The snapshots in a backup store. Reuse the instance, because it caches the objects it reads. */
+export class Catalogue {
+  readonly store: OpenStore;
+  readonly #records: ObjectReader<SnapshotRecord>;
+  readonly #restoreTests: ObjectReader<RestoreTestRecord>;
+  readonly #metas: ObjectReader<BackupMeta>;
+  readonly #uploadMarkers: ObjectReader<UploadMarker>;
+  readonly #storeMarkers: ObjectReader<StoreMarker>;
+  readonly #verifyIdentity: VerifyStoreIdentity;
+  readonly #cachedListing: CachedObjectListing;
+  /** The marker at the last check. Undefined before the first check, and after a rejection. */
+  #acceptedMark: Listing['mark'] | undefined;
+
+  /** Listings, and writes to a directory, fail if `verifyIdentity` rejects the backup store. */
+  constructor(store: OpenStore, verifyIdentity?: VerifyStoreIdentity) {
+    const check = (bounds: Bounds) => this.#requireSameStore(bounds);
+    this.store =
+      store.canBeUnmounted && verifyIdentity !== undefined
+        ? { ...store, objects: withCheckedWrites(store.objects, check) }
+        : store;
+    this.#verifyIdentity = verifyIdentity ?? (async () => null);
+    this.#cachedListing = new CachedObjectListing(store.objects);
+    this.#records = new ObjectReader(store.objects, snapshotRecordSchema);
+    this.#restoreTests = new ObjectReader(store.objects, restoreTestSchema);
+    this.#metas = new ObjectReader(store.objects, backupMetaSchema);
+    this.#uploadMarkers = new ObjectReader(store.objects, uploadMarkerSchema);
+    this.#storeMarkers = new ObjectReader(store.objects, storeMarkerSchema);
+  }
+
+  /**
+   * Lists everything, or rejects with the backup store's `E2dError`. It never returns a partial
+   * listing (S1). Snapshots that are currently unreadable appear under `unknown`. Pass
+   * `withSuccessors` to determine which lineage continued; see `withLaterChanges`.
+   */
+  async list({
+    signal,
+    withSuccessors = false,
+    isLatestEnough = false,
+  }: ListOptions): Promise<Listing> {
+    const objects = await (isLatestEnough
+      ? this.#cachedListing.listLatest({ signal })
+      : this.#cachedListing.listAll({ signal }));
+    const { mark, remembered } = await this.#verifyMarker(objects, { signal });
+    const single = await this.store.single({ signal });
+    this.#evictAllExcept(objects);
+    const found = directoriesOf(objects);
+    const directories = found.filter(({ id }) => !isUnsafeName(id));
+    const readings = await inParallel(
+      directories.flatMap(asSnapshotDirectory),
+      (directory, workerSignal) => this.#readDirectory(directory, { signal: workerSignal }),
+      { atMost: READ_CONCURRENCY, signal },
+    );
+    const entries = readings.flatMap(({ entry }) => (entry === null ? [] : [entry]));
+    if (single !== null) {
+      const { name: id, sizeBytes: storedBytes, modifiedAt } = single;
+      const takenAt = utcSeconds(Date.parse(modifiedAt));
+      entries.push({ kind: 'single', id, takenAt, storedBytes });
+    }
+    const ordered = sortSnapshots(entries);
+    const inaccessible = objects.flatMap(inaccessibleSnapshot);
+    const unreadable = [...readings.flatMap(({ unknown }) => unknown ?? []), ...inaccessible];
+    const missing =
+      remembered && isKnownSnapshotMissing(remembered, entries, unreadable) ? [remembered] : [];
+    return {
+      mark,
+      names: [...found.map(({ id }) => id), ...(single === null ? [] : [single.name])].sort(),
+      entries: withSuccessors
+        ? await withLaterChanges(this.store.objects, ordered, { signal })
+        : ordered,
+      problems: [
+        ...readings.flatMap(({ problems }) => problems),
+        ...inaccessible.map(({ problem }) => problem),
+        ...found.filter(({ id }) => isUnsafeName(id)).map(unsafeNameMessage),
+        ...missing.map(({ problem }) => problem),
+      ],
+      unknown: [...unreadable, ...missing],
+      unfinished: directories.flatMap(unfinishedUpload),
+    };
+  }
+
+  /** Invalidates the cached listing after snapshots were removed. */
+  invalidateListing(): void {
+    this.#cachedListing.forget();
+  }
+
+  /** Reads only the marker, and checks that this is the expected backup store. */
+  async mark(bounds: Bounds): Promise<Listing['mark']> {
+    return (
+      await this.#verifyMarker(await this.store.objects.list(STORE_MARKER_FILE, bounds), bounds)
+    ).mark;
+  }
+
+  /** S1: rejects if the marker has changed and this is no longer the expected backup store. */
+  async #requireSameStore(bounds: Bounds): Promise<void> {
+    const accepted = this.#acceptedMark;
+    // Without a marker to compare, the directory refuses a disk other than the one last listed.
+    if (accepted === null) return;
+    this.#storeMarkers.keepOnly(new Set());
+    const marker = await this.#storeMarkers.read({ key: STORE_MARKER_FILE, sizeBytes: 0 }, bounds);
+    if (!marker.ok || marker.value.id !== accepted?.id) await this.mark(bounds);
+  }
+
+  async #verifyMarker(
+    objects: readonly StoredObject[],
+    bounds: Bounds,
+  ): Promise<Pick<Listing, 'mark'> & { readonly remembered: UnknownSnapshot | null }> {
+    const object = objects.find(({ key }) => key === STORE_MARKER_FILE);
+    const reading = object && (await this.#storeMarkers.read(object, bounds));
+    const mark = reading === undefined ? null : { id: reading.ok ? reading.value.id : null };
+    const hasSnapshot = async (id: string) => {
+      const found = await this.store.objects.list(metaKey(id), bounds);
+      return found.some(({ key }) => key === metaKey(id));
+    };
+    try {
+      const remembered = await this.#verifyIdentity(mark, hasSnapshot);
+      this.#acceptedMark = mark;
+      return { mark, remembered };
+    } catch (error) {
+      this.#acceptedMark = undefined;
+      this.#storeMarkers.keepOnly(new Set());
+      throw error;
+    }
+  }
+
+  async #readDirectory(directory: SnapshotDirectory, bounds: Bounds): Promise<DirectoryResult> {
+    const { record, meta, files } = directory;
+    const data = files.get(DATA_FILE);
+    if (record !== undefined) return this.#readE2dSnapshot(directory, { data, record, bounds });
+    return data === undefined || meta === undefined
+      ? ignoredSnapshot(directory, `it has no ${DATA_FILE}`)
+      : this.#readForeignSnapshot(directory, { data, meta, bounds });
+  }
+
+  async #readE2dSnapshot(
+    directory: Directory,
+    { data, record, bounds }: E2dFiles,
+  ): Promise<DirectoryResult> {
+    const reading = await this.#records.read(record, bounds);
+    if (!reading.ok)
+      return this.#unknownSnapshot(directory, { file: RECORD_FILE, reading, bounds });
+    const { id } = directory;
+    if (reading.value.id !== id) {
+      const problem = `belongs to snapshot "${sanitize(truncateText(reading.value.id, MAX_ID_LENGTH))}"`;
+      const other = { ok: false, isBroken: true, problem } as const;
+      return this.#unknownSnapshot(directory, { file: RECORD_FILE, reading: other, bounds });
+    }
+    const { takenAt } = reading.value;
+    const { proof, problems } = await this.#latestRestoreTest(directory, bounds);
+    // The record is written after the data, so missing data must have existed once.
+    const stored = { id, takenAt, storedBytes: data?.sizeBytes ?? 0 };
+    return { entry: { ...stored, kind: 'e2d', record: reading.value, proof }, problems };
+  }
+
+  async #latestRestoreTest(
+    { id, files }: Directory,
+    bounds: Bounds,
+  ): Promise<{ proof: RestoreTestRecord | null; problems: readonly string[] }> {
+    const problems: string[] = [];
+    const restoreTests = [...files].filter(([name]) => isRestoreTestFile(name));
+    const latestFirst = restoreTests.sort(([a], [b]) => (a < b ? 1 : -1));
+    for (const [name, object] of latestFirst) {
+      const reading = await this.#restoreTests.read(object, bounds);
+      if (reading.ok) return { proof: reading.value, problems };
+      problems.push(
+        `Ignoring a restore test result of snapshot ${id}: ${name} ${reading.problem}.`,
+      );
+    }
+    return { proof: null, problems };
+  }
+
+  async #readForeignSnapshot(
+    directory: Directory,
+    { data, meta, bounds }: ForeignFiles,
+  ): Promise<DirectoryResult> {
+    const reading = await this.#metas.read(meta, bounds);
+    if (!reading.ok) return this.#unknownSnapshot(directory, { file: META_FILE, reading, bounds });
+    const { etcdVersion, takenAtSeconds } = reading.value;
+    const timeMs = timeOfName(directory.id) ?? takenAtSeconds * 1000;
+    if (!isValidTime(timeMs)) return ignoredSnapshot(directory, 'it has no valid timestamp');
+    const takenAt = utcSeconds(timeMs);
+    const stored = { id: directory.id, takenAt, storedBytes: data.sizeBytes };
+    return { entry: { ...stored, kind: 'etcd-manager', etcdVersion }, problems: [] };
+  }
+
+  async #unknownSnapshot(
+    { id, files }: Directory,
+    { file, reading, bounds }: { file: string; reading: ReadFailure; bounds: Bounds },
+  ): Promise<DirectoryResult> {
+    const markerFile = files.get(UPLOAD_MARKER_FILE);
+    const uploadMarker =
+      markerFile === undefined ? null : await this.#uploadMarkers.read(markerFile, bounds);
+    const problem = `Ignoring snapshot ${id}: its ${file} ${reading.problem}.`;
+    const lineage = uploadMarker?.ok === true ? uploadMarker.value.lineage : null;
+    const { isBroken } = reading;
+    const isOwn = file === RECORD_FILE;
+    return { entry: null, problems: [problem], unknown: { id, isOwn, lineage, isBroken, problem } };
+  }
+
+  #evictAllExcept(objects: readonly StoredObject[]): void {
+    const keys = new Set(objects.map(({ key }) => key));
+    const readers = [
+      this.#records,
+      this.#restoreTests,
+      this.#metas,
+      this.#uploadMarkers,
+      this.#storeMarkers,
+    ];
+    for (const reader of readers) reader.keepOnly(keys);
+  }
+}
+
+/**
+ * Checks whether the newest previously seen snapshot is missing or incomplete, with no newer one to
+ * replace it. It then counts as unknown (S1). A backup store that is being copied back can list a
+ * snapshot before all of its data has arrived.
+ */
+function isKnownSnapshotMissing(
+  remembered: UnknownSnapshot,
+  entries: readonly SnapshotEntry[],
+  unreadable: readonly UnknownSnapshot[],
+): boolean {
+  const isRemembered = ({ id }: { readonly id: string }) => id === remembered.id;
+  if (unreadable.some((one) => isRemembered(one) && !one.isBroken)) return false;
+  const entry = entries.find(isRemembered);
+  if (entry !== undefined) return isSnapshotTruncated(entry);
+  const [newest] = snapshotsByLineage(entries).get(remembered.lineage ?? '') ?? [];
+  return newest === undefined || mayBeNewer(remembered, newest);
+}
+
+function ignoredSnapshot({ id }: Directory, reason: string): DirectoryResult {
+  return { entry: null, problems: [`Ignoring snapshot ${id}: ${reason}.`] };
+}
+
+/**
+ * Checks whether a name is too long or unsafe to print. No backup tool creates such names, and they
+ * could contain terminal control sequences.
+ */
+function isUnsafeName(id: string): boolean {
+  return id.length > MAX_ID_LENGTH || sanitize(id) !== id;
+}
+
+function unsafeNameMessage({ id }: Directory): string {
+  const printableName = JSON.stringify(sanitize(truncateText(id, MAX_ID_LENGTH)));
+  return `Ignoring a directory whose name is not a valid snapshot ID: ${printableName}.`;
+}
+
+/** A valid time is after 0, which means unset, and before the year 10,000. */
+function isValidTime(timeMs: number): boolean {
+  return timeMs > 0 && timeMs < Date.UTC(10_000, 0);
+}
+
+/** Reports an inaccessible directory as an unknown snapshot, if it is named like one. */
+function inaccessibleSnapshot({ key, problem }: StoredObject): UnknownSnapshot[] {
+  const id = key.slice(0, -1);
+  if (problem === undefined || timeOfName(id) === null || isUnsafeName(id)) return [];
+  const message =
+    `Ignoring snapshot ${id}: its directory is not accessible (${problem}). Make the user that ` +
+    'runs e2d its owner.';
+  const isOwn = parseSnapshotId(id) !== null;
+  return [{ id, isOwn, lineage: null, isBroken: false, problem: message }];
+}
+
+/**
+ * Returns the top-level directories. Deeper paths belong to other tools, such as etcd-manager's
+ * `control/`.
+ */
+function directoriesOf(objects: readonly StoredObject[]): Directory[] {
+  const directories = new Map<string, Map<string, StoredObject>>();
+  for (const object of objects) {
+    const [id = '', name = '', ...deeper] = object.key.split('/');
+    if (deeper.length > 0 || name === '' || ['', '.', '..'].includes(id)) continue;
+    const files = directories.get(id) ?? new Map<string, StoredObject>();
+    directories.set(id, files.set(name, object));
+  }
+  return [...directories].map(([id, files]) => ({ id, files }));
+}
+
+function asSnapshotDirectory({ id, files }: Directory): SnapshotDirectory[] {
+  const [record, meta] = [files.get(RECORD_FILE), files.get(META_FILE)];
+  return record === undefined && meta === undefined ? [] : [{ id, files, record, meta }];
+}
+
+function unfinishedUpload(directory: Directory): UnfinishedUpload[] {
+  const uploadMarker = directory.files.get(UPLOAD_MARKER_FILE);
+  return uploadMarker === undefined || asSnapshotDirectory(directory).length > 0
+    ? []
+    : [{ id: directory.id, uploadMarker }];
+}

@@ -1,0 +1,281 @@
+import { randomInt } from 'node:crypto';
+import type { Observable } from 'rxjs';
+import type {
+  FollowedChanges,
+  PruneResult,
+  RestoreTestResult,
+  RestoreTestStatus,
+  StoredChanges,
+  StoreReading,
+  TakenSnapshot,
+} from '../../../machines/backup/snapshot-facts.ts';
+import { snapshotsByLineage } from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { NodeContext } from '../../../machines/context.ts';
+import type { BootstrapPlan } from '../../../machines/facts.ts';
+import type { StoreAges } from '../../../machines/status-report.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { ObjectStore } from '../../adapters/object-stores/object-store.ts';
+import type { SnapshotConfig } from '../../base/config/node-config.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { readControl } from '../control-files/read-control.ts';
+import { ContinuityWatch } from './change-log/continuity-watch.ts';
+import { ContinuousBackup, type LogOwner } from './change-log/continuous-backup.ts';
+import type { SnapshotManager, SnapshotRequest } from './host.ts';
+import { BackupReader, type RestoreRequester } from './listing/backup-reader.ts';
+import { candidatesIn, seenByRestore, toStoreReading } from './listing/read-store.ts';
+import { pointInsteadOfLatest } from './listing/restorable-points.ts';
+import { storeIdentityVerifier } from './listing/store-identity.ts';
+import { StoreMemory } from './listing/store-memory.ts';
+import type { OpenSnapshots } from './open-snapshots.ts';
+import type { BackupHost } from './real-backup-host.ts';
+import { BackupHealth } from './reports/backup-health.ts';
+import { restoreTestStatus } from './reports/restore-test-status.ts';
+import type { BackupInputs } from './reports/snapshot-status.ts';
+import { pruneStore } from './retention/prune.ts';
+import type { SnapshotSchedule } from './snapshots/schedule.ts';
+import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
+import { type ClusterProbes, StoreWatch } from './store-watch.ts';
+
+/** Spreads out the uploads of clusters that share a schedule and a backup store. */
+const maxJitterMs = 60_000;
+
+export interface ManagerDeps extends ClusterProbes, BackupHost {
+  readonly config: SnapshotConfig;
+  readonly onProblem: (message: string) => void;
+}
+
+/** Opens the node's backup store on first use, and shares it between the components that use it. */
+export class StoreManager implements SnapshotManager {
+  readonly health: BackupHealth;
+  readonly memory: StoreMemory;
+  readonly #deps: ManagerDeps;
+  readonly #watch: StoreWatch;
+  readonly #continuousBackup: ContinuousBackup;
+  readonly #continuity: ContinuityWatch;
+  readonly #taker: SnapshotTaker;
+  #opening: Promise<OpenSnapshots> | null = null;
+  #schedule: SnapshotSchedule | null = null;
+  /** The store is read every few seconds, so problems of the previous read are not logged again. */
+  #loggedProblems: readonly string[] = [];
+  #underTestId: string | null = null;
+
+  constructor(deps: ManagerDeps) {
+    this.#deps = deps;
+    const open = () => this.open();
+    const memory = new StoreMemory({ ...deps, open });
+    const changes = new ContinuousBackup({ ...deps, open });
+    const onTaken = (record: SnapshotRecord) => this.#recordNewest(record);
+    this.memory = memory;
+    this.#continuousBackup = changes;
+    this.#taker = new SnapshotTaker({ ...deps, open, memory, changes, onTaken });
+    this.#continuity = new ContinuityWatch(deps.clock, () => changes.followedId);
+    this.#watch = new StoreWatch(deps, {
+      open,
+      continuity: this.#continuity,
+      onGap: (gap) => changes.noteGap(gap),
+      remember: (record) => memory.remember(record),
+    });
+    this.health = new BackupHealth(deps.clock, this.#watch);
+    void scheduleOf(deps).then((schedule) => {
+      this.#schedule = schedule;
+    });
+  }
+
+  /** Opens the backup store, or returns the open one. After a failure, the next call retries. */
+  async open(): Promise<OpenSnapshots> {
+    const { config, record, onProblem } = this.#deps;
+    this.#opening ??= this.#deps.openSnapshots(config, (url) =>
+      storeIdentityVerifier({ url, record, onProblem }),
+    );
+    try {
+      return await this.#opening;
+    } catch (error) {
+      this.#opening = null;
+      throw error;
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#watch.stop(), this.#continuousBackup.close()]);
+    const opened = await this.#opening?.catch(() => null);
+    opened?.close();
+  }
+
+  /** Watches the backup store until `close`. */
+  startWatching(): void {
+    this.#watch.begin();
+  }
+
+  warnings(): readonly string[] {
+    return this.#watch.warnings();
+  }
+
+  statusInputs(context: NodeContext): BackupInputs & { readonly storeAges: StoreAges } {
+    const backupHealth = this.health.report(context);
+    return {
+      storeAges: this.#watch.ages(),
+      continuity: this.#continuity.report(),
+      storing: this.#continuousBackup.report(),
+      backupHealth,
+    };
+  }
+
+  scheduledAtMs(): number | null {
+    return this.#schedule?.latestMs() ?? null;
+  }
+
+  /** Tells whether new backups have stopped arriving although the cluster has new writes. */
+  areMissed(): boolean {
+    return this.#watch.isStalled;
+  }
+
+  /** Describes the cluster for which a snapshot is to be selected. */
+  async seeker(lineages: readonly string[], signal: AbortSignal): Promise<RestoreRequester> {
+    const lastSeen = await this.memory.newest();
+    const etcdVersion = await this.#deps.etcdVersion(signal);
+    return { lineages, lastSeen, etcdVersion };
+  }
+
+  /** Opens the backup store to select a snapshot for a cluster with these lineages. */
+  async openForRestore(lineages: readonly string[], signal: AbortSignal) {
+    const snapshots = await this.open();
+    const seeker = await this.seeker(lineages, signal);
+    return { snapshots, seeker, newestSeen: seeker.lastSeen?.id ?? null };
+  }
+
+  /** A restore starts a new lineage, so this machine stops expecting the old lineage's snapshot. */
+  async noteRestored(plan: BootstrapPlan): Promise<void> {
+    const seen = seenByRestore(plan);
+    if (seen !== null) await this.#recordNewest(seen);
+  }
+
+  async #recordNewest(snapshot: Parameters<StoreMemory['remember']>[0]): Promise<void> {
+    this.#watch.markListingStale();
+    await this.memory.remember(snapshot).catch((error) => this.#deps.onProblem(textOf(error)));
+  }
+
+  async read(lineages: readonly string[], signal: AbortSignal): Promise<StoreReading> {
+    const snapshots = await this.open();
+    const listing = await snapshots.catalogue.list({ signal, withSuccessors: true });
+    for (const error of listing.problems) {
+      if (!this.#loggedProblems.includes(error)) this.#deps.onProblem(error);
+    }
+    this.#loggedProblems = listing.problems;
+    const requester = await this.seeker(lineages, signal);
+    const listed = toStoreReading(listing, candidatesIn(listing, snapshots, requester));
+    // S28: a gap in the change log does not show in the listing, but `latest` is refused for it.
+    const isPlanned = listed.fact !== 'ambiguous' && listing.entries.length > 0;
+    const backup = BackupReader.of(snapshots, listing, { signal });
+    // The point is only advice, so the reading is valid without it.
+    const withoutPoint = (error: unknown) => {
+      signal.throwIfAborted();
+      this.#deps.onProblem(`Cannot check the change log for gaps: ${textOf(error)}`);
+      return null;
+    };
+    const point = isPlanned
+      ? await pointInsteadOfLatest(backup, requester).catch(withoutPoint)
+      : null;
+    const reading = { ...listed, ...(point && { point }) };
+    if (!snapshots.config.controlStore) return reading;
+    const { commands, owner } = await readControl(snapshots.catalogue.store.objects, { signal });
+    const newestTakenAt = listing.entries
+      .map(({ takenAt }) => takenAt)
+      .toSorted()
+      .at(-1);
+    return {
+      ...reading,
+      commands,
+      ...(owner && { commandsFor: owner }),
+      ...(newestTakenAt && { newestTakenAt }),
+    };
+  }
+
+  take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    return this.#taker.take(request, signal);
+  }
+
+  /** The latest snapshot that was taken before a disruptive change. */
+  get secured(): TakenSnapshot | null {
+    return this.#taker.secured;
+  }
+
+  followChanges(snapshotId: string, endpoint: EtcdEndpoint): Observable<FollowedChanges> {
+    return this.#continuousBackup.follow({ snapshotId, endpoint });
+  }
+
+  storeChanges(
+    signal: AbortSignal,
+    { areLast, owner }: { readonly areLast: boolean; readonly owner?: LogOwner | undefined },
+  ): Promise<StoredChanges | null> {
+    return areLast
+      ? this.#continuousBackup.storeLast(signal, owner)
+      : this.#continuousBackup.store(signal);
+  }
+
+  /** S30: stores every write that etcd has now, and returns the last revision that is stored. */
+  async flush(request: SnapshotRequest, signal: AbortSignal): Promise<number> {
+    // The snapshot makes up for a failure, or reports a broken backup store.
+    const stored = await this.#continuousBackup.storeNow(signal, request).catch(() => null);
+    return stored ?? (await this.take(request, signal)).revision;
+  }
+
+  /** Checks the backup store's identity, and returns its objects for access to `control/`. */
+  async openControl(signal: AbortSignal): Promise<ObjectStore> {
+    const { catalogue } = await this.open();
+    await catalogue.mark({ signal });
+    return catalogue.store.objects;
+  }
+
+  async prune(lineage: string, signal: AbortSignal): Promise<PruneResult> {
+    const { catalogue, config, keys } = await this.open();
+    const { clock, onProblem } = this.#deps;
+    const nowMs = clock.wallTime().getTime();
+    const policy = config.retention;
+    const request = { lineage, policy, keys, nowMs, underTestId: this.#underTestId, signal };
+    const report = await pruneStore(catalogue, request);
+    await catalogue.store.cleanUp?.(nowMs, { signal }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      onProblem(textOf(error));
+    });
+    this.#taker.lockedCount = report.locked.length;
+    for (const { id, reason } of report.failed) onProblem(`Cannot remove ${id}: ${reason}`);
+    return {
+      atMs: clock.nowMs(),
+      kept: report.plan.verdicts.filter(({ keep }) => keep).length,
+      removed: report.removed.length,
+      refusal: report.plan.refusal,
+    };
+  }
+
+  async restoreTestStatus(lineage: string, signal: AbortSignal): Promise<RestoreTestStatus> {
+    const { catalogue } = await this.open();
+    const ownSnapshots =
+      snapshotsByLineage((await catalogue.list({ signal })).entries).get(lineage) ?? [];
+    // A restore uses the change log, even if snapshots were taken after the one that started it.
+    const base = ownSnapshots.filter(({ id }) => id === this.#continuousBackup.followedId);
+    return restoreTestStatus([...base, ...ownSnapshots], this.#deps.clock.wallTime());
+  }
+
+  async runRestoreTest(snapshotId: string, signal: AbortSignal): Promise<RestoreTestResult> {
+    const opened = await this.open();
+    this.#underTestId = snapshotId;
+    const result = await this.#deps.runRestoreTest(snapshotId, opened, signal).finally(() => {
+      if (this.#underTestId === snapshotId) this.#underTestId = null;
+    });
+    const { prunesAncestors } = this.#deps.config.retention;
+    return result.outcome === 'proven' && prunesAncestors
+      ? { ...result, ancestorsMayExpire: true }
+      : result;
+  }
+}
+
+/** Most nodes have no schedule, so the cron library is loaded on demand. */
+async function scheduleOf({ config, clock }: ManagerDeps): Promise<SnapshotSchedule | null> {
+  const { schedule, intervalMs } = config;
+  if (schedule === null) return null;
+  // Cron has whole minutes, so this is a whole number.
+  const lateMs = randomInt(Math.min(maxJitterMs, intervalMs / 10));
+  const { SnapshotSchedule } = await import('./snapshots/schedule.ts');
+  return new SnapshotSchedule(schedule, { clock, lateMs });
+}

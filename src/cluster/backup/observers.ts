@@ -1,0 +1,55 @@
+import { isDeepStrictEqual } from 'node:util';
+import { catchError, distinctUntilChanged, map, merge, NEVER, type Observable, of } from 'rxjs';
+import type { NodeEvent } from '../../../machines/node/events.ts';
+import { abortable$, repeatProbe$ } from '../../adapters/etcd/probes/repeat-probe.ts';
+import type { Observers } from '../shared/effects.ts';
+import type { NodeResources } from '../shared/resources.ts';
+import { toErrorInfo } from '../shared/to-error-data.ts';
+import type { HasShutdownHost } from '../shutdown/host.ts';
+import { withCleanShutdown } from '../shutdown/take-over.ts';
+import type { ReadOnlySnapshotHost } from './host.ts';
+
+const storeReadEveryMs = 2_000;
+
+export function backupObservers(resources: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>) {
+  return {
+    observeStore: ({ isNeeded, lineages }) =>
+      isNeeded ? observeStore(resources, lineages) : NEVER,
+    followChanges: ({ snapshotId }) => followChanges(resources, snapshotId),
+  } satisfies Partial<Observers>;
+}
+
+/**
+ * Reads the backup store repeatedly, because an operator may be repairing it. An error is reported
+ * as a reading and does not end the stream (S1).
+ */
+function observeStore(
+  { host, clock, scheduler }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
+  lineages: readonly string[],
+): Observable<NodeEvent> {
+  const { snapshots } = host;
+  if (snapshots === null) return NEVER;
+  const read = () =>
+    abortable$(async (signal) =>
+      withCleanShutdown(await snapshots.read(lineages, signal), host.shutdown, signal),
+    ).pipe(
+      catchError((error) =>
+        of({ fact: 'unreadable', sentence: toErrorInfo(error).message } as const),
+      ),
+    );
+  return repeatProbe$({ everyMs$: of(storeReadEveryMs), scheduler }, read).pipe(
+    distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),
+    map((reading) => ({ type: 'store.read', atMs: clock.nowMs(), reading })),
+  );
+}
+
+function followChanges(
+  { host, own, clock }: NodeResources<ReadOnlySnapshotHost & HasShutdownHost>,
+  snapshotId: string,
+): Observable<NodeEvent> {
+  const followed$ = host.snapshots?.followChanges(snapshotId, own) ?? NEVER;
+  return merge(followed$, NEVER).pipe(
+    distinctUntilChanged((a, b) => isDeepStrictEqual(a, b)),
+    map((changes) => ({ type: 'changes.followed', atMs: clock.nowMs(), changes })),
+  );
+}

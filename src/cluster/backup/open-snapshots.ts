@@ -1,0 +1,63 @@
+import type { OpenStore } from '../../adapters/object-stores/object-store.ts';
+import { openStore } from '../../adapters/object-stores/open-store.ts';
+import type { SnapshotConfig, SnapshotKeyFile } from '../../base/config/node-config.ts';
+import { readBytes } from '../../base/files/text.ts';
+import { keyFromCaKey, keyFromFile, type SnapshotKey } from './formats/snapshot-key.ts';
+import { Catalogue, type VerifyStoreIdentity } from './listing/read-catalogue.ts';
+
+/** An open backup store, with its catalogue and keys. */
+export interface OpenSnapshots {
+  readonly config: SnapshotConfig;
+  readonly catalogue: Catalogue;
+  /** Every key that may be needed for reading. */
+  readonly keys: readonly SnapshotKey[];
+  /** The key for new snapshots; null when they are not encrypted. */
+  readonly encryptionKey: SnapshotKey | null;
+  close(): void;
+}
+
+/** The part of an open backup store that is needed to find its change logs. */
+export interface StoreView extends Pick<OpenSnapshots, 'keys'> {
+  readonly catalogue: Pick<Catalogue, 'list'> & { readonly store: Pick<OpenStore, 'objects'> };
+}
+
+/**
+ * Opens the configured backup store. Rejects with its errors, or with `E2D_SNAPSHOT_KEY` for an
+ * unusable key.
+ */
+export async function openSnapshots(
+  config: SnapshotConfig,
+  identityVerifierFor?: (place: string) => VerifyStoreIdentity,
+): Promise<OpenSnapshots> {
+  const [keys, encryptionKey] = await Promise.all([
+    readKeys(config.readKeyFiles),
+    config.encryptionKeyFile === null ? null : readKey(config.encryptionKeyFile),
+  ]);
+  const store = await openStore(config.url, config.store);
+  return {
+    config,
+    catalogue: new Catalogue(store, identityVerifierFor?.(store.objects.place)),
+    keys,
+    encryptionKey,
+    close: () => store.objects.close(),
+  };
+}
+
+/** Reads these key files, each key once. Rejects with `E2D_SNAPSHOT_KEY` for an unusable key. */
+export async function readKeys(files: readonly SnapshotKeyFile[]): Promise<readonly SnapshotKey[]> {
+  const keys = await Promise.all(files.map(readKey));
+  return [...new Map(keys.map((key) => [key.id, key])).values()];
+}
+
+async function readKey({ kind, path }: SnapshotKeyFile): Promise<SnapshotKey> {
+  if (kind === 'ca-key') return keyFromCaKey(await readBytes(path));
+  if (kind === 'key-file') return keyFromFile(path);
+  return keyFromFile(path).catch(async (error) => {
+    try {
+      return keyFromCaKey(await readBytes(path));
+    } catch {
+      // The first error names the file, and its remedy covers both forms.
+      throw error;
+    }
+  });
+}

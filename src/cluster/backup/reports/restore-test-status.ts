@@ -1,0 +1,48 @@
+import { reportedTestOutcome } from '../../../../machines/backup/defects.ts';
+import type {
+  RestoreTestStatus,
+  SnapshotRestoreTest,
+} from '../../../../machines/backup/snapshot-facts.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
+
+/**
+ * Returns a lineage's latest restore test result. `snapshots` must be newest first. The result of
+ * the newest tested snapshot wins regardless of its date, because clocks may have been wrong.
+ */
+export function restoreTestStatus(snapshots: readonly E2dEntry[], now: Date): RestoreTestStatus {
+  const newestId = snapshots[0]?.id ?? null;
+  const tested = snapshots.find(({ proof }) => proof !== null);
+  if (!tested?.proof) return { latest: null, ageMs: null, newestId };
+  const { provenAt } = tested.proof;
+  return {
+    latest: reportedRestoreTest(tested.id, tested.proof),
+    // A future date counts as equally old, so that it does not postpone the next test.
+    ageMs: Math.abs(now.getTime() - Date.parse(provenAt)),
+    newestId,
+  };
+}
+
+/**
+ * Returns the reported form of a restore test, which covers the snapshot and its changes together.
+ */
+export function reportedRestoreTest(
+  snapshotId: string,
+  restoreTest: RestoreTestRecord,
+): SnapshotRestoreTest {
+  const { provenAt, rtoMs, measured, withoutChanges } = restoreTest;
+  const prefix = withoutChanges === undefined ? '' : `${withoutChanges} The snapshot alone: `;
+  const message = `${prefix}${restoreTest.sentence}`;
+  const outcome = reportedTestOutcome(restoreTest);
+  const calibration = measured && outcome !== 'failed' ? { measured } : {};
+  return { snapshotId, outcome, sentence: message, provenAt, rtoMs, ...calibration };
+}
+
+/** Returns a warning if the latest restore test failed, or null. */
+export function failedRestoreTestWarning(
+  latest: Pick<SnapshotRestoreTest, 'snapshotId' | 'outcome' | 'sentence'> | null,
+): string | null {
+  return latest?.outcome === 'failed'
+    ? `snapshot ${latest.snapshotId} failed its restore test: ${latest.sentence}`
+    : null;
+}

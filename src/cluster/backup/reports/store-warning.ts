@@ -1,0 +1,17 @@
+import type { NodeContext } from '../../../../machines/context.ts';
+import { peersWithOtherStore } from '../../../../machines/lifecycle/lifecycle-facts.ts';
+
+/**
+ * Returns a warning if the nodes use different backup stores, or null. Each node would decide from
+ * its own backup store, so they would never agree.
+ */
+export function storeWarning({ settings, identity, peers }: NodeContext): string | null {
+  const storeUrl = settings.snapshots?.url ?? null;
+  const others = peersWithOtherStore({ peers, storeUrl });
+  if (others.length === 0) return null;
+  const descriptions = others.map((other) => `${other.name} uses ${other.storeUrl}`).join(', ');
+  return (
+    `the nodes use different backup stores: ${identity.name} uses ${storeUrl}, ${descriptions}. Set ` +
+    'the same --snapshot-backup-url on all nodes'
+  );
+}

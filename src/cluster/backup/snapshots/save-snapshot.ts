@@ -1,0 +1,339 @@
+import { randomBytes } from 'node:crypto';
+import { makeSnapshotId, utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import {
+  ordinalAfter,
+  type StoredLineageState,
+} from '../../../../machines/backup/stored-lineage.ts';
+import type { Member } from '../../../../machines/facts.ts';
+import type {
+  Bounds,
+  ObjectStore,
+  OpenStore,
+} from '../../../adapters/object-stores/object-store.ts';
+import { untilAborted } from '../../../adapters/object-stores/retry.ts';
+import { jsonBody, textBody } from '../../../adapters/object-stores/source.ts';
+import { isAlreadyExistsError } from '../../../adapters/object-stores/store-error.ts';
+import type { Timers } from '../../../base/clock/clock.ts';
+import { anySignal, deadline } from '../../../base/clock/deadline.ts';
+import type { E2dError } from '../../../base/errors/e2d-error.ts';
+import { corruptError } from '../../../base/errors/format-errors.ts';
+import { ByteCounter } from '../formats/byte-counter.ts';
+import { type PackSummary, packSnapshot } from '../formats/pack-snapshot.ts';
+import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import { renderBackupMeta } from '../listing/backup-meta.ts';
+import {
+  dataKey,
+  metaKey,
+  recordKey,
+  type UploadMarker,
+  uploadMarkerKey,
+} from '../listing/layout.ts';
+import {
+  type HashKv,
+  type OnProgress,
+  type SnapshotSource,
+  withProgress,
+} from './snapshot-source.ts';
+import { withStallGuard } from './stall-guard.ts';
+
+/** The part of a snapshot's record that comes neither from etcd nor from the data. */
+export type SnapshotDescription = Pick<
+  SnapshotRecord,
+  | 'lineage'
+  | 'parent'
+  | 'requiredSize'
+  | 'usersMark'
+  | 'settings'
+  | 'e2dVersion'
+  | 'retention'
+  | 'trigger'
+> & {
+  /** Cloud machine IDs by peer URL. An ID is empty if the node does not report one. */
+  readonly machines?: Readonly<Record<string, string>>;
+};
+
+export interface SaveSnapshotOptions extends SaveEnvironment {
+  readonly source: SnapshotSource;
+  readonly store: OpenStore;
+  readonly describe: SnapshotDescription;
+  /**
+   * The lineage's history, used to detect a rollback. It must come from a listing made before a
+   * linearizable read from the source.
+   */
+  readonly past: StoredLineageState;
+  /** Ignored for an encrypted snapshot, which is never compressed. */
+  readonly compression: 'gzip' | 'none';
+  /** Null for a snapshot that is not encrypted. */
+  readonly key: SnapshotKey | null;
+  /**
+   * Records a hash of all keys, which a restore test can verify. etcd must read all keys to compute
+   * it. If hashing fails, the snapshot is taken without it.
+   */
+  readonly withHashKv: boolean;
+  /** Called once the ID and the revision are fixed, before anything slow begins. */
+  readonly onStarted?: (uploadMarker: { id: string; revision: number; takenAtMs: number }) => void;
+  readonly onHashFailed?: (problem: unknown) => void;
+  readonly signal: AbortSignal;
+  readonly onProgress?: OnProgress;
+  /**
+   * Called for each object that could not be removed after a failure. Such objects use space, but
+   * are listed as a snapshot only if complete. `e2d.begun.json` records their lineage.
+   */
+  readonly onLeftBehind?: (key: string, problem: unknown) => void;
+  readonly wallTime: () => Date;
+}
+
+/** Replaces the system's randomness and timers, so that a simulated snapshot is repeatable. */
+export interface SaveEnvironment {
+  /** Returns six random hexadecimal digits, which make the ID of the snapshot unique. */
+  readonly randomSuffix?: () => string;
+  readonly timers?: Timers;
+}
+
+const cleanupTimeoutMs = 15_000;
+
+/**
+ * Takes a snapshot and uploads it. It becomes visible only after it is fully written and verified.
+ * After a failure it stays invisible, and its objects are removed if possible. Rejects with the
+ * error of the backup store or the source, with `E2D_SNAPSHOT_CORRUPT` if the stored data reads
+ * back differently, or with the signal's reason.
+ */
+export async function saveSnapshot(options: SaveSnapshotOptions): Promise<SnapshotRecord> {
+  // Also closes etcd's stream if the backup store fails before reading the first byte.
+  const controller = new AbortController();
+  const bounds = { signal: anySignal([options.signal, controller.signal]) };
+  const cancel = (reason: E2dError) => controller.abort(reason);
+  try {
+    const facts = await gatherFacts(options, bounds);
+    const upload = new Upload(options, facts.id);
+    try {
+      return await uploadAll(upload, facts, { options, bounds, cancel });
+    } catch (failure) {
+      const problem = controller.signal.aborted ? controller.signal.reason : failure;
+      controller.abort();
+      await upload.undo(problem);
+      options.signal.throwIfAborted();
+      throw problem;
+    }
+  } finally {
+    controller.abort();
+  }
+}
+
+type Facts = Awaited<ReturnType<typeof gatherFacts>>;
+
+/** Queries the source before streaming, so that everything it reports is in the snapshot. */
+async function gatherFacts(options: SaveSnapshotOptions, bounds: Bounds) {
+  const { source, wallTime, withHashKv } = options;
+  const takenAtMs = wallTime().getTime();
+  const status = await source.status(bounds);
+  const members = await source.members(bounds);
+  const suffix = options.randomSuffix?.() ?? randomBytes(3).toString('hex');
+  const id = makeSnapshotId({ takenAtMs, revision: status.revision, suffix });
+  options.onStarted?.({ id, revision: status.revision, takenAtMs });
+  const hashKv = withHashKv ? await hashAt(status.revision, options, bounds) : null;
+  return { id, takenAtMs, status, members, hashKv };
+}
+
+async function hashAt(
+  revision: number,
+  { source, onProgress, onHashFailed }: SaveSnapshotOptions,
+  bounds: Bounds,
+): Promise<HashKv | null> {
+  onProgress?.({ phase: 'hashing', doneBytes: 0, totalBytes: null });
+  try {
+    return await source.hashKv(revision, bounds);
+  } catch (problem) {
+    bounds.signal.throwIfAborted();
+    onHashFailed?.(problem);
+    return null;
+  }
+}
+
+interface UploadContext {
+  readonly options: SaveSnapshotOptions;
+  readonly bounds: Bounds;
+  /** Cancels the snapshot with this reason. */
+  readonly cancel: (reason: E2dError) => void;
+}
+
+/**
+ * Uploads all files of a snapshot. Their order keeps a partial snapshot invisible: the file that
+ * makes it visible comes last.
+ */
+async function uploadAll(
+  upload: Upload,
+  facts: Facts,
+  context: UploadContext,
+): Promise<SnapshotRecord> {
+  const { options, bounds } = context;
+  const { id, takenAtMs, members, status } = facts;
+  const { lineage } = options.describe;
+  const uploadMarker: UploadMarker = { lineage, begunAt: utcSeconds(takenAtMs) };
+  await upload.create(uploadMarkerKey(id), jsonBody(uploadMarker), bounds);
+  const { packed, revisionAtMost } = await uploadData(upload, id, context);
+  const record = {
+    ...recordOf(facts, packed, options),
+    ...(revisionAtMost > status.revision && { revisionAtMost }),
+  };
+  await upload.create(recordKey(id), jsonBody(record), bounds);
+  const voters = members.filter(({ learner }) => !learner).length;
+  const meta = renderBackupMeta({
+    etcdVersion: status.version,
+    takenAtSeconds: Math.floor(takenAtMs / 1_000),
+    clusterSpec: { memberCount: voters, etcdVersion: status.version },
+  });
+  await upload.create(metaKey(id), textBody(meta), bounds);
+  return record;
+}
+
+async function uploadData(
+  upload: Upload,
+  id: string,
+  context: UploadContext,
+): Promise<{ readonly packed: PackSummary; readonly revisionAtMost: number }> {
+  const { source, store, compression, key, onProgress, timers } = context.options;
+  const { cancel, bounds } = context;
+  const { totalBytes, chunks } = await source.stream(bounds);
+  // etcd has fixed the content by now. The snapshot is usable even if this query fails.
+  const laterStatus = source.status(bounds).catch(() => null);
+  const { place } = store.objects;
+  const guarded = withStallGuard(chunks, { source, place, cancel, timers, ...bounds });
+  const content = withProgress(guarded, (doneBytes) =>
+    onProgress?.({ phase: 'streaming', doneBytes, totalBytes }),
+  );
+  const packed = packSnapshot(content, { compression, key, contentBytes: totalBytes });
+  const createOptions = { ...bounds, expectedBytes: totalBytes };
+  const isVerified = await upload.create(dataKey(id), packed.stored, createOptions);
+  const summary = packed.summary();
+  if (!isVerified) await readBack(id, summary, context);
+  return { packed: summary, revisionAtMost: (await laterStatus)?.revision ?? 0 };
+}
+
+/** Throws `E2D_SNAPSHOT_CORRUPT` if the stored data differs from what was written. */
+async function readBack(
+  id: string,
+  { storedBytes, storedSha256 }: PackSummary,
+  context: UploadContext,
+): Promise<void> {
+  const { store, onProgress } = context.options;
+  const counter = new ByteCounter();
+  const stored = withProgress(await store.objects.read(dataKey(id), context.bounds), (doneBytes) =>
+    onProgress?.({ phase: 'checking', doneBytes, totalBytes: storedBytes }),
+  );
+  for await (const _ of counter.of(stored)) context.bounds.signal.throwIfAborted();
+  if (counter.count !== storedBytes) {
+    throw corruptError(`${storedBytes} bytes were written, but ${counter.count} were read back`);
+  }
+  if (counter.sha256() !== storedSha256) {
+    throw corruptError(
+      'the data read back from the backup store has a different SHA-256 from what was written',
+    );
+  }
+}
+
+function recordOf(
+  { id, takenAtMs, status, members, hashKv }: Facts,
+  packed: PackSummary,
+  { describe, past }: SaveSnapshotOptions,
+): SnapshotRecord {
+  const { revision, raftTerm, raftAppliedIndex: raftIndex } = status;
+  const position = { revision, raftTerm, raftIndex };
+  return {
+    version: 1,
+    id,
+    takenAt: utcSeconds(takenAtMs),
+    lineage: describe.lineage,
+    parent: describe.parent,
+    ...position,
+    ordinal: ordinalAfter(past, position),
+    members: members.map((member) => ({
+      ...member,
+      peerUrls: [...member.peerUrls],
+      clientUrls: [...member.clientUrls],
+      ...machineOf(member, describe, past),
+    })),
+    requiredSize: describe.requiredSize,
+    ...(describe.usersMark === undefined ? {} : { usersMark: describe.usersMark }),
+    ...(describe.settings && { settings: describe.settings }),
+    etcdVersion: status.version,
+    e2dVersion: describe.e2dVersion,
+    stored: { sizeBytes: packed.storedBytes, sha256: packed.storedSha256 },
+    content: { sizeBytes: packed.contentBytes, sha256: packed.contentSha256 },
+    compression: packed.compression,
+    encryptionKeyId: packed.encryptionKeyId,
+    hashKv: hashKv === null ? null : { ...hashKv },
+    retention: describe.retention,
+    trigger: describe.trigger,
+  };
+}
+
+/**
+ * Gossip forgets a dead member's machine long before the member is removed, so fall back to the
+ * previous snapshot.
+ */
+function machineOf(
+  { id, peerUrls }: Member,
+  { machines }: SnapshotDescription,
+  { newest }: StoredLineageState,
+) {
+  // If no node reports a machine, all members may have moved to other machines.
+  if (machines === undefined) return {};
+  const before = newest?.record.members.find((member) => member.id === id)?.machine;
+  const [machine = before] = peerUrls.flatMap((url) => machines[url] ?? []);
+  return machine ? { machine } : {};
+}
+
+/** Writes objects, and remembers their keys to remove them after a failure. */
+class Upload {
+  readonly #objects: ObjectStore;
+  readonly #timers: Timers | undefined;
+  readonly #onLeftBehind: SaveSnapshotOptions['onLeftBehind'];
+  /**
+   * The keys of all attempted writes, newest first. A failed write may still have created its
+   * object.
+   */
+  readonly #attempted: string[] = [];
+  readonly #uploadMarkerKey: string;
+
+  constructor({ store, onLeftBehind, timers }: SaveSnapshotOptions, id: string) {
+    this.#objects = store.objects;
+    this.#timers = timers;
+    this.#onLeftBehind = onLeftBehind;
+    this.#uploadMarkerKey = uploadMarkerKey(id);
+  }
+
+  async create(key: string, body: AsyncIterable<Uint8Array>, bounds: Bounds): Promise<boolean> {
+    bounds.signal.throwIfAborted();
+    this.#attempted.unshift(key);
+    return this.#objects.create(key, body, bounds);
+  }
+
+  /**
+   * Removes what was written. The file that makes the snapshot visible goes first. When it cannot
+   * be removed, everything stays: a snapshot that may be visible must be complete.
+   */
+  async undo(problem: unknown): Promise<void> {
+    if (this.#belongsToOtherUpload(problem)) return;
+    const bounds = { signal: deadline(cleanupTimeoutMs, undefined, this.#timers) };
+    for (const [index, key] of this.#attempted.entries()) {
+      try {
+        // The store may ignore the signal.
+        await untilAborted(this.#objects.remove(key, bounds), bounds.signal);
+      } catch (failure) {
+        for (const leftoverKey of this.#attempted.slice(index))
+          this.#onLeftBehind?.(leftoverKey, failure);
+        return;
+      }
+    }
+  }
+
+  /**
+   * Checks whether the directory belongs to another upload with the same time and random suffix.
+   */
+  #belongsToOtherUpload(problem: unknown): boolean {
+    const [latest] = this.#attempted;
+    return isAlreadyExistsError(problem) && latest === this.#uploadMarkerKey;
+  }
+}

@@ -1,0 +1,56 @@
+import type { Member, MemberStatus } from '../../../../machines/facts.ts';
+import type { Bounds } from '../../../adapters/object-stores/object-store.ts';
+
+/** The etcd member to take a snapshot from. */
+export interface SnapshotSource {
+  status(bounds: Bounds): Promise<SourceStatus>;
+  members(bounds: Bounds): Promise<readonly Member[]>;
+  /** etcd's hash of all keys as they were at `revision`. */
+  hashKv(revision: number, bounds: Bounds): Promise<HashKv>;
+  /** Streams the member's database. It contains everything that an earlier `status` reported. */
+  stream(bounds: Bounds): Promise<SourceStream>;
+  /** Checks whether reads from the member time out. Never rejects. */
+  isSilent(bounds: Bounds): Promise<boolean>;
+}
+
+export type SourceStatus = Pick<
+  MemberStatus,
+  'revision' | 'raftTerm' | 'raftAppliedIndex' | 'version'
+>;
+
+export interface HashKv {
+  /** The revision that the hash covers. */
+  readonly revision: number;
+  /** The revision of the last compaction; -1 when there was none. */
+  readonly compactRevision: number;
+  readonly hash: number;
+}
+
+export interface SourceStream {
+  readonly totalBytes: number;
+  /** Throws if the stream is truncated. Ends when the signal passed to `stream` aborts. */
+  readonly chunks: AsyncIterable<Uint8Array>;
+}
+
+export interface SaveProgress {
+  /** `hashing` the live keys, `streaming` the database, or `checking` the stored data. */
+  readonly phase: 'hashing' | 'streaming' | 'checking';
+  readonly doneBytes: number;
+  /** Null if unknown. etcd does not report the progress of hashing. */
+  readonly totalBytes: number | null;
+}
+
+export type OnProgress = (progress: SaveProgress) => void;
+
+/** Passes `chunks` on, and calls `onBytes` with the number of bytes so far. */
+export async function* withProgress(
+  chunks: AsyncIterable<Uint8Array>,
+  onBytes: (doneBytes: number) => void,
+): AsyncGenerator<Uint8Array> {
+  let doneBytes = 0;
+  for await (const chunk of chunks) {
+    yield chunk;
+    doneBytes += chunk.length;
+    onBytes(doneBytes);
+  }
+}

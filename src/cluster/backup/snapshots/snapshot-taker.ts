@@ -1,0 +1,123 @@
+import type { TakenSnapshot } from '../../../../machines/backup/snapshot-facts.ts';
+import { type E2dEntry, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import { newestIfCurrent, storedLineageState } from '../../../../machines/backup/stored-lineage.ts';
+import { votersKeyOf } from '../../../../machines/quorum.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import type { SnapshotConfig } from '../../../base/config/node-config.ts';
+import type { ContinuousBackup } from '../change-log/continuous-backup.ts';
+import { findLogToContinue } from '../change-log/find-log-to-continue.ts';
+import type { SnapshotRequest } from '../host.ts';
+import { PreSnapshotLister } from '../listing/pre-snapshot-lister.ts';
+import type { StoreMemory } from '../listing/store-memory.ts';
+import type { OpenSnapshots } from '../open-snapshots.ts';
+import { type TakeRequest, takeAndUploadSnapshot } from './take-and-upload-snapshot.ts';
+
+/** How often a snapshot gets a hash of all live keys. Also the pause after etcd returned none. */
+const hashEveryMs = 3_600_000;
+/** Retention may keep this many snapshots beyond the configured count, for other reasons. */
+const extraSnapshots = 10;
+
+interface TakerDeps extends Pick<TakeRequest, 'environment'> {
+  readonly config: SnapshotConfig;
+  readonly clock: Clock;
+  readonly open: () => Promise<OpenSnapshots>;
+  readonly memory: StoreMemory;
+  readonly changes: ContinuousBackup;
+  readonly onTaken: (record: SnapshotRecord) => Promise<void>;
+  readonly onProblem: (message: string) => void;
+}
+
+/** Takes full snapshots, unless the backup store already has the cluster's current state. */
+export class SnapshotTaker {
+  /** The latest snapshot that was taken before a disruptive change. */
+  secured: TakenSnapshot | null = null;
+  /** The number of expired snapshots that the storage service does not allow to be deleted yet. */
+  lockedCount = 0;
+  readonly #deps: TakerDeps;
+  readonly #lister = new PreSnapshotLister();
+  /**
+   * Settles once cancelled snapshots are gone from the backup store. Until then, one of them could
+   * be listed and cause the next snapshot to be skipped.
+   */
+  #cleanedUp: Promise<unknown> = Promise.resolve();
+  /** The monotonic time at which etcd last failed to return a hash. */
+  #hashFailedAtMs: number | null = null;
+
+  constructor(deps: TakerDeps) {
+    this.#deps = deps;
+  }
+
+  async take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    await this.#cleanedUp;
+    const taking = this.#take(request, signal);
+    const onCancelled = () => {
+      this.#cleanedUp = Promise.allSettled([this.#cleanedUp, taking]);
+    };
+    signal.addEventListener('abort', onCancelled, { once: true });
+    const taken = await taking;
+    if (request.trigger === 'before-change') this.secured = taken;
+    return taken;
+  }
+
+  async #take(request: SnapshotRequest, signal: AbortSignal): Promise<TakenSnapshot> {
+    const snapshots = await this.#deps.open();
+    const listing = await this.#lister.list(snapshots.catalogue, request.lineage, { signal });
+    if (listing.mark === null) await this.#deps.memory.markStore(signal);
+    const lineageSnapshots = snapshotsByLineage(listing.entries).get(request.lineage) ?? [];
+    const lineageState = storedLineageState(listing, request.lineage);
+    const { raftAppliedIndex: raftIndex, ...status } = await request.endpoint.status({ signal });
+    const { members } = await request.endpoint.memberList({ signal });
+    const encryptionKeyId = snapshots.encryptionKey?.id ?? null;
+    const currentState = { ...status, raftIndex, members, encryptionKeyId };
+    const current = newestIfCurrent(lineageState, currentState);
+    if (current !== null && current.id !== request.replaces) {
+      this.#deps.changes.noteSnapshot(current);
+      return { kind: 'skipped', ...this.#summaryOf(current) };
+    }
+    const { clock, config, changes, onProblem, onTaken, environment } = this.#deps;
+    const continueOptions = { ...request, snapshots, listing, clock, signal };
+    const continued =
+      request.mayContinue && (await findLogToContinue(lineageState, currentState, continueOptions));
+    if (continued)
+      return { kind: 'continued', ...this.#summaryOf(continued.record), atMs: continued.atMs };
+    const withHashKv = this.#isHashDue(lineageSnapshots, request);
+    const { abandonedId } = changes;
+    const taking = { ...request, seen: listing, abandonedId, clock, withHashKv, onProblem, signal };
+    const save = (extra: Pick<TakeRequest, 'onStarted'>) =>
+      takeAndUploadSnapshot(snapshots, { ...taking, ...extra, environment });
+    const record = await (request.startsLog
+      ? changes.followDuring(request.endpoint, (onStarted) => save({ onStarted }))
+      : save({}));
+    this.#lister.recordTaken(record.id);
+    changes.noteSnapshot(record);
+    if (withHashKv && record.hashKv === null) this.#hashFailedAtMs = clock.nowMs();
+    await onTaken(record);
+    const limit = (config.retention.count ?? Number.POSITIVE_INFINITY) + extraSnapshots;
+    const tooMany =
+      lineageSnapshots.length - this.lockedCount >= limit ? { isOneTooMany: true as const } : {};
+    return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
+  }
+
+  #summaryOf({ id, revision, raftIndex, members, stored }: SnapshotRecord) {
+    return {
+      id,
+      revision,
+      raftIndex,
+      electorate: votersKeyOf(members),
+      storedBytes: stored.sizeBytes,
+      atMs: this.#deps.clock.nowMs(),
+    };
+  }
+
+  #isHashDue(lineageSnapshots: readonly E2dEntry[], { startsLog }: SnapshotRequest): boolean {
+    const failedAtMs = this.#hashFailedAtMs;
+    if (failedAtMs !== null && this.#deps.clock.nowMs() - failedAtMs < hashEveryMs) return false;
+    // Until there is a segment, only the hash lets another node continue the change log.
+    if (startsLog) return true;
+    const hashed = lineageSnapshots.find(({ record }) => record.hashKv !== null);
+    const nowMs = this.#deps.clock.wallTime().getTime();
+    // A snapshot can be dated in the future if a clock was wrong.
+    return hashed === undefined || Math.abs(nowMs - Date.parse(hashed.takenAt)) >= hashEveryMs;
+  }
+}

@@ -1,0 +1,139 @@
+import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
+import {
+  type StoredLineageState,
+  storedLineageState,
+  wasRolledBack,
+} from '../../../../machines/backup/stored-lineage.ts';
+import { readClusterRecord } from '../../../adapters/etcd/e2d-keys/cluster-record.ts';
+import type { Clock } from '../../../base/clock/clock.ts';
+import { e2dVersion } from '../../../base/config/e2d-version.ts';
+import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
+import type { StartedSnapshot } from '../change-log/log-start.ts';
+import { lastRevisionIn, listLatestChangeLogs } from '../change-log/segments/list-change-logs.ts';
+import type { SnapshotRequest } from '../host.ts';
+import type { Listing } from '../listing/read-catalogue.ts';
+import type { OpenSnapshots } from '../open-snapshots.ts';
+import { snapshotSourceOf } from './member-snapshot-source.ts';
+import { type SaveEnvironment, saveSnapshot } from './save-snapshot.ts';
+import type { OnProgress } from './snapshot-source.ts';
+
+export interface TakeRequest
+  extends Pick<SnapshotRequest, 'trigger' | 'lineage' | 'requiredSize' | 'endpoint' | 'machines'> {
+  readonly clock: Pick<Clock, 'wallTime'>;
+  readonly environment?: SaveEnvironment | undefined;
+  readonly withHashKv: boolean;
+  /** A listing of the backup store, made before etcd is queried. */
+  readonly seen: Pick<Listing, 'entries' | 'unknown'>;
+  /** The snapshot whose change log is known to differ from etcd's history, if there is one. */
+  readonly abandonedId?: string | null;
+  readonly signal: AbortSignal;
+  readonly onProblem: (message: string) => void;
+  readonly onProgress?: OnProgress;
+  readonly onStarted?: (snapshot: StartedSnapshot) => void;
+}
+
+/**
+ * S6: takes a snapshot and uploads it under the lineage that the cluster itself reports. Throws
+ * `E2D_WRONG_LINEAGE` if the caller gives a different one.
+ */
+export async function takeAndUploadSnapshot(
+  snapshots: OpenSnapshots,
+  request: TakeRequest,
+): Promise<SnapshotRecord> {
+  const { config, catalogue, encryptionKey } = snapshots;
+  const { endpoint, lineage, clock, signal, onProblem, seen } = request;
+  const past = {
+    ...storedLineageState(seen, lineage),
+    ...(await lastStoredChanges(snapshots, request)),
+  };
+  const cluster = await readClusterRecord(endpoint, { signal });
+  if (cluster?.lineage !== lineage) throw wrongLineageError(lineage, cluster?.lineage ?? null);
+  // Read this before the data, so that a change of users that the snapshot misses is detected
+  // later.
+  const usersMark =
+    config.backupDelayMs === null ? null : await endpoint.usersMark({ signal }).catch(() => null);
+  const record = await saveSnapshot({
+    source: snapshotSourceOf(endpoint),
+    store: catalogue.store,
+    describe: {
+      lineage,
+      parent: cluster.parent ?? null,
+      requiredSize: request.requiredSize,
+      ...(usersMark === null ? {} : { usersMark }),
+      ...(cluster.settings && { settings: { flags: cluster.settings.flags } }),
+      e2dVersion: e2dVersion(),
+      retention: config.retention,
+      ...(request.machines && { machines: request.machines }),
+      trigger:
+        past.newest === null && cluster.parent !== undefined ? 'after-restore' : request.trigger,
+    },
+    past,
+    compression: config.compression ? 'gzip' : 'none',
+    key: encryptionKey,
+    withHashKv: request.withHashKv,
+    onStarted: ({ id: snapshotId, revision, takenAtMs }) =>
+      request.onStarted?.({
+        start: { lineage, snapshotId, revision },
+        key: encryptionKey,
+        takenAtMs,
+        usersMark: usersMark ?? undefined,
+      }),
+    onHashFailed: (error) => onProblem(`${hashFailedMessage} ${textOf(error)}`),
+    signal,
+    onLeftBehind: (key) => onProblem(`Cannot remove ${key} after a failed upload.`),
+    wallTime: () => clock.wallTime(),
+    ...request.environment,
+    ...(request.onProgress === undefined ? {} : { onProgress: request.onProgress }),
+  });
+  if (wasRolledBack(past, record)) onProblem(rollbackMessage(past, record));
+  return record;
+}
+
+/**
+ * Finds the last stored revision. Call it before asking etcd, so that a lower revision in etcd
+ * means a rollback.
+ */
+async function lastStoredChanges(
+  { config, catalogue }: OpenSnapshots,
+  {
+    seen: listing,
+    lineage,
+    trigger,
+    abandonedId,
+    signal,
+  }: Pick<TakeRequest, 'seen' | 'lineage' | 'trigger' | 'abandonedId' | 'signal'>,
+): Promise<Pick<StoredLineageState, 'changes'>> {
+  // An operator's command does not know whether the nodes run continuous backup.
+  if (config.backupDelayMs === null && trigger !== 'request') return {};
+  const latest = latestHistory(snapshotsByLineage(listing.entries).get(lineage) ?? []);
+  const records = latest.map(({ record }) => record);
+  const changeLogs = await listLatestChangeLogs(catalogue.store.objects, records, { signal });
+  const upTo = lastRevisionIn([...changeLogs.values()].flat());
+  const differ = latest.some(({ id }) => id === abandonedId);
+  return upTo === 0 ? {} : { changes: { upTo, differ } };
+}
+
+const hashFailedMessage =
+  'Cannot hash the keys, so the restore test of this snapshot will not compare them:';
+
+function rollbackMessage(
+  { newest, changes }: StoredLineageState,
+  { id, revision }: SnapshotRecord,
+): string {
+  const before = newest?.record;
+  const more = changes === undefined ? '' : ` and changes up to revision ${changes.upTo}`;
+  return (
+    `The cluster was rolled back: it is at revision ${revision}, but the backup store has ` +
+    `snapshot ${before?.id} at revision ${before?.revision}${more}. The discarded writes exist ` +
+    `only in the backup store. ${id} now counts as the newest snapshot.`
+  );
+}
+
+function wrongLineageError(expected: string, actual: string | null): E2dError {
+  return new E2dError(
+    `Cannot take a snapshot: the cluster reports lineage ${actual ?? 'none'}, but this node ` +
+      `expects ${expected}.`,
+    { code: 'E2D_WRONG_LINEAGE', remedy: 'Nothing was written to the backup store (S6).' },
+  );
+}

@@ -1,0 +1,345 @@
+import { defectOf, reportedTestOutcome } from '../../../machines/backup/defects.ts';
+import { type CurrentLineage, currentLineage } from '../../../machines/backup/lineages.ts';
+import { type RollBack, recentRollBack } from '../../../machines/backup/rollbacks.ts';
+import {
+  type E2dEntry,
+  latestHistory,
+  snapshotsByLineage,
+  takenAtMs,
+} from '../../../machines/backup/snapshot-order.ts';
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import { storedLineageState } from '../../../machines/backup/stored-lineage.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { StoreAges } from '../../../machines/status-report.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
+import { pollUntilAborted } from '../../base/clock/polling.ts';
+import type { SnapshotConfig } from '../../base/config/node-config.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
+import type { ChangeLogGap } from './change-log/change-log-end.ts';
+import { ChangeLogTracker, type ChangesEnd } from './change-log/change-log-tracker.ts';
+import type { ContinuityWatch } from './change-log/continuity-watch.ts';
+import type { StoreView } from './open-snapshots.ts';
+import { failedRestoreTestWarning, restoreTestStatus } from './reports/restore-test-status.ts';
+import { SnapshotArrivalWatch } from './snapshots/snapshot-arrival-watch.ts';
+
+/** The delay before a node first reads the backup store. */
+const firstCheckDelayMs = 2_000;
+
+const statusTimeoutMs = 3_000;
+
+/**
+ * The longest interval between reads. If only one node has seen a snapshot, that knowledge is lost
+ * with the node.
+ */
+const maxCheckIntervalMs = 60_000;
+
+/** The pause after a failed read, and while the backup is behind. */
+const retryIntervalMs = 10_000;
+
+/** The newest revision that a snapshot and its change log can restore. */
+export interface RestorePoint {
+  readonly snapshotId: string;
+  readonly revision: number;
+  /** By the wall clock: no later revision was written before this time. */
+  readonly coveredMs: number;
+}
+
+/** What the backup store could restore when it was last read. */
+export interface RestorePoints {
+  readonly lineage: string;
+  /** When that read started, on the monotonic clock. */
+  readonly atMs: number;
+  /** True if a later read should have succeeded by now. */
+  readonly isOverdue: boolean;
+  readonly points: readonly RestorePoint[];
+  /** The last usable revision of each snapshot that is known to be damaged; 0 for none. */
+  readonly damaged: ReadonlyMap<string, number>;
+}
+
+/** Reads of the backup store that fail. */
+export interface StoreFailure {
+  /** When the first of them failed, on the monotonic clock. */
+  readonly atMs: number;
+  /** The error of the latest one. */
+  readonly message: string;
+  /** The configured location no longer holds this node's backup store. */
+  readonly isWrongStore?: boolean;
+}
+
+/** What a node knows about the cluster that is being backed up. */
+export interface ClusterProbes {
+  /** Returns the lineage of the running cluster; null while none is known. */
+  readonly lineage: () => Promise<string | null>;
+  /** Returns the running cluster's revision, or null if it does not respond. */
+  readonly revision: () => Promise<number | null>;
+}
+
+/** Implements `ClusterProbes.revision` by asking an etcd. */
+export function revisionOf(endpoint: EtcdEndpoint): Promise<number | null> {
+  return endpoint.status({ timeoutMs: statusTimeoutMs }).then(
+    ({ revision }) => revision,
+    () => null,
+  );
+}
+
+interface StoreWatchDeps extends ClusterProbes {
+  readonly config: Pick<SnapshotConfig, 'intervalMs' | 'backupDelayMs'>;
+  readonly clock: Clock;
+  readonly onProblem: (message: string) => void;
+}
+
+interface WatchedStore {
+  readonly open: () => Promise<StoreView>;
+  readonly continuity?: ContinuityWatch;
+  readonly onGap?: (gap: ChangeLogGap) => void;
+  /** Records the newest snapshot on this machine. */
+  readonly remember: (record: SnapshotRecord) => Promise<void>;
+}
+
+/** A cluster's stored snapshots, newest first, and when they were read. */
+interface LastStoreRead {
+  /** The snapshots of this cluster's lineage. */
+  readonly own: readonly E2dEntry[];
+  /** Null if there is no change log. */
+  readonly changes: ChangesEnd | null;
+  /** On the monotonic clock. */
+  readonly atMs: number;
+}
+
+/**
+ * Reads the backup store at least as often as snapshots are taken. Every node does this, because
+ * any of them may be the last survivor. The node that takes snapshots reports backup store errors.
+ * This class reports what each node sees there, before that node needs to restore.
+ */
+export class StoreWatch {
+  readonly #deps: StoreWatchDeps;
+  readonly #store: WatchedStore;
+  readonly #stopController = new AbortController();
+  readonly #arrivals: SnapshotArrivalWatch;
+  readonly #logTracker = new ChangeLogTracker();
+  #watching: Promise<void> | null = null;
+  /** A warning if the location holds a different backup store than expected, or null. */
+  #wrongStoreWarning: string | null = null;
+  /** A warning if the cluster was recently rolled back, or null. */
+  #rollbackWarning: string | null = null;
+  /** A warning if the backup store has snapshots of a cluster that replaced this one, or null. */
+  #successorWarning: string | null = null;
+  /** A warning if no new snapshots are arriving, or null. */
+  #stalledWarning: string | null = null;
+  /** Null until the store was read for the first time. */
+  #lastRead: LastStoreRead | null = null;
+  #points: Omit<RestorePoints, 'isOverdue'> | null = null;
+  #failure: StoreFailure | null = null;
+  #isFastPolling = false;
+  #isListingStale = false;
+
+  constructor(deps: StoreWatchDeps, store: WatchedStore) {
+    this.#deps = deps;
+    this.#store = store;
+    const { intervalMs, backupDelayMs } = deps.config;
+    this.#arrivals = new SnapshotArrivalWatch(Math.max(intervalMs, backupDelayMs ?? 0));
+  }
+
+  begin(): void {
+    this.#watching ??= this.#poll(this.#stopController.signal).catch(() => undefined);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopController.abort();
+    await this.#watching;
+  }
+
+  get isStalled(): boolean {
+    return this.#stalledWarning !== null;
+  }
+
+  warnings(): readonly string[] {
+    const { latest } = restoreTestStatus(this.#lastRead?.own ?? [], this.#deps.clock.wallTime());
+    return [
+      ...[
+        this.#wrongStoreWarning,
+        this.#successorWarning,
+        this.#rollbackWarning,
+        this.#stalledWarning,
+      ],
+      failedRestoreTestWarning(latest),
+    ].filter((one) => one !== null);
+  }
+
+  ages(): StoreAges {
+    return this.#lastRead === null ? {} : agesOf(this.#lastRead, this.#deps.clock);
+  }
+
+  restorePoints(): RestorePoints | null {
+    if (this.#points === null) return null;
+    const ageMs = this.#deps.clock.nowMs() - this.#points.atMs;
+    return { ...this.#points, isOverdue: ageMs > this.#maxIntervalMs + 2 * retryIntervalMs };
+  }
+
+  /** Returns null unless the latest read failed. */
+  failure(): StoreFailure | null {
+    return this.#failure;
+  }
+
+  /** Call this before recording a newer snapshot, so that a read in progress does not undo it. */
+  markListingStale(): void {
+    this.#isListingStale = true;
+  }
+
+  /** While the backup is behind, reads are more frequent, so that its recovery shows soon. */
+  readOften(isEnabled: boolean): void {
+    this.#isFastPolling = isEnabled;
+  }
+
+  get #maxIntervalMs(): number {
+    return Math.min(this.#deps.config.intervalMs, maxCheckIntervalMs);
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const { clock, onProblem } = this.#deps;
+    let [pauseMs, dueMs] = [firstCheckDelayMs, 0];
+    await pause(pauseMs, clock, signal);
+    await pollUntilAborted(
+      async () => {
+        if (this.#isFastPolling || this.#store.continuity?.isOutdated || clock.nowMs() >= dueMs) {
+          const points = this.#points;
+          const failure = await this.#check(signal).then(
+            () => null,
+            (problem: unknown) => ({ problem }),
+          );
+          // A check can also fail after it has read the backup store.
+          this.#failure =
+            failure === null || this.#points !== points
+              ? null
+              : {
+                  atMs: this.#failure?.atMs ?? clock.nowMs(),
+                  message: textOf(failure.problem),
+                  isWrongStore: wrongStoreWarning(failure.problem) !== null,
+                };
+          const warning = wrongStoreWarning(failure?.problem);
+          if (warning !== null && warning !== this.#wrongStoreWarning) onProblem(warning);
+          this.#wrongStoreWarning = warning;
+          pauseMs = Math.min(pauseMs * 2, this.#maxIntervalMs);
+          dueMs = clock.nowMs() + (failure === null ? pauseMs : Math.min(pauseMs, retryIntervalMs));
+        }
+        return Math.min(retryIntervalMs, Math.max(1, dueMs - clock.nowMs()));
+      },
+      clock,
+      signal,
+    );
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    const { clock, config } = this.#deps;
+    const startedMs = clock.nowMs();
+    this.#isListingStale = false;
+    const store = await this.#store.open();
+    const { catalogue } = store;
+    const listing = await catalogue.list({ signal, isLatestEnough: true });
+    const { entries, unknown } = listing;
+    const lineage = await this.#deps.lineage();
+    if (lineage === null) return;
+    const snapshots = snapshotsByLineage(entries).get(lineage) ?? [];
+    const changes =
+      config.backupDelayMs === null
+        ? null
+        : await this.#logTracker.refresh(catalogue.store.objects, snapshots, { signal });
+    this.#lastRead = { own: snapshots, changes, atMs: clock.nowMs() };
+    this.#points = { lineage, atMs: startedMs, ...restorePointsOf(snapshots, this.#logTracker) };
+    for (const gap of snapshots.flatMap(({ id }) => this.#logTracker.gapIn(id) ?? [])) {
+      this.#store.onGap?.(gap);
+    }
+    const nowMs = clock.wallTime().getTime();
+    this.#rollbackWarning = rollBackWarning(recentRollBack(entries, { lineage, nowMs }));
+    this.#successorWarning = successorWarning(currentLineage(entries, lineage), lineage);
+    const { newest, isInDoubt } = storedLineageState({ entries, unknown }, lineage);
+    const overdueMs = this.#arrivals.overdueMs({
+      newest: latestProgress(newest?.record ?? null, changes),
+      revision: await this.#deps.revision(),
+      nowMs: clock.nowMs(),
+    });
+    this.#stalledWarning = overdueMs === null ? null : noNewSnapshotsWarning(catalogue, overdueMs);
+    // S1: record it immediately, even without quorum, because any survivor must know it.
+    if (newest !== null && !isInDoubt && !this.#isListingStale) {
+      const revision = Math.max(newest.record.revision, changes?.revision ?? 0);
+      await this.#store.remember({ ...newest.record, revision });
+    }
+    // The tracker lists only new names, so only this listing shows the loss of an older segment.
+    const olderGap = await this.#store.continuity?.refresh(store, listing, { lineage, signal });
+    if (olderGap) this.#store.onGap?.(olderGap);
+  }
+}
+
+function restorePointsOf(
+  snapshots: readonly E2dEntry[],
+  logs: Pick<ChangeLogTracker, 'reachOf'>,
+): Pick<RestorePoints, 'points' | 'damaged'> {
+  const damaged = new Map<string, number>();
+  const points: RestorePoint[] = [];
+  for (const entry of latestHistory(snapshots)) {
+    const { id, record, proof } = entry;
+    const snapshotOnly = { revision: record.revision, coveredMs: takenAtMs(entry) };
+    if (defectOf(entry) !== null) damaged.set(id, 0);
+    else if (proof?.withoutChanges !== undefined) damaged.set(id, record.revision);
+    const extent = damaged.has(id) ? undefined : logs.reachOf(id);
+    // Two snapshots are enough, unless the change log continues after an older one.
+    if (damaged.get(id) === 0 || (points.length >= 2 && extent === undefined)) continue;
+    points.push({ snapshotId: id, ...(extent ?? snapshotOnly) });
+  }
+  return { points, damaged };
+}
+
+/** New changes count as progress, just like new snapshots. */
+function latestProgress(newest: SnapshotRecord | null, changes: ChangesEnd | null) {
+  return changes !== null && changes.revision > (newest?.revision ?? 0) ? changes : newest;
+}
+
+/** Returns the ages of the newest snapshot and of the newest verified one. */
+export function agesOf(
+  { own, changes, atMs }: LastStoreRead,
+  clock: Pick<Clock, 'nowMs' | 'wallTime'>,
+): StoreAges {
+  const ageOf = (entry: E2dEntry | undefined) =>
+    entry === undefined ? null : Math.max(0, clock.wallTime().getTime() - takenAtMs(entry));
+  return {
+    newestAgeMs: ageOf(own[0]),
+    provenAgeMs: ageOf(own.find(({ proof }) => proof && reportedTestOutcome(proof) === 'proven')),
+    storeReadMs: clock.nowMs() - atMs,
+    ...(changes && { storedRevision: changes.revision }),
+  };
+}
+
+/** Warns if a restore has replaced `own`, the lineage of this cluster. */
+function successorWarning(current: CurrentLineage, own: string): string | null {
+  if (current.kind !== 'one' || current.lineage === null || current.lineage === own) return null;
+  return (
+    `the backup store has snapshots of lineage ${current.lineage}, with which an operator ` +
+    `replaced this cluster (lineage ${own}); both clusters may accept writes, so stop the one ` +
+    'that is not in use'
+  );
+}
+
+function wrongStoreWarning(problem: unknown): string | null {
+  const isWrongStore = problem instanceof E2dError && problem.code === 'E2D_STORE_STRANGE';
+  return isWrongStore ? problem.message : null;
+}
+
+function noNewSnapshotsWarning({ store }: StoreView['catalogue'], overdueMs: number): string {
+  return (
+    `this node has seen no new backup in ${store.objects.place} for ` +
+    `${Math.round(overdueMs / 60_000)} min, although the cluster has new writes; either backups ` +
+    'are failing, or the nodes do not share that location'
+  );
+}
+
+function rollBackWarning(rollBack: RollBack | null): string | null {
+  if (rollBack === null) return null;
+  const { id, record } = rollBack.abandoned;
+  return (
+    `the cluster was rolled back to an older state before ${rollBack.since.record.takenAt}; ` +
+    `the discarded writes are only in snapshot ${id} (revision ${record.revision}) and older ` +
+    `ones; to undo the rollback and discard all writes since, run "e2d restore ${shellQuote(id)}"`
+  );
+}

@@ -1,0 +1,71 @@
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { expiryOf, formatUtcSeconds } from '../../adapters/x509/expiry.ts';
+import type { Certificate } from '../../adapters/x509/read-certificates.ts';
+
+/** An expiring certificate file, and what e2d knows about its renewal. */
+interface ExpiringFile {
+  readonly path: string;
+  readonly certificates: readonly Certificate[];
+  /** The certificate's CAs and their file. Null if this is itself a CA file. */
+  readonly signedBy: Pick<ExpiringFile, 'path' | 'certificates'> | null;
+  /** When this node starts renewing it automatically, or null if it does not. */
+  readonly renewedFrom: Date | null;
+  readonly caKeyFile: string | null;
+}
+
+/** Returns what will happen to an expiring certificate, or a command that an operator can paste. */
+export function expiryAdvice(expiring: ExpiringFile, now: Date): string {
+  const { path, certificates, signedBy, renewedFrom, caKeyFile } = expiring;
+  if (signedBy === null) {
+    return certificates.some((one) => expiryOf([one], now)?.stage === null)
+      ? 'the file also has a CA that is valid for longer. Remove the old CA once no ' +
+          'certificate needs it'
+      : caAdvice(expiring, now);
+  }
+  if (renewedFrom !== null && !certificates.some((one) => hasExpired(one, now))) {
+    return `it will be renewed automatically from ${formatUtcSeconds(renewedFrom)}`;
+  }
+  const [leaf] = certificates;
+  const canExtend = signedBy.certificates.some(
+    ({ notAfter }) => leaf === undefined || notAfter > leaf.notAfter,
+  );
+  // The CA expires no later, so it has a warning of its own, with the commands.
+  if (!canExtend) return `renewal cannot extend it beyond its CA, so renew ${signedBy.path} first`;
+  const command = `e2d pki renew ${shellQuote(path)} --ca-cert ${shellQuote(signedBy.path)} --ca-key`;
+  return renewedFrom !== null && caKeyFile !== null
+    ? `renew it with "${command} ${shellQuote(caKeyFile)}"`
+    : `renew it with "${command} ca.key", where ca.key is the CA's private key`;
+}
+
+/**
+ * Explains how to renew or replace the CAs. Once all have expired, etcd accepts no client that
+ * could run a rotation, so only renewal is left. It keeps the key, which backups may need (S31).
+ */
+function caAdvice({ path, certificates: currentCas, caKeyFile }: ExpiringFile, now: Date): string {
+  const caKey = shellQuote(caKeyFile ?? 'ca.key');
+  const command = `e2d pki renew --ca --ca-cert ${shellQuote(path)} --ca-key ${caKey}`;
+  const where = caKeyFile === null ? ", where ca.key is the CA's private key" : '';
+  const renew = `renew the CA with "${command}"${where}`;
+  if (currentCas.every((one) => hasExpired(one, now))) {
+    return `${renew}. Then follow docs/runbooks/expired-ca.md`;
+  }
+  const init = `e2d pki init --name ${unusedCaName(currentCas)} --ca-cert new.crt --ca-key new.key`;
+  const oldKey = caKeyFile === null ? ' --old-ca-key ca.key' : '';
+  const rotate = `e2d pki rotate --new-ca-cert new.crt --new-ca-key new.key${oldKey}`;
+  return (
+    `${renew}, and copy it to all nodes and clients. Or create a new CA with "${init}", and ` +
+    `rotate to it with "${rotate}"`
+  );
+}
+
+/** Clients look up a CA by name, so names must be unique. */
+function unusedCaName(currentCas: readonly Certificate[]): string {
+  const taken = currentCas.map(({ subject }) => subject);
+  let count = 2;
+  while (taken.includes(`CN=e2d-ca-${count}`)) count += 1;
+  return `e2d-ca-${count}`;
+}
+
+function hasExpired({ notAfter }: Certificate, now: Date): boolean {
+  return notAfter <= now;
+}

@@ -1,0 +1,33 @@
+import type { EndpointTls } from '../../adapters/etcd/client/connection.ts';
+import type { EtcdArgumentsInput } from '../../adapters/etcd/flags/etcd-arguments.ts';
+import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import type { TlsFiles } from '../../base/config/node-config.ts';
+
+/**
+ * Returns etcd's TLS flags. Peers must present certificates, and so must clients unless that is
+ * disabled.
+ */
+export function etcdTlsFlags(tls: TlsFiles | null): Pick<EtcdArgumentsInput, 'tls'> {
+  if (tls === null) return {};
+  const clientAuth = tls.clientCertAuth ? { trustedCaFile: tls.caCertFile } : {};
+  return {
+    tls: {
+      client: { ...tls.server, ...clientAuth },
+      peer: { ...tls.peer, trustedCaFile: tls.peerCaCertFile },
+    },
+  };
+}
+
+/**
+ * Reads the CA, certificate and key that e2d uses as an etcd client. Throws `E2D_TLS_FILE` if a
+ * file cannot be read.
+ */
+export async function endpointTls(tls: TlsFiles | null): Promise<{ readonly tls?: EndpointTls }> {
+  if (tls === null) return {};
+  const [ca, certificate, key] = await Promise.all([
+    readTlsFile(tls.caCertFile),
+    readTlsFile(tls.client.certFile),
+    readTlsFile(tls.client.keyFile),
+  ]);
+  return { tls: { ca, certificate, key } };
+}

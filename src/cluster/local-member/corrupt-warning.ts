@@ -1,0 +1,72 @@
+import type { NodeContext } from '../../../machines/context.ts';
+import { writesAreBlockedForRestore } from '../../../machines/defrag/quota.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { type DataVerdict, isUndecided } from '../../../machines/membership/compare-data-hashes.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import { describePossibleCopies } from './compare-members.ts';
+
+const manualRemedy =
+  'Find out which data is correct, and run "e2d node replace NAME" for the other members';
+
+/**
+ * Returns the warning for etcd's `corrupt` alarm, or null. etcd compares the members' data
+ * periodically, but does not say which member is wrong. e2d compares all members, and an operator
+ * decides.
+ */
+export function corruptWarning({ probe }: Pick<NodeContext, 'probe'>): string | null {
+  if (probe === null) return null;
+  const { dataVerdict } = probe;
+  if (!probe.alarms.includes('corrupt')) {
+    // e2d ran its own comparison, because etcd started while no other member was serving.
+    if (dataVerdict === undefined) return null;
+    const remedy = isUndecided(dataVerdict) ? `. ${manualRemedy}` : '';
+    return `${describeVerdict(dataVerdict).whose}. etcd is still serving this data${remedy}`;
+  }
+  const { whose: finding, remedy } = describeVerdict(dataVerdict ?? { kind: 'unknown' });
+  const impact = 'etcd rejects all writes, and reads may return wrong data';
+  return `${finding} (etcd alarm: corrupt). ${impact}. ${remedy}`;
+}
+
+/** Warns that client writes are blocked, which ends automatically. */
+export function writesBlockedWarning(context: NodeContext): string | null {
+  return writesAreBlockedForRestore(context)
+    ? 'etcd rejects all writes while e2d copies the keys for another etcd version. If the copy ' +
+        'fails, writes resume automatically'
+    : null;
+}
+
+/** `whose` is a clause that says which members' data differs. */
+function describeVerdict(verdict: DataVerdict): {
+  readonly whose: string;
+  readonly remedy: string;
+} {
+  switch (verdict.kind) {
+    case 'differing': {
+      const { names, copies } = verdict;
+      const finding = `the data of ${joinWithAnd(names)} differs from the majority`;
+      if (copies !== undefined)
+        return { whose: `${finding}, ${describePossibleCopies(copies)}`, remedy: manualRemedy };
+      const remedy =
+        `Run "e2d node replace ${shellQuote(names[0] ?? '')}" to clear the alarm ` +
+        'and have that member rejoin ' +
+        "with the majority's data";
+      return { whose: finding, remedy };
+    }
+    case 'disputed':
+      return {
+        whose: 'the members have different data, and there is no majority',
+        remedy: `${manualRemedy}. That command first clears the alarm`,
+      };
+    case 'same':
+      return {
+        whose: 'the members had different data, but now agree',
+        remedy: 'Clear the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+      };
+    case 'unknown':
+      return {
+        whose: 'the data of one member differs from the others',
+        remedy:
+          'Run "e2d etcd check" to find that member, and "e2d node replace NAME" to replace it',
+      };
+  }
+}

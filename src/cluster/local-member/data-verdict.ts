@@ -1,0 +1,86 @@
+import {
+  compareDataHashes,
+  type DataVerdict,
+  isUndecided,
+  matchesMajorityHash,
+} from '../../../machines/membership/compare-data-hashes.ts';
+import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import type { DiskHost } from '../disk/host.ts';
+import type { NodeResources } from '../shared/resources.ts';
+import { compareMembers } from './compare-members.ts';
+
+/** Comparing reads all keys of all members. */
+const recompareAfterMs = 60_000;
+/**
+ * After a start without a comparison, other members may be down. The delay doubles with each
+ * attempt.
+ */
+const deferredCheckAfterMs = 3_000;
+const maxDelayMs = 3_600_000;
+
+type ComparisonResources = Pick<
+  NodeResources,
+  'own' | 'endpoints' | 'clock' | 'etcd' | 'hasYetToCompare'
+> & {
+  readonly host: Pick<DiskHost, 'dispute'>;
+};
+
+/**
+ * Returns a function that adds to each probe which members' data differs. It compares while etcd's
+ * `corrupt` alarm is raised. If the local etcd started without a comparison, it also compares until
+ * the local data matches the majority. Comparisons run in the background, and do not delay probes.
+ */
+export function dataVerdicts(
+  resources: ComparisonResources,
+): (probe: OwnProbe) => Pick<OwnProbe, 'dataVerdict'> {
+  const { own: localEtcd, endpoints, clock, host } = resources;
+  let verdict: DataVerdict | null = null;
+  let dueMs: number | null = null;
+  let deferredChecks = 0;
+  /**
+   * Remembered by name, because a restarted etcd no longer reports that it received a database
+   * copy.
+   */
+  const possibleCopies = new Set<string>();
+  const compare = async () => {
+    // If no member responds now, the next comparison may succeed.
+    const compared = await compareMembers(endpoints, [localEtcd.url]).catch(() => null);
+    for (const name of (await host.dispute?.read()) ?? []) possibleCopies.add(name);
+    // The alarm may have been cleared in the meantime.
+    if (dueMs === null) return;
+    const members = (compared?.members ?? []).map((one) =>
+      possibleCopies.has(one.name) ? { ...one, mayBeCopy: true as const } : one,
+    );
+    const newVerdict = compareDataHashes(members);
+    const isDisputed = isUndecided(newVerdict);
+    if (isDisputed && newVerdict.kind === 'differing')
+      for (const one of newVerdict.copies ?? []) possibleCopies.add(one);
+    const name = members.find(({ clientUrl }) => clientUrl === localEtcd.url)?.name ?? '';
+    const matchesMajority = matchesMajorityHash(name, members);
+    if (matchesMajority) possibleCopies.clear();
+    // If this write fails, the dispute is remembered only until e2d exits.
+    if (isDisputed || matchesMajority)
+      await host.dispute?.write(isDisputed ? [...possibleCopies] : null).catch(() => null);
+    if (resources.hasYetToCompare && matchesMajority) {
+      resources.hasYetToCompare = false;
+      // If this write fails, the next e2d process compares again.
+      await resources.etcd?.recordCompared?.().catch(() => null);
+    }
+    verdict = compared && newVerdict;
+    const capMs = isDisputed ? recompareAfterMs : maxDelayMs;
+    const deferredDelayMs = Math.min(deferredCheckAfterMs * 2 ** deferredChecks, capMs);
+    dueMs = clock.nowMs() + (resources.hasYetToCompare ? deferredDelayMs : recompareAfterMs);
+    deferredChecks += 1;
+  };
+  return ({ alarms, linearizable }) => {
+    const isDeferred = resources.hasYetToCompare === true && linearizable === 'ok';
+    if (!alarms.includes('corrupt') && !isDeferred) {
+      [verdict, dueMs, deferredChecks] = [null, null, 0];
+    } else if (dueMs === null || clock.nowMs() >= dueMs) {
+      dueMs = Number.POSITIVE_INFINITY;
+      void compare();
+    }
+    const differs = verdict?.kind === 'differing' || verdict?.kind === 'disputed';
+    return verdict !== null && (differs || !isDeferred) ? { dataVerdict: verdict } : {};
+  };
+}

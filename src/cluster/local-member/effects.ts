@@ -1,0 +1,38 @@
+import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
+import { transferOwnLeadership } from '../membership/transfer-leadership.ts';
+import type { Effects } from '../shared/effects.ts';
+import { trackPendingWork } from '../shared/resources.ts';
+import type { MemberResources } from './host.ts';
+import { endHungEtcd } from './hung-etcd.ts';
+import { launchOwnEtcd } from './launch-own-etcd.ts';
+
+export function memberEffects(resources: MemberResources) {
+  return {
+    launchEtcd: (request, signal) => {
+      const launch = launchOwnEtcd(resources, request, { before: resources.underWay, signal });
+      return trackPendingWork(resources, launch);
+    },
+    handOverLeadership: ({ passedBy = [] }, signal) =>
+      transferOwnLeadership(resources, passedBy, signal),
+    stopEtcd: async ({ graceMs, untilMs }) => {
+      if (untilMs !== undefined && resources.clock.nowMs() >= untilMs) {
+        throw new EtcdError(
+          'deadline',
+          'The restart of etcd did not begin in time after the restart lock was taken.',
+        );
+      }
+      // A launch or an adoption may still be running, and its etcd must be stopped too.
+      await resources.underWay?.catch(() => null);
+      await (resources.etcd ?? (await leftRunning(resources)))?.stop({ graceMs });
+      return null;
+    },
+    endHungEtcd: (request, signal) => endHungEtcd(resources, request, signal),
+  } satisfies Partial<Effects>;
+}
+
+/** Finds the etcd that a previous e2d left running, if this node stops before adopting it. */
+async function leftRunning({ host, config }: MemberResources): Promise<EtcdProcess | null> {
+  const identity = await host.readIdentity();
+  return identity === null ? null : host.adoptEtcd(config.name ?? identity.name);
+}

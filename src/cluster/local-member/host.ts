@@ -1,0 +1,53 @@
+import type { EtcdLaunch } from '../../../machines/facts.ts';
+import type { Finding } from '../../../machines/preflight/finding.ts';
+import type { LaunchStep } from '../../../machines/preflight/versions.ts';
+import type {
+  ClusterVersions,
+  VersionConflict,
+} from '../../../machines/versions/version-conflicts.ts';
+import type { EtcdProcess, ProcessActivity } from '../../adapters/etcd/process/etcd-process.ts';
+import type { DiskHost } from '../disk/host.ts';
+import type { NodeResources } from '../shared/resources.ts';
+
+export interface FoundEtcd {
+  readonly version: string;
+  /** The version that last ran on this node's data; null when that is not known. */
+  readonly last: string | null;
+}
+
+/** The launches of etcd that a request needs on each member, in order. */
+export interface LaunchPlan {
+  readonly steps: readonly LaunchStep[];
+  /** True if etcd starts on a copy of the keys, and not on the member's current data. */
+  readonly isCopy?: boolean;
+}
+
+/** The node's etcd binaries and processes, on a real or a simulated machine. */
+export interface EtcdHost {
+  /**
+   * Finds or installs etcd. Unless the operator chose another, it has the minor version that last
+   * ran here, so that nothing is upgraded by accident (S23).
+   */
+  findEtcd(signal: AbortSignal): Promise<FoundEtcd>;
+  /** Fetches the binaries of this version for a later launch. A running etcd is not affected. */
+  fetchEtcd(version: string, signal: AbortSignal): Promise<void>;
+  /** S27: checks that etcd would start here. Absent on a host that has no real binaries. */
+  preflight?(plan: LaunchPlan, signal: AbortSignal): Promise<readonly Finding[]>;
+  /**
+   * Returns why this host's etcd cannot join such a cluster, or null. Unless the operator chose an
+   * etcd, it first switches to one with the cluster's minor version.
+   */
+  fitEtcd(cluster: ClusterVersions, signal: AbortSignal): Promise<VersionConflict | null>;
+  /**
+   * Adopts the etcd of this node that still runs on the data dir; null when there is none (S16).
+   */
+  adoptEtcd(name: string): Promise<EtcdProcess | null>;
+  /**
+   * First checks that the etcd binary is still the one that was found, and searches again if not.
+   */
+  launchEtcd(launch: EtcdLaunch, name: string, signal: AbortSignal): Promise<EtcdProcess>;
+  /** Checks an unresponsive etcd process for signs of life. */
+  processActivity(pid: number): Promise<ProcessActivity>;
+}
+
+export type MemberResources = NodeResources<EtcdHost & DiskHost>;

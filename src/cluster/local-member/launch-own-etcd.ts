@@ -1,0 +1,80 @@
+import type { HostCheck } from '../../../machines/disk-facts.ts';
+import type { NodeEffects } from '../../../machines/effects.ts';
+import { firstWithQuorum } from '../../adapters/etcd/client/require-quorum.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { refuseNeedlessRebuild, refuseSecondCluster } from '../restore/second-cluster.ts';
+import { cancelDowngrade } from '../rolling-restart/downgrade.ts';
+import type { MemberResources } from './host.ts';
+import { arePeersServing } from './peers-serving.ts';
+
+/** Short, because no client has used that etcd yet. */
+const abandonedGraceMs = 5_000;
+
+/**
+ * Starts etcd if the data still matches `premise`, which is what the decision to start assumed.
+ * `before` is the previous pending operation.
+ */
+export async function launchOwnEtcd(
+  resources: MemberResources,
+  { launch: spec, name, premise, joins }: NodeEffects['launchEtcd']['input'],
+  { before, signal }: { readonly before: Promise<unknown> | null; readonly signal: AbortSignal },
+): Promise<{ readonly pid: number }> {
+  // A launch that the chart abandoned may still have started an etcd on this data dir.
+  await before?.catch(() => null);
+  await (await resources.host.adoptEtcd(name))?.stop({ graceMs: abandonedGraceMs });
+  const hostCheck = await resources.host.inspectData();
+  refuseOtherData(hostCheck, premise);
+  if (premise === 'data') await refuseSecondCluster(resources);
+  await refuseNeedlessRebuild(resources);
+  if (hostCheck.abandonedStart) await resources.host.clearAbandonedStart();
+  await recordMember(resources, hostCheck);
+  if (joins !== undefined) await cancelDowngradeForJoin(resources, joins, signal);
+  if (premise === 'no-data') await resources.host.dispute?.write(null);
+  // S2: etcd's own comparison would take a damaged leader and its copy for a majority.
+  const isDisputed = ((await resources.host.dispute?.read()) ?? null) !== null;
+  resources.hasYetToCompare =
+    premise === 'data' &&
+    (spec.isRestored === true || isDisputed || !(await arePeersServing(resources, hostCheck)));
+  const launch = resources.hasYetToCompare ? { ...spec, isRestored: true as const } : spec;
+  const etcd = await resources.host.launchEtcd(launch, name, signal);
+  resources.etcd = etcd;
+  return { pid: etcd.pid };
+}
+
+/** etcd rejects new members during a downgrade, so cancel it. The members restart it afterwards. */
+async function cancelDowngradeForJoin(
+  { endpoints }: MemberResources,
+  { endpoints: urls, clusterId }: NonNullable<NodeEffects['launchEtcd']['input']['joins']>,
+  signal: AbortSignal,
+): Promise<void> {
+  const callOptions = { signal, timeoutMs: 2_000 };
+  const members = urls.map((url) => endpoints.at(url));
+  await cancelDowngrade(await firstWithQuorum(clusterId, members, callOptions), callOptions);
+}
+
+/**
+ * S2: records which member this machine now runs, before etcd can acknowledge anything as that
+ * member. This lets it recognize an older disk that comes back.
+ */
+async function recordMember({ host }: MemberResources, { data }: HostCheck): Promise<void> {
+  const owner = data.kind === 'readable' ? data.member : await host.readIdentity();
+  const { memberId = null, clusterId = null } = owner ?? {};
+  if (memberId !== null && clusterId !== null) await host.rememberMember({ memberId, clusterId });
+}
+
+/**
+ * S8: throws `E2D_DATA_CHANGED` if the data has changed since the start was decided. An etcd whose
+ * data is gone would start empty under its old name.
+ */
+export function refuseOtherData({ data }: HostCheck, premise: 'data' | 'no-data'): void {
+  const isExpected = premise === 'data' ? data.kind === 'readable' : data.kind === 'none';
+  if (isExpected) return;
+  const found =
+    'problem' in data
+      ? data.problem
+      : `${data.kind === 'none' ? 'the data is gone' : 'data has appeared'}`;
+  throw new E2dError(`The data directory changed after e2d decided to start etcd (S8): ${found}.`, {
+    code: 'E2D_DATA_CHANGED',
+    remedy: 'etcd was not started. e2d checks the data again automatically.',
+  });
+}

@@ -1,0 +1,91 @@
+import {
+  distinctUntilChanged,
+  filter,
+  from,
+  ignoreElements,
+  map,
+  merge,
+  NEVER,
+  type Observable,
+  share,
+  switchMap,
+  tap,
+  throwError,
+} from 'rxjs';
+import { roundFreeBytes } from '../../../machines/defrag/disk-space.ts';
+import type { NodeEvent } from '../../../machines/node/events.ts';
+import type { OwnProbe } from '../../../machines/probe-facts.ts';
+import { probeOwn$ } from '../../adapters/etcd/probes/probe-local-etcd.ts';
+import { watchClusterKeys$ } from '../../adapters/etcd/probes/watch-cluster-keys.ts';
+import type { ReadOnlySnapshotHost } from '../backup/host.ts';
+import type { ReadOnlyDiskHost } from '../disk/host.ts';
+import type { Observers } from '../shared/effects.ts';
+import { probeTiming } from '../shared/probe-timing.ts';
+import { knownPlace, type NodeResources } from '../shared/resources.ts';
+import { dataVerdicts } from './data-verdict.ts';
+
+export function memberObservers(resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>) {
+  return {
+    observeEtcd: () => observeEtcd(resources),
+    watchEtcd: ({ pid }) => watchEtcd(resources, pid),
+  } satisfies Partial<Observers>;
+}
+
+function observeEtcd(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+): Observable<NodeEvent> {
+  const dataVerdictFor = dataVerdicts(resources);
+  const { own: localEtcd, config, scheduler, probeNow$: now$ } = resources;
+  const probes$ = resources.ownEveryMs$.pipe(
+    distinctUntilChanged(),
+    switchMap((intervalMs) =>
+      probeOwn$(localEtcd, { ...probeTiming(resources), intervalMs, now$ }),
+    ),
+    share(),
+  );
+  // In observe mode nothing waits for e2d, so it only polls and starts no watch.
+  const serves$ = probes$.pipe(
+    filter(({ probe }) => probe.linearizable === 'ok' && !config.observes),
+  );
+  const watching$ = watchClusterKeys$(localEtcd, { serves$, scheduler }).pipe(
+    tap(() => now$.next()),
+    ignoreElements(),
+  );
+  return merge(probes$, watching$).pipe(
+    map(({ atMs, probe }) => ({
+      type: 'etcd.probed',
+      atMs,
+      probe: { ...probe, ...dataVerdictFor(probe), ...hostFacts(resources) },
+    })),
+  );
+}
+
+/** The fields of a probe that come from the host and not from etcd. */
+function hostFacts(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+): Partial<OwnProbe> {
+  const scheduledAtMs = resources.host.snapshots?.scheduledAtMs() ?? null;
+  const freeBytes = resources.host.disk?.freeBytes() ?? null;
+  return {
+    ...(freeBytes === null ? {} : { diskFreeBytes: roundFreeBytes(freeBytes) }),
+    ...(resources.host.snapshots?.areMissed() ? { snapshotsAreMissed: true } : {}),
+    ...(scheduledAtMs === null ? {} : { scheduledAtMs }),
+    ...knownPlace(resources),
+  };
+}
+
+function watchEtcd(
+  resources: NodeResources<ReadOnlyDiskHost & ReadOnlySnapshotHost>,
+  pid: number,
+): Observable<NodeEvent> {
+  const { etcd, clock } = resources;
+  if (pid === 0) return NEVER;
+  if (etcd?.pid !== pid)
+    return throwError(() => new Error(`e2d is not supervising process ${pid}`));
+  return merge(
+    from(etcd.exited).pipe(
+      map(({ reason }): NodeEvent => ({ type: 'etcd.exited', atMs: clock.nowMs(), reason })),
+    ),
+    NEVER,
+  );
+}

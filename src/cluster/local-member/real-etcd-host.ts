@@ -1,0 +1,156 @@
+import type { HostCheck } from '../../../machines/disk-facts.ts';
+import type { EtcdLaunch } from '../../../machines/facts.ts';
+import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
+import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import {
+  overriddenOptionWarnings,
+  withClusterSettings,
+} from '../../adapters/etcd/flags/cluster-settings.ts';
+import { etcdArguments } from '../../adapters/etcd/flags/etcd-arguments.ts';
+import { etcdEnvironment } from '../../adapters/etcd/flags/etcd-environment.ts';
+import { adoptEtcd } from '../../adapters/etcd/process/adopt.ts';
+import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
+import { launchEtcd } from '../../adapters/etcd/process/launch.ts';
+import { conditionOf, respondsTo } from '../../adapters/etcd/process/process-condition.ts';
+import type { RunningEtcd } from '../../adapters/etcd/process/running-etcd.ts';
+import { missingAddressFinder } from '../../base/config/missing-address.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Log } from '../../base/log/create-log.ts';
+import { etcdTlsFlags } from '../certificates/tls.ts';
+import { readTrustedCas } from '../certificates/trusted-cas.ts';
+import type { DiskHost } from '../disk/host.ts';
+import type { RestoreStaging } from '../restore/staging.ts';
+import type { EtcdSelector } from './etcd-selector.ts';
+import type { EtcdHost } from './host.ts';
+import { withRedactedExit, wrapAdoptedEtcd } from './redacted-exit.ts';
+
+const probeTimeoutMs = 3_000;
+
+interface EtcdHostDeps {
+  readonly config: NodeConfig;
+  readonly log: Log;
+  readonly endpoints: EndpointPool;
+  readonly chosen: EtcdSelector;
+  readonly disk: Pick<DiskHost, 'readIdentity' | 'readOwner' | 'rememberMember'>;
+  readonly staging: Pick<RestoreStaging, 'discard'>;
+  readonly inspectDisk: () => Promise<HostCheck>;
+  readonly warnOnce: (message: string) => void;
+  /** Called for a launched and for an adopted etcd. */
+  readonly onRunning: (etcd: RunningEtcd) => void;
+}
+
+/** The part of the host that finds, launches and adopts etcd. */
+export function realEtcdHost(deps: EtcdHostDeps) {
+  const { config, chosen: selector, disk } = deps;
+  const findMissingAddress = missingAddressFinder(config.urls);
+  return {
+    findEtcd: async (signal) => selector.find(signal, requestedVersions(await disk.readIdentity())),
+    async fetchEtcd(version, signal) {
+      await selector.fetch(version, signal);
+    },
+    async preflight(plan, signal) {
+      const { checkPlan } = await import('../rolling-restart/preflight/node-preflight.ts');
+      return checkPlan(plan, { config, etcd: selector }, signal);
+    },
+    fitEtcd: (cluster, signal) => selector.fit(cluster, signal),
+    adoptEtcd: (name) => adopt(deps, name),
+    launchEtcd: (launch, name, signal) => start(deps, launch, name, signal),
+    async processActivity(pid) {
+      const [condition, responds, serves, missing] = await Promise.all([
+        conditionOf(pid),
+        respondsTo('peer', pid, probeTimeoutMs),
+        respondsTo('client', pid, probeTimeoutMs),
+        findMissingAddress(),
+      ]);
+      // An etcd that listens on all addresses responds locally even if its advertised one is gone.
+      return { condition, responds: missing === null ? responds : false, serves };
+    },
+  } satisfies EtcdHost;
+}
+
+async function adopt(deps: EtcdHostDeps, name: string): Promise<EtcdProcess | null> {
+  const { config, log } = deps;
+  const { stateDir, dataDir, urls } = config;
+  const { peerAdvertise: peerUrl, clientAdvertise: clientUrl } = urls;
+  const adoption = await adoptEtcd({ stateDir, dataDir, name, peerUrl, clientUrl });
+  switch (adoption.kind) {
+    case 'adopted':
+      return register(deps, adoption.etcd, wrapAdoptedEtcd(adoption, config));
+    case 'not-running':
+      log.debug({ reason: adoption.reason }, 'No etcd was adopted.');
+      return null;
+    case 'conflict':
+      throw new E2dError(`Another etcd is already using ${dataDir}: ${adoption.reason}.`, {
+        code: 'E2D_FOREIGN_ETCD',
+        remedy:
+          `Stop process ${adoption.pid}, or start e2d with its previous flags. If e2d did not ` +
+          'start that etcd, run "e2d adopt" to take it over.',
+      });
+  }
+}
+
+async function start(
+  deps: EtcdHostDeps,
+  launch: EtcdLaunch,
+  name: string,
+  signal: AbortSignal,
+): Promise<EtcdProcess> {
+  const { config, chosen: selector, disk, staging, inspectDisk, warnOnce } = deps;
+  // Files staged for a restore that did not take place would only use disk space.
+  const { stage, plan = null } = (await disk.readIdentity())?.plan ?? {};
+  await staging.discard(stage === 'launched' ? null : plan);
+  const hostCheck = async () => ({ ...(await inspectDisk()), plan });
+  const binaries = await selector.forLaunch(launch, hostCheck, signal);
+  const { urls, dataDir, stateDir, tls } = config;
+  const extra = withClusterSettings(config.etcd, launch.settings?.flags);
+  for (const message of overriddenOptionWarnings(config.etcd, launch.settings)) warnOnce(message);
+  const args = etcdArguments({
+    name,
+    dataDir,
+    listenPeerUrls: urls.peerListen,
+    advertisePeerUrls: [urls.peerAdvertise],
+    listenClientUrls: urls.clientListen,
+    advertiseClientUrls: [urls.clientAdvertise],
+    launch,
+    ...etcdTlsFlags(tls),
+    etcdVersion: binaries.version,
+    ...extra,
+  });
+  const caCertificates = tls && (await readTrustedCas(tls));
+  const launched = await launchEtcd({
+    exe: binaries.etcd,
+    version: binaries.version,
+    args,
+    environment: etcdEnvironment(process.env, extra.passEnv),
+    name,
+    dataDir,
+    stateDir,
+    clientUrl: urls.clientAdvertise,
+    ...(caCertificates === null ? {} : { authorities: caCertificates }),
+    ...(launch.settings && { settings: launch.settings.mark }),
+    ...(launch.fallback && { fallback: launch.fallback }),
+    ...(launch.isRestored && { isUncompared: true }),
+  });
+  return register(deps, launched, withRedactedExit(launched, extra.extraArgs));
+}
+
+/** Records that etcd is running, whether it was launched or adopted. */
+async function register(
+  { config, endpoints, chosen: selector, disk, onRunning }: EtcdHostDeps,
+  etcd: RunningEtcd,
+  handle: EtcdProcess,
+): Promise<EtcdProcess> {
+  const { pid, exe, version } = etcd.record;
+  const { adopted: isAdopted, watching: signal } = etcd;
+  onRunning(etcd);
+  const owner = isAdopted ? await disk.readOwner() : null;
+  // A launch does this before etcd starts.
+  if (owner !== null) await disk.rememberMember(owner);
+  const probe = async () => {
+    await endpoints.at(config.urls.clientAdvertise).status({ signal, timeoutMs: 5_000 });
+  };
+  const { exited } = handle;
+  await selector.noteRunning({ pid, exe, version, isAdopted, exited, signal, probe });
+  return handle;
+}

@@ -1,0 +1,125 @@
+import type { Member } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import {
+  compareDataHashes,
+  type HashedMember,
+  isSuspect,
+} from '../../../machines/membership/compare-data-hashes.ts';
+import { healthyVoters, leaderStatus, memberName } from '../../../machines/quorum.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { CallOptions, EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { compareMembers } from '../local-member/compare-members.ts';
+import type { ClusterObservation, EtcdCluster } from './transfer-leadership.ts';
+
+interface Replacement {
+  readonly member: Member;
+  readonly seen: ClusterObservation;
+  readonly isPaused: boolean;
+  readonly isDespiteMajority: boolean;
+}
+
+/**
+ * Returns whether replacing a member requires disarming etcd's `corrupt` alarm, which blocks all
+ * writes, including the request. That is allowed only if the member can leave immediately, because
+ * corrupt data could spread. Throws `E2D_REPLACEMENT_REFUSED` if it cannot, and `E2D_DATA_AGREES`
+ * if the member's data does not differ from the majority's, unless `isDespiteMajority` is set.
+ */
+export async function mustDisarmForReplace(
+  { member, seen, isPaused, isDespiteMajority }: Replacement,
+  { own, endpoints }: EtcdCluster,
+  bounds: CallOptions,
+): Promise<boolean> {
+  if ((await corruptAlarms(own, bounds)).length === 0) return false;
+  const name = memberName(member);
+  const { members } = await compareMembers(endpoints, [own.url]);
+  if (!isDespiteMajority && !isSuspect(name, members)) throw dataAgreesError(name, members);
+  refuseDelayedRemoval(member, { ...seen, isPaused });
+  refuseCorruptLeader(member, seen, members);
+  return true;
+}
+
+/** Disarms the alarm. etcd may raise it again at each check until the member has left. */
+export async function disarmCorruptAlarm(etcd: EtcdEndpoint, bounds: CallOptions): Promise<void> {
+  for (const alarm of await corruptAlarms(etcd, bounds)) await etcd.disarm(alarm, bounds);
+}
+
+async function corruptAlarms(etcd: EtcdEndpoint, bounds: CallOptions) {
+  return (await etcd.status(bounds)).alarms.filter(({ kind }) => kind === 'corrupt');
+}
+
+/** S25: a healthy member can leave only if all others are healthy and the cluster is not paused. */
+function refuseDelayedRemoval(
+  member: Member,
+  { members, statuses, isPaused }: ClusterObservation & { readonly isPaused: boolean },
+): void {
+  const healthy = healthyVoters(members, statuses);
+  const unhealthy = members.filter((one) => one !== member && !healthy.includes(one));
+  if (unhealthy.length === 0 && !isPaused) return;
+  const why = isPaused
+    ? 'the cluster is paused'
+    : `${joinWithAnd(unhealthy.map(memberName))} must be healthy first`;
+  throw refused(
+    `${memberName(member)} cannot leave now: ${why}. Its corrupt data could spread if the ` +
+      'alarm were disarmed.',
+    'The alarm is still active, and nothing was changed. Fix that first, then run the command ' +
+      'again.',
+  );
+}
+
+/** Refuses if the leader's data is corrupt too, because a new member copies it. */
+function refuseCorruptLeader(
+  member: Member,
+  { members, statuses }: ClusterObservation,
+  hashed: readonly HashedMember[],
+): void {
+  const leaderId = leaderStatus(statuses)?.memberId;
+  const leader = members.find(({ id }) => id === leaderId);
+  const verdict = compareDataHashes(hashed);
+  if (leader === undefined || leader.id === member.id || verdict.kind !== 'differing') return;
+  const name = memberName(leader);
+  if (!verdict.names.includes(name) || verdict.copies !== undefined) return;
+  throw refused(
+    `${memberName(member)} would rejoin with a copy of the data on the leader, ${name}, which ` +
+      'also differs from the majority.',
+    `Replace the leader first: run "e2d node replace ${shellQuote(name)}".`,
+  );
+}
+
+function refused(message: string, remedy: string): E2dError {
+  return new E2dError(message, { code: 'E2D_REPLACEMENT_REFUSED', remedy });
+}
+
+function dataAgreesError(name: string, members: readonly HashedMember[]): E2dError {
+  const verdict = compareDataHashes(members);
+  if (verdict.kind === 'same') {
+    return new E2dError(
+      'All members now have the same data, but the corrupt alarm is still active.',
+      {
+        code: 'E2D_DATA_AGREES',
+        remedy: 'Disarm the alarm: etcdctl --endpoints "$(e2d endpoints)" alarm disarm',
+      },
+    );
+  }
+  return verdict.kind === 'differing'
+    ? new E2dError(
+        `${name} has the same data as the majority. The data on ${joinWithAnd(verdict.names)} ` +
+          'differs.',
+        {
+          code: 'E2D_DATA_AGREES',
+          remedy:
+            `Run "e2d node replace ${shellQuote(verdict.names[0] ?? '')}" instead. ` +
+            'If you are sure that the ' +
+            'majority is wrong, add --despite-majority.',
+        },
+      )
+    : new E2dError(
+        `Cannot confirm that the data on ${name} is corrupt: the comparison of the members was ` +
+          'inconclusive.',
+        {
+          code: 'E2D_DATA_AGREES',
+          remedy:
+            'Run "e2d etcd check". If you are sure that its data is wrong, add --despite-majority.',
+        },
+      );
+}

@@ -1,0 +1,116 @@
+import type { ChangeOutcome } from '../../../machines/membership/effects.ts';
+import { requestedVersions } from '../../../machines/rolling-restart/next-settings.ts';
+import type { Refusal } from '../../../machines/rules.ts';
+import { requireQuorumOf } from '../../adapters/etcd/client/require-quorum.ts';
+import { readClusterRecord } from '../../adapters/etcd/e2d-keys/cluster-record.ts';
+import { writeRestoredRecord } from '../../adapters/etcd/e2d-keys/restored-record.ts';
+import { readClusterVersions } from '../../adapters/etcd/probes/cluster-versions.ts';
+import { cancelRestoredDowngrade } from '../rolling-restart/downgrade.ts';
+import type { Effects } from '../shared/effects.ts';
+import { toErrorInfo } from '../shared/to-error-data.ts';
+import { changeMembership, replaceMember } from './change-membership.ts';
+import { concludeSize } from './complete-requests.ts';
+import type { MembershipResources } from './host.ts';
+import { leaveCluster } from './leave-cluster.ts';
+import { type LockRequest, lockDeps, lockHolderName } from './lock-deps.ts';
+import { leaderTimeoutMs, type MembershipDeps } from './locked-work.ts';
+import { keepRecord, recordCluster } from './maintain-cluster-record.ts';
+
+type Change = (deps: MembershipDeps) => Promise<ChangeOutcome>;
+
+export function membershipEffects(resources: MembershipResources) {
+  const { host, own: localEtcd, clock } = resources;
+  return {
+    addLearner: ({ peerUrl, ...request }, signal) =>
+      addSelf(resources, request, signal, (deps) =>
+        changeMembership({ kind: 'addLearner', peerUrl }, deps),
+      ),
+    replaceMember: ({ memberId, peerUrl, ...request }, signal) =>
+      addSelf(resources, request, signal, (deps) => replaceMember({ memberId, peerUrl }, deps)),
+    changeMembership: (request, signal) =>
+      changeWithQuorum(resources, request, signal, (deps) =>
+        changeMembership(request.change, deps),
+      ),
+    leaveCluster: ({ name }, signal) => leaveCluster(resources, name, signal),
+    concludeSize: async ({ size }, signal) => {
+      const deps = {
+        endpoint: localEtcd,
+        nodeName: lockHolderName(resources),
+        processes: host.processes,
+      };
+      await concludeSize(deps, { size, at: clock.wallTime() }, signal);
+      return null;
+    },
+    recordCluster: async ({ record, restored }, signal) => {
+      if (restored === null) return recordCluster(resources, record, signal);
+      await cancelRestoredDowngrade(localEtcd, { signal });
+      const written = await writeRestoredRecord(localEtcd, { record, restored }, { signal });
+      await host.concludeRestore(written, localEtcd);
+      return written;
+    },
+    keepRecord: ({ record }, signal) => keepRecord(resources, record, signal),
+  } satisfies Partial<Effects>;
+}
+
+/** Makes a change that adds this node, after checking that it could start as a member. */
+function addSelf(
+  resources: MembershipResources,
+  request: LockRequest,
+  signal: AbortSignal,
+  change: Change,
+): Promise<ChangeOutcome> {
+  return changeWithQuorum(resources, request, signal, async (deps) => {
+    try {
+      // S8: a node that cannot write its identity file must not be added.
+      const identity = await resources.host.readIdentity();
+      if (identity !== null) await resources.host.writeIdentity(identity);
+      const refusal = await refuseVersion(resources, deps.endpoint, signal);
+      if (refusal !== null) return { kind: 'refused', refusal };
+    } catch (problem) {
+      return { kind: 'failed', fault: toErrorInfo(problem) };
+    }
+    return change(deps);
+  });
+}
+
+/** S23: returns a refusal if this node's version of etcd cannot join the cluster. */
+async function refuseVersion(
+  { host, endpoints }: MembershipResources,
+  endpoint: MembershipDeps['endpoint'],
+  signal: AbortSignal,
+): Promise<Refusal | null> {
+  const callOptions = { signal, timeoutMs: leaderTimeoutMs };
+  const versions = await readClusterVersions(endpoint, endpoints, callOptions);
+  if ((await host.fitEtcd(versions, signal)) === null) return null;
+  // The version requested for the cluster takes precedence over this node's configuration.
+  const requested = requestedVersions(await readClusterRecord(endpoint, callOptions));
+  const conflict = await host.fitEtcd({ ...versions, ordered: requested }, signal);
+  return conflict && { rule: 'S23', sentence: `${conflict.sentence}: ${conflict.remedy}` };
+}
+
+/**
+ * Makes a change through the first endpoint that has quorum. Once the change has begun, no other
+ * endpoint is tried.
+ */
+async function changeWithQuorum(
+  resources: MembershipResources,
+  request: LockRequest,
+  signal: AbortSignal,
+  change: Change,
+): Promise<ChangeOutcome> {
+  for (const url of request.endpoints) {
+    const endpoint = resources.endpoints.at(url);
+    if (signal.aborted) break;
+    const callOptions = { signal, timeoutMs: leaderTimeoutMs };
+    // Without quorum, an attempt would only wait until the lock times out.
+    const hasQuorum = await requireQuorumOf(request.clusterId, endpoint, callOptions).then(
+      () => true,
+      () => false,
+    );
+    if (hasQuorum) return change(lockDeps(resources, request, { endpoint, signal }));
+  }
+  return {
+    kind: 'failed',
+    fault: { code: 'unavailable', message: 'no member with quorum is reachable' },
+  };
+}

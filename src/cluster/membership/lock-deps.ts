@@ -1,0 +1,40 @@
+import type { NodeEffects } from '../../../machines/effects.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import { type NodeResources, peersOf } from '../shared/resources.ts';
+import type { LockHost } from './host.ts';
+
+/** The fields of every effect that works under the membership lock. */
+export type LockRequest = Pick<
+  NodeEffects['changeMembership']['input'],
+  'requiredSize' | 'policy' | 'endpoints' | 'clusterId' | 'place'
+>;
+
+/** The name under which this node holds the membership lock. */
+export function lockHolderName({ gossip, config }: NodeResources<LockHost>): string {
+  return gossip?.name ?? config.host;
+}
+
+/** Collects what work under the membership lock needs. */
+export function lockDeps(
+  resources: NodeResources<LockHost>,
+  { requiredSize, policy, place: zone }: LockRequest,
+  { endpoint, signal }: { readonly endpoint: EtcdEndpoint; readonly signal: AbortSignal },
+) {
+  const { clock, endpoints, machines } = resources;
+  return {
+    endpoint,
+    signal,
+    endpoints,
+    clock,
+    requiredSize,
+    policy,
+    ...(zone && { place: zone }),
+    nodeName: lockHolderName(resources),
+    processes: resources.host.processes,
+    peers: () => peersOf(resources),
+    isTerminated: async (name: string, abortSignal: AbortSignal) => {
+      const machine = machines.get(name);
+      return machine !== undefined && resources.isTerminated(machine, abortSignal);
+    },
+  };
+}

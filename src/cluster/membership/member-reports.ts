@@ -1,0 +1,49 @@
+import type { NodeContext } from '../../../machines/context.ts';
+import type { Member } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { zoneOf } from '../../../machines/membership/zones.ts';
+import { isListedAt, leaderStatus } from '../../../machines/quorum.ts';
+import type { MemberReport } from '../../../machines/status-report.ts';
+
+/** Returns the members as last observed, sorted by name. */
+export function memberReports(
+  {
+    observation,
+    silentSinceMs,
+    peers,
+    settings,
+  }: Pick<NodeContext, 'observation' | 'silentSinceMs' | 'peers' | 'settings'>,
+  nowMs: number,
+): readonly MemberReport[] {
+  if (observation === null) return [];
+  const leader = leaderStatus(observation.statuses);
+  const report = (member: Member): MemberReport => {
+    const status = observation.statuses[member.id];
+    const since = silentSinceMs[member.id];
+    const zone = isListedAt(member, settings.peerUrl) ? settings.zone : zoneOf(member, peers);
+    return {
+      id: member.id,
+      name: member.name,
+      peerUrl: member.peerUrls[0] ?? '',
+      clientUrl: member.clientUrls[0] ?? null,
+      learner: member.learner,
+      leader: member.id === leader?.memberId,
+      health: status === undefined ? 'unhealthy' : status.leaderId ? 'healthy' : 'leaderless',
+      silentMs: since === undefined ? null : Math.max(0, nowMs - since),
+      lagEntries: status && leader ? Math.max(0, leader.raftIndex - status.raftAppliedIndex) : null,
+      revision: status?.revision ?? null,
+      dbSizeBytes: status?.dbSizeBytes ?? null,
+      dbInUseBytes: status?.dbSizeInUseBytes ?? null,
+      ...(zone === undefined ? {} : { zone }),
+    };
+  };
+  return observation.members.map(report).sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/**
+ * Lists the names of members for a sentence. One that has not started yet has no name, so its peer
+ * URL is used.
+ */
+export function namesOf(members: readonly Pick<MemberReport, 'name' | 'peerUrl'>[]): string {
+  return joinWithAnd(members.map(({ name, peerUrl }) => name || peerUrl));
+}

@@ -1,0 +1,78 @@
+import { networkInterfaces } from 'node:os';
+import type { Identity } from '../../../machines/facts.ts';
+import { createGossip } from '../../adapters/gossip/gossip.ts';
+import { GossipError } from '../../adapters/gossip/gossip-error.ts';
+import type { Keyring } from '../../adapters/gossip/wire/keyring.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { hostPort } from '../../base/config/address.ts';
+import { reachableAddresses } from '../../base/config/hosts.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import type { Log } from '../../base/log/create-log.ts';
+import { persistKnownAddresses, readKnownAddresses } from './known-addresses.ts';
+import { PeerGossip, poolConfig } from './peer-gossip.ts';
+
+export interface RealPeersOptions {
+  /** Undefined if gossip is not encrypted. */
+  readonly keyring: Keyring | undefined;
+  readonly log: Log;
+}
+
+/** Joins the gossip pool over real sockets. */
+export async function joinRealGossip(
+  config: NodeConfig,
+  identity: Identity,
+  { keyring, log }: RealPeersOptions,
+): Promise<PeerGossip> {
+  const incarnation = incarnationAt(systemClock.wallTime());
+  const pool = createGossip({ ...poolConfig(config, identity.name), keyring, incarnation });
+  pool.problems$.subscribe(({ code, subject, message }) => log.warn({ code, subject }, message));
+  const addressFile = { stateDir: config.stateDir, log };
+  const known = await readKnownAddresses(addressFile);
+  const peers = await PeerGossip.start(identity.name, pool, { known, log }).catch((error) => {
+    throw error instanceof GossipError ? gossipStartError(error) : error;
+  });
+  persistKnownAddresses(peers.addresses$(), addressFile);
+  const { discovery, gossip, requiredSize } = config;
+  const { host, port } = gossip.advertise;
+  const ownAddress = hostPort(host, port);
+  log.info(`This node's gossip address is ${ownAddress}.`);
+  if (discovery.methods.length > 0) {
+    const access = { doToken: discovery.doToken, own: ownAddress, env: process.env };
+    const ownAddresses = () =>
+      reachableAddresses(networkInterfaces()).map(({ address }) => address);
+    const discoveryOptions = {
+      methods: discovery.methods,
+      access,
+      port,
+      ownAddresses,
+      clock: systemClock,
+      log,
+    };
+    peers.discover(discoveryOptions, requiredSize);
+  }
+  return peers;
+}
+
+/**
+ * Returns the error for gossip that cannot start. An address in use gets no remedy, because it may
+ * be free a minute later.
+ */
+function gossipStartError(cause: GossipError): E2dError {
+  const isInUse = cause.code === 'GOSSIP_ADDRESS_IN_USE';
+  return new E2dError(`Cannot start gossip: ${cause.message}.`, {
+    code: 'E2D_GOSSIP_ADDR',
+    ...(isInUse ? {} : { remedy: 'Set --gossip-addr to an address and port that e2d can bind.' }),
+    cause,
+  });
+}
+
+const maxInitialIncarnation = 0xf000_0000;
+
+/**
+ * Returns an incarnation above that of every earlier run, provided that the clock has advanced. If
+ * it has not, the node raises its incarnation once the pool tells it the earlier one (S21).
+ */
+function incarnationAt(now: Date): number {
+  return Math.min(Math.max(1, Math.floor(now.getTime() / 1000)), maxInitialIncarnation);
+}

@@ -1,0 +1,259 @@
+import { parseRestorePointName, parseSnapshotId } from '../../../machines/backup/snapshot-id.ts';
+import type { OperatorRestoreRequest } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import {
+  lossOf,
+  type RankedSource,
+  type RankedSources,
+  rankSources,
+  type Source,
+  type Survivor,
+} from '../../../machines/recovery/rank-sources.ts';
+import { abandonBackup, type Remedy, runCommand } from '../../../machines/remedy.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import type { RestorablePoint } from '../backup/listing/restorable-points.ts';
+import { RefusalWithRemedies, recoverableLineage, refused } from './refusals.ts';
+import type { LatestLineage, StoredSources } from './stored-sources.ts';
+import { damagedDataRevision, lastDamagedRevision } from './survivors.ts';
+
+// The decisions of `e2d recover`.
+
+/** How many snapshots are shown. Older ones hold less data. */
+const shownSnapshots = 5;
+
+/** What the command found on the nodes and in the backup store. */
+export interface RecoveryFindings {
+  readonly survivors: readonly Survivor[];
+  readonly stored: StoredSources;
+  /** The paths of data that was moved aside on this node. */
+  readonly movedAside: readonly string[];
+}
+
+export interface RecoveryView {
+  readonly report: StatusReport;
+  readonly latest: LatestLineage;
+  readonly ranked: RankedSources;
+  /** Why the backup store was not read, including that there is none. Null if it was read. */
+  readonly storeProblem: string | null;
+  /** The number of older snapshots that are not shown. */
+  readonly olderSnapshots: number;
+  /** The newer restorable points that the named snapshot gives up. */
+  readonly givenUp?: readonly RestorablePoint[];
+  /** Directories on this node that hold old data that was moved aside. */
+  readonly movedAside: readonly string[];
+}
+
+/** The source that the operator named, and how to ask for another. */
+export interface SourceChoice {
+  /** `this-node` or a restore point. Null to use the most complete source. */
+  readonly named: string | null;
+  /** Returns the operator's command line with this `--source`. */
+  readonly commandFor: (source: string) => string;
+}
+
+/** Ranks the sources that were found. */
+export function recoveryViewOf(report: StatusReport, findings: RecoveryFindings): RecoveryView {
+  const { survivors, stored, movedAside } = findings;
+  const { cluster } = report;
+  const { latest, snapshots, parentLineage, problem: storeProblem, givenUp = [] } = stored;
+  const isLocalLineage = latest.lineage === cluster.lineage;
+  const reached = Math.max(stored.reached, isLocalLineage ? lastDamagedRevision(report) : 0);
+  const clusterId = isLocalLineage ? cluster.id : (cluster.successor?.clusterId ?? 'unknown');
+  const lineage = latest.lineage ?? 'unknown';
+  const known = {
+    clusterId,
+    lineage,
+    reached,
+    ...(parentLineage && isLocalLineage && { parentLineage }),
+  };
+  const ranked = rankSources({ survivors, snapshots, ...known });
+  return { report, latest, ...limitSnapshots(ranked), storeProblem, givenUp, movedAside };
+}
+
+/** Keeps only the best snapshots for display, after all of them have been ranked. */
+function limitSnapshots(ranked: RankedSources): Pick<RecoveryView, 'ranked' | 'olderSnapshots'> {
+  const snapshots = ranked.sources.filter(({ source }) => source.kind === 'snapshot');
+  const hidden = new Set(snapshots.slice(shownSnapshots));
+  const sources = ranked.sources.filter((one) => !hidden.has(one));
+  return { ranked: { ...ranked, sources }, olderSnapshots: hidden.size };
+}
+
+/**
+ * Returns the source that the operator named, or else the most complete one. Throws
+ * `E2D_RESTORE_REFUSED` if this node cannot rebuild the cluster from it, and the errors of `find`.
+ */
+export function chooseSource(
+  ranked: RankedSources,
+  stored: StoredSources,
+  { named, commandFor }: SourceChoice,
+): RankedSource {
+  if (named === null) return recommendedSource(ranked, stored, commandFor);
+  const { sources } = ranked;
+  if (named === 'this-node') {
+    const local = sources.find(({ source }) => source.kind === 'survivor' && source.survivor.isOwn);
+    const status = local?.source.kind === 'survivor' ? local.source.survivor.status : null;
+    // Data from before an earlier restore may be all that is left, so an operator may choose it.
+    if (local !== undefined && status !== null) return local;
+    const why = local?.excludedBecause ?? 'it was not checked';
+    throw refused(`Cannot use this node's data: ${why}.`, 'Choose another source with --source.');
+  }
+  const snapshot = stored.find(named);
+  if (snapshot.obstacle !== null) {
+    const why = snapshot.obstacle;
+    throw refused(
+      `Cannot use snapshot ${snapshot.id}: ${why}`,
+      'Choose another source with --source.',
+    );
+  }
+  const source: Source = { kind: 'snapshot', snapshot };
+  return {
+    source,
+    revision: snapshot.revision,
+    lost: lossOf(source, ranked),
+    excludedBecause: null,
+  };
+}
+
+function recommendedSource(
+  ranked: RankedSources,
+  stored: StoredSources,
+  commandFor: SourceChoice['commandFor'],
+): RankedSource {
+  const { best, withUnknownRevision } = ranked;
+  const remedies = sourceRemedies(ranked, { point: stored.bestPoint?.name, commandFor });
+  const ownData = `run "${commandFor('this-node')}" for this node's data, or pass --source ID for a snapshot.`;
+  const mostComplete = remedies[0] === undefined ? '' : ` ${remedies[0].text}`;
+  if (stored.latest.lineage === null) {
+    throw new RefusalWithRemedies(
+      stored.latest.sentence,
+      `Reattach the disk that was used last. To continue without it, ${ownData}${mostComplete}`,
+      remedies,
+    );
+  }
+  if (withUnknownRevision.length > 0) {
+    throw new RefusalWithRemedies(
+      `${describeUnknownData(withUnknownRevision)}, and may be newer than every known source.`,
+      'Wait until etcd responds there, or run "e2d status" there to see why it does not. To ' +
+        `continue anyway, ${ownData}${mostComplete}`,
+      [...remedies, runCommand(['recover', '--source', 'this-node'])],
+    );
+  }
+  if (best === null) {
+    // A learner's data or a backup of another lineage can still be used, but only by name.
+    const isStoreUseless = remedies.length === 0 && stored.snapshots.length > 0;
+    const rest = isStoreUseless ? [abandonBackup()] : remedies;
+    const otherwise = rest[0]?.text ?? 'Run "e2d status" to see the other options.';
+    throw new RefusalWithRemedies(
+      'There is no usable source to rebuild the cluster from.',
+      `Bring back a member or the backup store, or choose a snapshot with --source. ${otherwise}`,
+      rest,
+    );
+  }
+  const { source } = best;
+  if (source.kind === 'snapshot' && stored.refusal) throw stored.refusal;
+  if (source.kind === 'snapshot' || source.survivor.isOwn) return best;
+  const { name } = source.survivor;
+  throw new RefusalWithRemedies(
+    `The most complete data is on ${name}, not on this node.`,
+    `Run "e2d recover" on ${name}, or choose another source with --source.`,
+    [[], ['--source', 'this-node']].map((flags) =>
+      runCommand(['recover', ...flags], { on: [name] }),
+    ),
+  );
+}
+
+interface RemedySources extends Pick<SourceChoice, 'commandFor'> {
+  /** The best point in the backup that is not known to be damaged. */
+  readonly point: string | undefined;
+  /** A source that has just failed. */
+  readonly failed?: Source;
+}
+
+/**
+ * S28: returns a command for each source that `chooseSource` accepts by name, the most complete
+ * first. Every restore raises the revision, so revisions also put lineages in order.
+ */
+export function sourceRemedies(
+  { sources }: RankedSources,
+  { point, failed, commandFor }: RemedySources,
+): readonly Remedy[] {
+  const options = sources.flatMap(({ source, revision }) => {
+    if (source === failed || source.kind === 'snapshot' || source.survivor.status === null)
+      return [];
+    const { name, isOwn } = source.survivor;
+    return [{ source: 'this-node', revision: revision ?? 0, on: isOwn ? null : name }];
+  });
+  // The survivors keep their ranking, which also compares their raft logs.
+  if (point !== undefined) {
+    const { id, revision: replayed } = parseRestorePointName(point);
+    const revision = replayed ?? parseSnapshotId(id)?.revision ?? 2;
+    const at = options.findLastIndex((one) => one.revision >= revision) + 1;
+    options.splice(at, 0, { source: point, revision, on: null });
+  }
+  return options.map(({ source, on }, at) => {
+    const args = ['recover', '--source', source];
+    const when = at === 0 ? 'To use the most complete source that is left' : 'Otherwise';
+    return on === null
+      ? { kind: 'command', args, text: `${when}, run "${commandFor(source)}".` }
+      : runCommand(args, { when, on: [on] });
+  });
+}
+
+/** Returns a clause such as `The latest revision on n1 is unknown`. */
+export function describeUnknownData(survivors: readonly Survivor[]): string {
+  const names = joinWithAnd(survivors.map(({ name }) => name));
+  return `The latest revision on ${names} is unknown`;
+}
+
+interface RecoveryInputs {
+  /** The daemon's report, without the command's own check of the data. */
+  readonly daemonReport: StatusReport;
+  readonly view: RecoveryView;
+  readonly chosen: RankedSource;
+}
+
+/** Returns the request for the node. Throws `E2D_RESTORE_REFUSED`. */
+export function planRecoveryRequest(
+  { daemonReport, view, chosen }: RecoveryInputs,
+  { named, commandFor }: SourceChoice,
+): OperatorRestoreRequest & { readonly lineage: string } {
+  const { report } = view;
+  const lineage = recoverableLineage(daemonReport);
+  if (named === null) refuseUnreadableStore(view, commandFor);
+  const latest = view.latest.lineage ?? lineage;
+  const snapshotId = chosen.source.kind === 'snapshot' ? chosen.source.snapshot.id : null;
+  const successor = latest === lineage ? {} : { successor: latest };
+  const revisionSeen =
+    report.etcd.data === 'unreadable'
+      ? damagedDataRevision(daemonReport)
+      : ownRevisionIn(view.ranked);
+  const revisionField = snapshotId === null ? {} : revisionSeen;
+  return { kind: 'rebuild', snapshotId, lineage, ...successor, ...revisionField };
+}
+
+/** Returns the revision of this node's data that the operator was shown. */
+function ownRevisionIn({ sources }: RankedSources): Pick<OperatorRestoreRequest, 'ownRevision'> {
+  const local = sources.flatMap(({ source }) =>
+    source.kind === 'survivor' && source.survivor.isOwn ? [source.survivor] : [],
+  )[0];
+  const ownRevision = local?.hasData === false ? 0 : local?.status?.revision;
+  return ownRevision == null ? {} : { ownRevision };
+}
+
+/**
+ * S15: throws `E2D_RESTORE_REFUSED` if the backup store cannot be read, because it may hold more
+ * than the proposed source.
+ */
+function refuseUnreadableStore(
+  { report: { snapshots }, storeProblem: problem }: RecoveryView,
+  commandFor: SourceChoice['commandFor'],
+): void {
+  if (snapshots === null || problem === null) return;
+  throw new RefusalWithRemedies(
+    'Cannot read the backup store, which may have newer data than the surviving nodes: ' +
+      `${problem.replace(/\.$/, '')}.`,
+    "Give this command access to the backup store. To continue with this node's data instead, " +
+      `run "${commandFor('this-node')}".`,
+    [runCommand(['recover', '--source', 'this-node'])],
+  );
+}

@@ -1,0 +1,86 @@
+import { once } from 'node:events';
+import { get as httpGet, type IncomingMessage } from 'node:http';
+import { get as httpsGet } from 'node:https';
+import { z } from 'zod';
+import type { MemberProbe } from '../../../machines/lifecycle/reset.ts';
+import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
+import { deadline, hasExpired } from '../../base/clock/deadline.ts';
+import type { TlsFiles } from '../../base/config/node-config.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { jsonOrNull } from '../../base/errors/json-or-null.ts';
+
+const timeoutMs = 5_000;
+const maxReplyCharacters = 1_000_000;
+
+const membersSchema = z.array(
+  z.object({
+    id: z.string().regex(/^\d+$/),
+    name: z.string().default(''),
+    peerURLs: z.array(z.string()).default([]),
+  }),
+);
+
+/**
+ * Reads the member list from etcd's peer port. The client port would not do: a machine marker
+ * records only peer URLs, and with authentication on, client calls need a user.
+ */
+export async function probeMember(
+  peerUrl: string,
+  tls: TlsFiles | null,
+  signal: AbortSignal,
+): Promise<MemberProbe> {
+  const url = new URL('/members', peerUrl);
+  const options = { agent: false, signal: deadline(timeoutMs, signal) };
+  const request =
+    url.protocol === 'https:'
+      ? httpsGet(url, { ...options, ...(await credentialsOf(tls)) })
+      : httpGet(url, options);
+  let isConnected = false;
+  request.once('socket', (socket) =>
+    socket.once('connect', () => {
+      isConnected = true;
+    }),
+  );
+  // An error after the headers also fails the response, where it is handled.
+  request.on('error', () => undefined);
+  try {
+    const [response] = await once(request, 'response');
+    return await readReply(response);
+  } catch (error) {
+    signal.throwIfAborted();
+    if (!isConnected) return { kind: 'unreachable' };
+    const problem = hasExpired(options.signal) ? 'the request timed out' : textOf(error).trim();
+    return { kind: 'unidentified', problem };
+  } finally {
+    request.destroy();
+  }
+}
+
+async function credentialsOf(tls: TlsFiles | null) {
+  if (tls === null) return {};
+  return {
+    ca: await readTlsFile(tls.peerCaCertFile),
+    cert: await readTlsFile(tls.peer.certFile),
+    key: await readTlsFile(tls.peer.keyFile),
+  };
+}
+
+async function readReply(response: IncomingMessage): Promise<MemberProbe> {
+  let body = '';
+  for await (const chunk of response.setEncoding('utf8')) {
+    body += chunk;
+    if (body.length > maxReplyCharacters) throw new Error('the reply is too long');
+  }
+  const clusterId = response.headers['x-etcd-cluster-id'];
+  // Member ids are 64-bit numbers, which JSON.parse would round.
+  const { data } = membersSchema.safeParse(jsonOrNull(body.replaceAll(/"id":(\d+)/g, '"id":"$1"')));
+  if (typeof clusterId !== 'string' || data === undefined) {
+    throw new Error(`the reply (HTTP ${response.statusCode}) is not an etcd member list`);
+  }
+  const members = data.map(({ id, name, peerURLs }) => ({
+    id: BigInt(id).toString(16),
+    name,
+    peerUrls: peerURLs,
+  }));
+  return { kind: 'answered', clusterId, members };
+}

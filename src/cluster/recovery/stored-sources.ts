@@ -1,0 +1,267 @@
+import { candidatesFor } from '../../../machines/backup/candidates.ts';
+import { lineagesSince } from '../../../machines/backup/lineages.ts';
+import type { Refusal, RestorePlan, RestorePoint } from '../../../machines/backup/planner/types.ts';
+import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
+import { isE2dEntry } from '../../../machines/backup/snapshot-order.ts';
+import { revisionReached } from '../../../machines/backup/stored-lineage.ts';
+import type { Identity } from '../../../machines/facts.ts';
+import { joinWithAnd } from '../../../machines/join-with-and.ts';
+import { lineageOfNode } from '../../../machines/lifecycle/ancestry.ts';
+import type { RestoreSource } from '../../../machines/preflight/restore.ts';
+import type { StoredSource } from '../../../machines/recovery/rank-sources.ts';
+import { shellQuote } from '../../../machines/shell-quote.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import {
+  nameOfPoint,
+  parseRestoreRequest,
+  refusalToError,
+} from '../backup/change-log/follow-plan.ts';
+import type { BackupReader } from '../backup/listing/backup-reader.ts';
+import { findEntry } from '../backup/listing/find.ts';
+import type { Listing } from '../backup/listing/read-catalogue.ts';
+import {
+  hasLineage,
+  type RestorablePoint,
+  restoreTargetFor,
+} from '../backup/listing/restorable-points.ts';
+import {
+  backupSource,
+  bestPointFor,
+  laterChangesWarnings,
+  newestListedRevision,
+  pointsGivenUp,
+  previewPlan,
+} from './restore-point.ts';
+
+/** The stored snapshots as recovery sources. Unusable ones include the reason. */
+export interface StoredSources {
+  readonly snapshots: readonly StoredSource[];
+  readonly latest: LatestLineage;
+  /** The latest revision of the latest lineage, according to the backup store. */
+  readonly reached: number;
+  /** Why the backup store was not read, or null if it was. */
+  readonly problem: string | null;
+  /** Why `latest` is refused. If set, a snapshot is used only if the operator names it. */
+  readonly refusal?: E2dError;
+  /** The parent of the node's lineage. Absent if unknown. */
+  readonly parentLineage?: string | undefined;
+  /** The point that loses least, of any lineage. Absent if the planner finds none. */
+  readonly bestPoint?: RestorablePoint | undefined;
+  /** The newer restorable points that the named snapshot gives up. */
+  readonly givenUp?: readonly RestorablePoint[];
+  readonly warnings?: readonly string[];
+  /** Finds a snapshot by its id or an id prefix. Throws `E2D_SNAPSHOT_UNKNOWN`. */
+  readonly find: (text: string) => StoredSource;
+  /** Describes a snapshot that is listed or found, for the preflight. */
+  readonly sourceOf: (id: string) => RestoreSource;
+}
+
+interface SourceSearch {
+  /** The cluster as the node knows it. */
+  readonly cluster: StatusReport['cluster'];
+  /** The parent of the node's lineage. Absent if unknown. */
+  readonly parentLineage?: string | undefined;
+  /** The etcd version on this machine, or null while it is unknown. */
+  readonly etcdVersion: string | null;
+  /** Wall time. */
+  readonly nowMs: number;
+}
+
+export interface RecoveryQuery {
+  readonly report: StatusReport;
+  /** The node's identity, or null if it cannot be read. */
+  readonly identity: Identity | null;
+  /** The source that the operator named: `this-node` or a restore point. */
+  readonly named: string | null;
+  /** Wall time. */
+  readonly nowMs: number;
+}
+
+/**
+ * Lists the snapshots as recovery sources, and plans the restore from the named one. The snapshot
+ * that `latest` starts from is listed at the revision that its change log reaches.
+ */
+export async function plannedSources(
+  backup: BackupReader,
+  query: RecoveryQuery,
+): Promise<StoredSources> {
+  const { report, named, nowMs } = query;
+  const { cluster, etcd } = report;
+  const parentLineage = parentLineageOf(query, backup.listing.entries);
+  const search = { cluster, parentLineage, etcdVersion: etcd.version, nowMs };
+  const { lineage } = latestLineage(cluster, backup.listing.entries);
+  const isStored = lineage === null || hasLineage(backup.listing.entries, lineage);
+  const requester = restoreTargetFor(isStored ? lineage : (parentLineage ?? lineage), backup);
+  const planOf = (name: string, etcdVersion = requester.etcdVersion) =>
+    backup.plan(parseRestoreRequest(name, backup.listing.entries), { ...requester, etcdVersion });
+  const latest = await planOf('latest', etcd.version ?? undefined);
+  const [nearest] = latest.kind === 'refusal' ? latest.nearest : [];
+  const best = nearest === undefined ? latest : await planOf(nameOfPoint(nearest));
+  const refusal =
+    latest.kind === 'refusal' && nearest ? refusalToError(latest, sourceFlagWording) : undefined;
+  const { shown } = best.kind === 'plan' ? await previewPlan(best, backup) : { shown: null };
+  const sources = sourcesWith({ plan: best, shown }, backup, search);
+  const listedUpTo = refusal ? newestListedRevision(lineage ?? '', backup) : 0;
+  const found = {
+    ...sources,
+    parentLineage,
+    reached: Math.max(sources.reached, listedUpTo),
+    bestPoint: (await bestPointFor(report, backup)) ?? undefined,
+    warnings: refusal === undefined ? [] : [refusal.message],
+  };
+  if (named === null || named === 'this-node') return { ...found, ...(refusal && { refusal }) };
+  const plan = named === 'latest' ? latest : await planOf(named);
+  if (plan.kind === 'refusal') {
+    const find = () => {
+      throw refusalToError(plan, sourceFlagWording);
+    };
+    return { ...found, find };
+  }
+  const { shown: chosen } = await previewPlan(plan, backup);
+  const { find, sourceOf } = sourcesWith({ plan, shown: chosen }, backup, search);
+  return {
+    ...found,
+    find: () => find(chosen.id),
+    sourceOf,
+    warnings: [...found.warnings, ...plan.warnings, ...(await laterChangesWarnings(plan, backup))],
+    givenUp: await pointsGivenUp(plan, backup, report),
+  };
+}
+
+/** A cluster that was lost before it recorded its lineage knows its parent only from its plan. */
+function parentLineageOf(
+  { identity, report }: RecoveryQuery,
+  entries: readonly SnapshotEntry[],
+): string | undefined {
+  if (identity === null || lineageOfNode(identity) !== report.cluster.lineage) return undefined;
+  if (identity.lineage !== null) return identity.parentLineage;
+  const plan = identity.plan?.plan;
+  const origin = entries.filter(isE2dEntry).find(({ id }) => id === plan?.snapshot?.id);
+  return origin?.record.lineage ?? plan?.snapshot?.replaces;
+}
+
+/** Lists the snapshots, with the plan's snapshot as it will be after the replay. */
+function sourcesWith(
+  { plan, shown }: { readonly plan: RestorePlan | Refusal; readonly shown: SnapshotEntry | null },
+  backup: BackupReader,
+  search: SourceSearch,
+): StoredSources {
+  const { listing } = backup;
+  const { keyIds } = backup.requester(restoreTargetFor(null, backup));
+  if (plan.kind !== 'plan' || shown === null) return sourcesOf(listing, search, keyIds);
+  const entries = listing.entries.map((one) => (one.id === plan.entry.id ? shown : one));
+  const sources = sourcesOf({ ...listing, entries }, search, keyIds);
+  const sourceOf = (id: string) =>
+    id === shown.id ? backupSource(shown, plan.ranges) : sources.sourceOf(id);
+  return { ...sources, sourceOf };
+}
+
+const sourceFlagWording = {
+  optionFor: (point: RestorePoint) => `--source ${shellQuote(nameOfPoint(point))}`,
+};
+
+export function withoutStore(problem: string, query: RecoveryQuery): StoredSources {
+  const find = (text: string) => {
+    throw new E2dError(`Cannot look up snapshot "${text}": ${problem}.`, {
+      code: 'E2D_SNAPSHOT_UNKNOWN',
+      remedy:
+        "Pass the nodes' --snapshot-backup-url, and check that this command can read that " +
+        'backup store.',
+    });
+  };
+  const latest = latestLineage(query.report.cluster, []);
+  const parentLineage = parentLineageOf(query, []);
+  return { snapshots: [], latest, parentLineage, reached: 0, problem, find, sourceOf: find };
+}
+
+export function sourcesOf(
+  { entries, unknown }: Pick<Listing, 'entries' | 'unknown'>,
+  { cluster, parentLineage, etcdVersion, nowMs }: SourceSearch,
+  keyIds: readonly string[],
+): StoredSources {
+  const latest = latestLineage(cluster, entries);
+  const lineage = latest.lineage ?? '';
+  // A lineage without its own snapshots falls back to those of its parent.
+  const stored = entries.some((one) => isInLineage(lineage, one))
+    ? lineage
+    : (parentLineage ?? lineage);
+  const passedOver = new Map(
+    etcdVersion === null
+      ? []
+      : candidatesFor({ entries, unknown, lineage: stored, etcdVersion, keyIds }).passedOver.map(
+          ({ id, sentence }) => [id, sentence] as const,
+        ),
+  );
+  const source = (entry: SnapshotEntry): StoredSource => ({
+    ...recordedFacts(entry),
+    id: entry.id,
+    ageMs: Math.max(0, nowMs - Date.parse(entry.takenAt)),
+    storedBytes: entry.storedBytes,
+    // An operator may choose a snapshot of another lineage. The output shows its lineage.
+    obstacle: isInLineage(stored, entry) ? (passedOver.get(entry.id) ?? null) : null,
+  });
+  return {
+    snapshots: entries.map(source),
+    latest,
+    reached: revisionReached({ entries, unknown }, lineage),
+    problem: null,
+    find: (text) => source(findEntry(entries, text)),
+    sourceOf: (id) => backupSource(findEntry(entries, id)),
+  };
+}
+
+function recordedFacts(
+  entry: SnapshotEntry,
+): Pick<StoredSource, 'lineage' | 'revision' | 'raftTerm' | 'raftIndex' | 'ordinal' | 'proof'> {
+  if (entry.kind !== 'e2d') {
+    const unrecorded = { lineage: null, revision: null, raftTerm: null, raftIndex: null };
+    return { ...unrecorded, ordinal: 0, proof: 'none' };
+  }
+  const { lineage, revision, raftTerm, raftIndex, ordinal } = entry.record;
+  return { lineage, revision, raftTerm, raftIndex, ordinal, proof: entry.proof?.outcome ?? 'none' };
+}
+
+function isInLineage(lineage: string, entry: SnapshotEntry): boolean {
+  return entry.kind === 'e2d' && entry.record.lineage === lineage;
+}
+
+/**
+ * The cluster's latest lineage, with a message for the operator. The message is null if this node's
+ * data belongs to that lineage.
+ */
+export type LatestLineage =
+  | { readonly lineage: string; readonly sentence: string | null }
+  /** The latest lineage cannot be determined, so no source is proposed automatically. */
+  | { readonly lineage: null; readonly sentence: string };
+
+/**
+ * S15: finds the latest lineage. An old disk that was reattached knows only an earlier one, so the
+ * machine, the peers and the backup store are consulted too.
+ */
+export function latestLineage(
+  { lineage: own, successor }: StatusReport['cluster'],
+  entries: readonly SnapshotEntry[],
+): LatestLineage {
+  const known = successor?.lineage ?? own ?? '';
+  const hasLeftLineage = successor !== null && successor.lineage === null;
+  const since = lineagesSince(entries, known).filter((one) => !hasLeftLineage || one !== own);
+  const [latest, ...others] = since;
+  if (latest === undefined) {
+    const message =
+      "This node's data is outdated: the machine later belonged to cluster " +
+      `${successor?.clusterId}, which has no data on this node or in the backup store.`;
+    return { lineage: null, sentence: message };
+  }
+  if (others.length > 0) {
+    const message =
+      `Cannot tell which of the lineages ${joinWithAnd(since)} is the latest: one continues ` +
+      'from the other, but may be only a copy of the cluster.';
+    return { lineage: null, sentence: message };
+  }
+  if (latest === own) return { lineage: latest, sentence: null };
+  const message =
+    `This node's data is outdated: the cluster later continued as lineage ${latest}, whose ` +
+    'writes take precedence.';
+  return { lineage: latest, sentence: message };
+}

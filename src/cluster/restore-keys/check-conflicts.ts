@@ -1,0 +1,226 @@
+import type { RawKeys } from '../../adapters/etcd/client/raw-keys.ts';
+import {
+  type InspectedValue,
+  inspectValue,
+  isKubernetesValue,
+  isMarkedForDeletion,
+  type ObjectSummary,
+} from '../../adapters/kubernetes/object-summary.ts';
+import { resources } from '../../adapters/kubernetes/resources.ts';
+import {
+  namespaceKey,
+  type ObjectKey,
+  parseObjectKey,
+} from '../../adapters/kubernetes/storage-key.ts';
+import {
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+  refuseUnlessForced,
+  valueAfter,
+} from './key-plan.ts';
+
+interface Check extends RestoreOptions {
+  readonly planned: ReadonlyMap<string, PlannedKey>;
+  readonly cluster: Pick<RawKeys, 'read' | 'scan'>;
+  readonly root: string;
+  /** Reads a key from the running cluster, once. */
+  liveValue(key: string): Promise<InspectedValue | undefined>;
+}
+
+type PlannedObject = ObjectKey & { readonly planned: PlannedKey };
+
+/**
+ * Makes the API server's checks, because a write to etcd bypasses them. It refuses
+ * the objects that conflict with the running cluster, and adds warnings to others.
+ */
+export async function checkConflicts(
+  planned: Check['planned'],
+  cluster: Check['cluster'],
+  options: RestoreOptions,
+): Promise<void> {
+  const { root } = options.selector;
+  const liveCache = new Map<string, InspectedValue | undefined>();
+  const liveValue = async (key: string) => {
+    if (liveCache.has(key)) return liveCache.get(key);
+    const live = (await cluster.read([key])).get(key);
+    liveCache.set(key, live && (await inspectValue(live.value)));
+    return liveCache.get(key);
+  };
+  const check = { ...options, planned, cluster, root, liveValue };
+  const objects = () =>
+    [...planned.values()].filter(isWritten).flatMap((one) => {
+      const parsed = parseObjectKey(one.key, root);
+      return parsed !== null && isKubernetesValue(one.stored) ? [{ ...parsed, planned: one }] : [];
+    });
+  const written = [...planned.values()].filter(isWritten);
+  for (const { stored, warnings } of written) {
+    if (stored.hides !== undefined) warnings.push(uncheckedWarnings[stored.hides]);
+  }
+  await checkEncryptionKeys(written, check);
+  for (const object of objects()) await checkNamespace(object, check);
+  await checkServices(
+    objects().filter(({ resource }) => resource === resources.services),
+    check,
+  );
+  for (const object of objects()) {
+    if (object.resource === resources.claims) await checkClaim(object, check);
+    else if (object.resource === resources.volumes) object.planned.warnings.push(volumeWarning);
+    else await checkDefinition(object, check);
+  }
+}
+
+const uncheckedWarnings = {
+  'kms-key':
+    'It does not record which KMS key encrypted it, so e2d cannot check that key. If the KMS ' +
+    'plugin no longer has it, listing this resource fails in all namespaces.',
+  everything:
+    'e2d cannot decode it, so it cannot check its owners, its conflicts, or whether it is marked ' +
+    'for deletion.',
+};
+
+function valueAfterRestore(key: string, { planned, liveValue }: Check) {
+  const plannedKey = planned.get(key);
+  return plannedKey === undefined ? liveValue(key) : valueAfter(plannedKey);
+}
+
+/** One value that the API server cannot decrypt makes every list of its resource fail. */
+async function checkEncryptionKeys(keys: readonly PlannedKey[], check: Check): Promise<void> {
+  const encrypted = keys.filter(({ stored }) => stored.encryptionKey !== undefined);
+  const unseen = new Set(encrypted.map(({ stored }) => stored.encryptionKey));
+  // Values of the same resource are most likely to use the key, and far fewer than all values.
+  const prefixes = encrypted.map(({ key }) => {
+    const parsed = parseObjectKey(key, check.root);
+    return parsed === null ? null : `${parsed.root}/${parsed.resource}/`;
+  });
+  const roots = encrypted.map(({ key }) => {
+    const root = parseObjectKey(key, check.root)?.root;
+    return root === undefined ? key.slice(0, key.indexOf('/', 1) + 1) : `${root}/`;
+  });
+  for (const prefix of new Set([...prefixes, ...roots, `${check.root}/`])) {
+    if (prefix === null) continue;
+    if (unseen.size === 0) return;
+    for await (const [, { value }] of check.cluster.scan(prefix)) {
+      if (value.toString('latin1', 0, 8) !== 'k8s:enc:') continue;
+      unseen.delete((await inspectValue(value)).encryptionKey);
+      if (unseen.size === 0) return;
+    }
+  }
+  for (const planned of encrypted.filter(({ stored }) => unseen.has(stored.encryptionKey))) {
+    const message =
+      `It is encrypted with the key ${planned.stored.encryptionKey}, which no live value uses. ` +
+      'If the API server cannot decrypt it, listing this resource fails in all namespaces.';
+    refuseUnlessForced(planned, { reason: 'encryption-key-unknown', message }, check);
+  }
+}
+
+async function checkNamespace(object: PlannedObject, check: Check): Promise<void> {
+  const { resource, name, planned } = object;
+  const namespace = resource === 'namespaces' ? name : object.namespace;
+  if (namespace === null) return;
+  const key = namespaceKey(namespace, check.root);
+  if (key === planned.key && planned.stored.object === undefined && planned.stored.version > 1) {
+    planned.warnings.push(
+      'It is encrypted, so e2d cannot see whether it is marked for deletion. If it is, Kubernetes ' +
+        'deletes everything in it again. Then pass an earlier --at.',
+    );
+  }
+  // Overwriting the namespace does not stop a deletion that its controller has begun.
+  if (isMarkedForDeletion(await check.liveValue(key))) {
+    const message = `Kubernetes is still deleting the namespace ${namespace}. Wait until it is gone.`;
+    refuseUnlessForced(planned, { reason: 'namespace-terminating', message }, check);
+  } else if ((await valueAfterRestore(key, check)) === undefined) {
+    const message = `The namespace ${namespace} does not exist. Create or restore it first.`;
+    refuseUnlessForced(planned, { reason: 'namespace-missing', message }, check);
+  }
+}
+
+async function checkServices(services: readonly PlannedObject[], check: Check): Promise<void> {
+  if (services.length === 0) return;
+  const usedBy = new Map<string, string>();
+  for await (const [key, { value }] of check.cluster.scan(`${check.root}/${resources.services}/`)) {
+    const plannedKey = check.planned.get(key);
+    if (plannedKey !== undefined && isWritten(plannedKey)) continue;
+    const { namespace, name } = parseObjectKey(key, check.root) ?? {};
+    const { object } = await inspectValue(value);
+    for (const address of addressesOf(object)) usedBy.set(address, `${namespace}/${name}`);
+  }
+  for (const { planned } of services) {
+    const { object } = planned.stored;
+    const addresses = addressesOf(object);
+    const conflicts = addresses.filter((address) => usedBy.has(address));
+    if (conflicts.length > 0) {
+      const uses = conflicts.map((one) => `Service ${usedBy.get(one)} now uses its ${one}.`);
+      const message = `${uses.join(' ')} Change that Service, or create this one with kubectl.`;
+      refuseUnlessForced(planned, { reason: 'address-in-use', message }, check);
+    } else if (object === undefined) {
+      planned.warnings.push(
+        'e2d cannot read it, so its cluster IP and node ports were not checked.',
+      );
+    } else if (nodePortsOf(object).length > 0) {
+      planned.warnings.push(
+        'The API server reserves its node ports again within 3 minutes. Until then, a new ' +
+          'Service could take them.',
+      );
+    }
+    if (object?.spec?.type === 'LoadBalancer')
+      planned.warnings.push('Its load balancer may be created again, with a new address.');
+  }
+}
+
+function addressesOf(service: ObjectSummary | undefined): readonly string[] {
+  const { clusterIP, clusterIPs = [] } = service?.spec ?? {};
+  const ips = [clusterIP, ...clusterIPs].filter((ip) => ip && ip !== 'None');
+  const addresses = ips.map((ip) => `cluster IP ${ip}`);
+  return [...new Set(addresses.concat(nodePortsOf(service).map((port) => `node port ${port}`)))];
+}
+
+function nodePortsOf(service: ObjectSummary | undefined) {
+  const { ports = [], healthCheckNodePort } = service?.spec ?? {};
+  return [healthCheckNodePort, ...ports.map(({ nodePort }) => nodePort)].filter(Boolean);
+}
+
+const volumeWarning =
+  "The backup does not have the volume's contents. Check that they still exist.";
+
+async function checkClaim(claim: PlannedObject, check: Check): Promise<void> {
+  const { planned } = claim;
+  const { object } = planned.stored;
+  const name = object?.spec?.volumeName;
+  if (object === undefined) {
+    planned.warnings.push(`e2d cannot read it, so its volume was not checked. ${volumeWarning}`);
+  }
+  if (!name) return;
+  const volume = await valueAfterRestore(`${check.root}/${resources.volumes}/${name}`, check);
+  const { spec, status } = volume?.object ?? {};
+  const { uid, namespace, name: claimName } = spec?.claimRef ?? {};
+  // A reference without a UID reserves the volume for a claim by name.
+  const isReserved = claimName && (namespace !== claim.namespace || claimName !== claim.name);
+  if (uid ? uid !== object?.metadata.uid : isReserved) {
+    const message = `Its volume ${name} now belongs to another claim, ${namespace}/${claimName}.`;
+    refuseUnlessForced(planned, { reason: 'volume-in-use', message }, check);
+    return;
+  }
+  const isReleased = status?.phase === 'Released' || status?.phase === 'Failed';
+  const willBeDeleted = isReleased && spec?.persistentVolumeReclaimPolicy !== 'Retain';
+  if (volume === undefined || willBeDeleted || isMarkedForDeletion(volume)) {
+    planned.warnings.push(
+      `Its volume ${name} ${volume === undefined ? 'was' : 'is being'} deleted, and the backup ` +
+        "does not have the volume's contents. Without the volume, the claim becomes Lost.",
+    );
+  } else {
+    const binding = isReleased ? `Its volume ${name} was released, and will be bound again. ` : '';
+    planned.warnings.push(`${binding}${volumeWarning}`);
+  }
+}
+
+async function checkDefinition({ resource, planned }: PlannedObject, check: Check): Promise<void> {
+  const [group = '', plural] = resource.split('/');
+  if (!group.includes('.') || /^api(extensions|registration)\.k8s\.io$/.test(group)) return;
+  const key = `${check.root}/${resources.definitions}/${plural}.${group}`;
+  const definition = await valueAfterRestore(key, check);
+  if (definition !== undefined && !isMarkedForDeletion(definition)) return;
+  planned.warnings.push(
+    `Kubernetes serves it only after you install the CustomResourceDefinition ${plural}.${group}.`,
+  );
+}

@@ -1,0 +1,186 @@
+import type { StoredRevision } from '../../../machines/backup/change-log-segments.ts';
+import type { History } from '../../../machines/backup/histories.ts';
+import { revisions } from '../../../machines/backup/planner/refusals.ts';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { type E2dEntry, takenAtMs } from '../../../machines/backup/snapshot-order.ts';
+import { isMarkedForDeletion } from '../../adapters/kubernetes/object-summary.ts';
+import { namespaceKey, parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { type Query, runWithPlan } from '../backup/change-log/follow-plan.ts';
+import {
+  type ChangesAfter,
+  isTransient,
+  readChangesAfter,
+  type SearchContext,
+  type Span,
+} from './changes-after.ts';
+import { Deletion, isDeleting, type KeyChange } from './deletion.ts';
+import { readOnlyQuery } from './request.ts';
+import { printableKey, type Selector } from './selector.ts';
+import { readStoredValues, type StoredValues } from './stored-values.ts';
+
+export interface BeforeDeletion extends StoredValues {
+  readonly deletion: Deletion;
+  /** The most recent routine deletion that the search ignored. */
+  readonly ignored?: KeyChange | undefined;
+}
+
+/**
+ * Returns the selected keys as they were just before their most recent deletion began, or null if
+ * the backup has no deletion. Throws `E2D_DELETION_UNKNOWN` if its start is uncertain. `lived`
+ * lists the cluster's histories, the latest first.
+ */
+export async function readBeforeDeletion(
+  selector: Selector,
+  context: SearchContext & { readonly lived: readonly History[] },
+): Promise<BeforeDeletion | null> {
+  // Routine deletions happen all the time, so they count only if there are no others.
+  for (const countsRoutine of [false, true]) {
+    let hasRoutine = false;
+    for (const history of context.lived) {
+      const found = await searchHistory(history, selector, context, { countsRoutine });
+      if (typeof found === 'object') return found;
+      hasRoutine ||= found;
+    }
+    if (!hasRoutine) break;
+  }
+  return null;
+}
+
+interface SearchMode {
+  readonly countsRoutine: boolean;
+  /** Finds transient keys in snapshots. That costs downloads, so it is off until one matters. */
+  readonly readsSnapshots?: boolean;
+}
+
+/**
+ * Searches from the newest snapshot backwards, so that a recent deletion is found without reading
+ * older change logs. Without a deletion, it returns whether it ignored a routine one.
+ */
+async function searchHistory(
+  history: History,
+  selector: Selector,
+  context: SearchContext,
+  { countsRoutine, readsSnapshots }: SearchMode,
+): Promise<BeforeDeletion | boolean> {
+  const { namespace, root } = selector;
+  const selectedNamespaceKey = namespace === null ? null : namespaceKey(namespace, root);
+  let deletion: Deletion | undefined;
+  let ignored: KeyChange | undefined;
+  let markedRevision = Infinity;
+  for (const [index, snapshot] of history.snapshots.entries()) {
+    const until = history.snapshots[index - 1]?.record.revision;
+    const wasTransient = readsSnapshots
+      ? transientIn(snapshot, selector, context)
+      : async () => false;
+    const span = { snapshot, until, history, wasTransient };
+    const after = await readChangesAfter(span, selector, context, countsRoutine);
+    ignored ??= after.ignored;
+    for (const change of after.changes.toReversed()) {
+      if (deletion !== undefined) deletion.addEarlier(change);
+      else if (isDeleting(change)) deletion = new Deletion(change, selectedNamespaceKey);
+    }
+    const { gap } = after;
+    const isOldest = index === history.snapshots.length - 1;
+    const mayStartEarlier = deletion?.couldStartAt(gap?.endMs ?? takenAtMs(snapshot)) ?? true;
+    if (mayStartEarlier && gap !== undefined) {
+      const reason = `the change log lacks ${revisions(gap.from, gap.to)}`;
+      throw (deletion ?? ignored) ? unknownStartError(reason) : noDeletionError(gap.to, reason);
+    }
+    const isLast = isOldest || gap !== undefined;
+    const needsOlder = mayStartEarlier || markedRevision <= snapshot.record.revision;
+    if (deletion === undefined || (needsOlder && !isLast)) continue;
+    const found = await readBefore(deletion, { ...span, after }, selector, context);
+    const hasTransient = deletion
+      .decidingKeys()
+      .some((key) => isTransient(key, found.values.get(key), selector));
+    if (hasTransient && !countsRoutine && !readsSnapshots) {
+      return searchHistory(history, selector, context, { countsRoutine, readsSnapshots: true });
+    }
+    const marked = [...deletion.openKeys].find((key) => isMarkedForDeletion(found.values.get(key)));
+    if (marked === undefined) return { ...requireReadable(found, root), ignored };
+    markedRevision = found.values.get(marked)?.modRevision ?? Infinity;
+    if (isLast) {
+      throw unknownStartError(
+        `${printableKey(marked)} was already marked for deletion at revision ${found.revision}, ` +
+          'and the change log does not have the revision that marked it',
+      );
+    }
+  }
+  return ignored !== undefined;
+}
+
+/** Returns a function that tells whether a key is transient. It reads the snapshot only once. */
+function transientIn(snapshot: E2dEntry, selector: Selector, context: SearchContext) {
+  let stored: StoredValues | undefined;
+  return async (key: string) => {
+    const query = queryAt(snapshot.record.revision, snapshot, context);
+    stored ??= await runWithPlan(context.backup, query, (plan) =>
+      readStoredValues(plan, selector, context),
+    );
+    return isTransient(key, stored.values.get(key), selector);
+  };
+}
+
+function queryAt(revision: number, { id }: E2dEntry, context: SearchContext): Query {
+  return readOnlyQuery({ kind: 'revision', revision, from: id }, context);
+}
+
+function readBefore(
+  deletion: Deletion,
+  { snapshot, until = Infinity, after }: Span & { readonly after: ChangesAfter },
+  selector: Selector,
+  context: SearchContext,
+): Promise<BeforeDeletion> {
+  const revision = deletion.start.revision - 1;
+  const query = queryAt(revision, snapshot, context);
+  const alreadyRead = ({ entry }: RestorePlan): readonly StoredRevision[] | undefined =>
+    entry.id === snapshot.id && revision <= until
+      ? after.revisions?.filter((change) => change.revision <= revision)
+      : undefined;
+  return runWithPlan(context.backup, query, async (plan) => ({
+    ...(await readStoredValues(plan, selector, context, alreadyRead(plan))),
+    deletion,
+  }));
+}
+
+/** Any write of an encrypted object, except the first, may be the one that marked it. */
+function requireReadable(found: BeforeDeletion, root: string): BeforeDeletion {
+  const { deletion, values } = found;
+  for (const key of deletion.decidingKeys()) {
+    const stored = values.get(key);
+    if (stored?.encryptionKey === undefined || stored.version === 1) continue;
+    // A namespace always has a finalizer, so its last version is always marked, and empty.
+    const remedy =
+      parseObjectKey(key, root)?.resource === 'namespaces'
+        ? `Run "e2d snapshot log --since 24h --key ${printableKey(key)}". Deleting a namespace ` +
+          'writes it several times. Pass --at with the revision before the first of those writes.'
+        : `If the object had no finalizers, pass --at ${found.revision}. Otherwise, find the ` +
+          'write that began the deletion with "e2d snapshot log", and pass the revision before it.';
+    throw unknownStartError(
+      `the API server encrypted ${printableKey(key)}, so e2d cannot see whether its last write, ` +
+        `at revision ${stored.modRevision}, marked it for deletion`,
+      remedy,
+    );
+  }
+  return found;
+}
+
+function unknownStartError(reason: string, remedy?: string): E2dError {
+  return new E2dError(`Cannot determine when the most recent deletion began: ${reason}.`, {
+    code: 'E2D_DELETION_UNKNOWN',
+    ...(remedy && { remedy }),
+  });
+}
+
+/** A mistyped key ends here too, so the message must not claim that there was a deletion. */
+function noDeletionError(gapEnd: number, reason: string): E2dError {
+  const message = `Found no deletion of the selected keys after revision ${gapEnd}, and ${reason}.`;
+  return new E2dError(message, {
+    code: 'E2D_DELETION_UNKNOWN',
+    remedy:
+      'Check the key names. If they are correct, the keys may have been deleted in or before ' +
+      'that gap. Find a point in time when they existed with "e2d snapshot log", and pass it ' +
+      'with --at.',
+  });
+}

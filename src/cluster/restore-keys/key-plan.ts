@@ -1,0 +1,81 @@
+import type { Revision } from '../../adapters/etcd/client/endpoint.ts';
+import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
+import type { InspectedValue } from '../../adapters/kubernetes/object-summary.ts';
+import type { Selector } from './selector.ts';
+import type { StoredValue } from './stored-values.ts';
+
+/** Why a key is left out although nothing is wrong. */
+export type SkipReason =
+  | 'reserved'
+  | 'unchanged'
+  | 'exists'
+  | 'lease-expired'
+  | 'recreated'
+  | 'terminating';
+
+/** Why a key cannot be restored. The command then fails, after it has written the other keys. */
+export type RefusalReason =
+  | 'not-found'
+  | 'terminating'
+  | 'namespace-missing'
+  | 'namespace-terminating'
+  | 'owner-missing'
+  | 'address-in-use'
+  | 'volume-in-use'
+  | 'encryption-key-unknown'
+  | 'changed'
+  | 'lease-expired'
+  | 'rejected'
+  | 'deleted-again';
+
+export type Verdict =
+  | { readonly action: 'create' | 'overwrite' }
+  | { readonly action: 'skip'; readonly reason: SkipReason }
+  | { readonly action: 'refuse'; readonly reason: RefusalReason; readonly message: string };
+
+export interface PlannedKey {
+  /** In latin1. */
+  readonly key: string;
+  readonly stored: StoredValue;
+  readonly live: (LiveValue & InspectedValue) | undefined;
+  /** The lease to attach the key to. */
+  readonly leaseId?: string;
+  /** Later checks and the write can change it. */
+  verdict: Verdict;
+  /** The revision at which the restore wrote it. */
+  writtenAt?: Revision;
+  readonly warnings: string[];
+}
+
+/** What a command shows about a key. */
+export type KeyRow = Pick<PlannedKey, 'key' | 'verdict' | 'warnings'>;
+
+export interface RestoreOptions {
+  readonly selector: Selector;
+  readonly overwrite: boolean;
+  readonly includeExpired: boolean;
+  /** Turns conflicts into warnings, except those in `neverForced`. */
+  readonly force: boolean;
+  readonly neverForced?: readonly RefusalReason[];
+  readonly includeReserved?: boolean;
+}
+
+/** Tells whether the restore will write this key. */
+export function isWritten({ verdict }: Pick<PlannedKey, 'verdict'>): boolean {
+  return verdict.action === 'create' || verdict.action === 'overwrite';
+}
+
+/** Returns the value that the key will have after the restore, if any. */
+export function valueAfter(planned: PlannedKey): InspectedValue | undefined {
+  return isWritten(planned) ? planned.stored : planned.live;
+}
+
+/** Refuses a key because of a conflict, unless the operator forces the restore. */
+export function refuseUnlessForced(
+  planned: PlannedKey,
+  { reason, message }: { readonly reason: RefusalReason; readonly message: string },
+  { force, neverForced = [] }: RestoreOptions,
+): void {
+  if (force && !neverForced.includes(reason)) planned.warnings.push(message);
+  else if (isWritten(planned)) planned.verdict = { action: 'refuse', reason, message };
+}

@@ -1,0 +1,130 @@
+import { ownersOf } from '../../adapters/kubernetes/object-summary.ts';
+import { isPrerequisite, restoreRank } from '../../adapters/kubernetes/resources.ts';
+import { parseObjectKey } from '../../adapters/kubernetes/storage-key.ts';
+import {
+  isWritten,
+  type PlannedKey,
+  type RestoreOptions,
+  refuseUnlessForced,
+  valueAfter,
+} from './key-plan.ts';
+
+type ByUid = ReadonlyMap<string | undefined, PlannedKey>;
+
+/**
+ * Orders keys for writing, and leaves out objects whose owners will not exist. Kubernetes' garbage
+ * collector deletes an object that appears before its owner, and a controller replaces an object
+ * that appears long after its owner. So owners come first, in one group with their dependents.
+ */
+export function groupByOwner(
+  keys: readonly PlannedKey[],
+  options: RestoreOptions,
+): readonly (readonly PlannedKey[])[] {
+  const { root } = options.selector;
+  const byUid: ByUid = new Map(keys.map((one) => [one.stored.object?.metadata.uid, one]));
+  const encrypted = encryptedByName(keys, root);
+  const dependents = new Map<PlannedKey, PlannedKey[]>();
+  const waitingFor = new Map<PlannedKey, number>();
+  for (const planned of inRestoreOrder(keys, root)) {
+    const namespace = parseObjectKey(planned.key, root)?.namespace;
+    const owners = ownersOf(planned.stored).flatMap(
+      ({ uid, name }) =>
+        byUid.get(uid) ?? encrypted.get(`${namespace}/${name}`) ?? encrypted.get(name) ?? [],
+    );
+    waitingFor.set(planned, owners.length);
+    for (const owner of owners) {
+      if (!dependents.has(owner)) dependents.set(owner, []);
+      dependents.get(owner)?.push(planned);
+    }
+  }
+  const groupOf = (first: PlannedKey) => {
+    const group = [first];
+    waitingFor.delete(first);
+    for (const member of group) {
+      if (isWritten(member)) checkOwners(member, byUid, options);
+      for (const dependent of dependents.get(member) ?? []) {
+        const count = waitingFor.get(dependent);
+        if (count === 1) {
+          waitingFor.delete(dependent);
+          group.push(dependent);
+        } else if (count !== undefined) waitingFor.set(dependent, count - 1);
+      }
+    }
+    return group;
+  };
+  const groups = [...waitingFor].filter(([, count]) => count === 0).map(([one]) => groupOf(one));
+  // What remains are objects that own each other.
+  for (const planned of waitingFor.keys()) groups.push(groupOf(planned));
+  for (const [owner, owned] of dependents) {
+    const hasOwner = ownersOf(owner.stored).some(
+      ({ uid }) => byUid.get(uid)?.verdict.action === 'create',
+    );
+    if (hasOwner && isWritten(owner) && owned.some(isWritten)) owner.warnings.push(chainWarning);
+  }
+  return groups;
+}
+
+/**
+ * If the garbage collector sees a dependent before its owner, it checks that owner's own owners,
+ * against a cache of deleted objects. No order of writes prevents that.
+ */
+const chainWarning =
+  'It has both an owner and dependents, so the garbage collector may delete it again. To ' +
+  'prevent that, restart kube-controller-manager before the restore.';
+
+/**
+ * The owners of an encrypted object are unknown, so it follows every object that could be one.
+ * Owners are usually older than their dependents, but operators often adopt existing Secrets.
+ */
+function inRestoreOrder(keys: readonly PlannedKey[], root: string): readonly PlannedKey[] {
+  const ranked = keys.map((planned) => {
+    const { stored, key } = planned;
+    const resource = parseObjectKey(key, root)?.resource ?? '';
+    const isLate = stored.encryptionKey !== undefined && !isPrerequisite(resource);
+    const stage = !isLate ? 0 : resource === 'secrets' ? 2 : 1;
+    return { planned, stage, age: isLate ? stored.createRevision : 0, rank: restoreRank(resource) };
+  });
+  ranked.sort(
+    (a, b) =>
+      a.stage - b.stage ||
+      a.age - b.age ||
+      a.rank - b.rank ||
+      (a.planned.key < b.planned.key ? -1 : 1),
+  );
+  return ranked.map(({ planned }) => planned);
+}
+
+/** An encrypted owner has no visible UID, so a dependent waits for all objects with its name. */
+function encryptedByName(keys: readonly PlannedKey[], root: string) {
+  const byName = new Map<string, PlannedKey[]>();
+  for (const planned of keys) {
+    const parsed = parseObjectKey(planned.key, root);
+    if (parsed === null || planned.stored.encryptionKey === undefined) continue;
+    const name = parsed.namespace === null ? parsed.name : `${parsed.namespace}/${parsed.name}`;
+    byName.set(name, [...(byName.get(name) ?? []), planned]);
+  }
+  return byName;
+}
+
+function checkOwners(planned: PlannedKey, byUid: ByUid, options: RestoreOptions): void {
+  const references = ownersOf(planned.stored);
+  const owners = references.flatMap(({ uid }) => byUid.get(uid) ?? []);
+  const willExist = (owner: PlannedKey) =>
+    valueAfter(owner)?.object?.metadata.uid === owner.stored.object?.metadata.uid;
+  if (references.length === 0 || owners.some(willExist)) return;
+  const names = references.map(({ kind, name }) => `${kind} ${name}`).join(', ');
+  const [{ verdict } = planned] = owners;
+  if (owners.length < references.length) {
+    planned.warnings.push(
+      `Its owner ${names} was not checked, because it is encrypted or not selected. Kubernetes ` +
+        'deletes this object again if the owner is gone.',
+    );
+  } else if (verdict.action === 'skip' && ['recreated', 'terminating'].includes(verdict.reason)) {
+    planned.verdict = verdict;
+  } else {
+    const message =
+      `Its owner ${names} is not restored, or was replaced by a new object. Kubernetes would ` +
+      'delete it again. Restore the owner too, with --overwrite if it was replaced.';
+    refuseUnlessForced(planned, { reason: 'owner-missing', message }, options);
+  }
+}

@@ -1,0 +1,87 @@
+import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
+import type { LiveValue } from '../../adapters/etcd/client/raw-keys.ts';
+import {
+  inspectValue,
+  isKubernetesValue,
+  isMarkedForDeletion,
+  ownersOf,
+} from '../../adapters/kubernetes/object-summary.ts';
+import { systemClock } from '../../base/clock/clock.ts';
+import { pause } from '../../base/clock/pause.ts';
+import { textOf } from '../../base/errors/e2d-error.ts';
+import { isWritten, type PlannedKey } from './key-plan.ts';
+import type { RestoreContext } from './request.ts';
+import { printableKey } from './selector.ts';
+import { writeKeys } from './write-keys.ts';
+
+type Context = Pick<RestoreContext, 'keys' | 'signal' | 'warn' | 'inform'>;
+
+/** The garbage collector usually acts within a second, but its requests are rate-limited. */
+const checkAfterMs = 5_000;
+const maxChecks = 12;
+
+/**
+ * Writes the planned keys, and then checks that Kubernetes keeps them. A key that is not written,
+ * or that is deleted again, gets a refusal as its verdict.
+ */
+export async function putBack(
+  groups: readonly (readonly PlannedKey[])[],
+  context: Context,
+): Promise<void> {
+  await writeKeys(groups, context.keys);
+  const objects = groups.flat().filter((one) => isWritten(one) && isKubernetesValue(one.stored));
+  if (objects.length === 0) return;
+  context.inform('Checking that Kubernetes keeps the restored objects.');
+  await findDeleted(objects, context).catch((error: unknown) => {
+    if (context.signal.aborted || !(error instanceof EtcdError)) throw error;
+    context.warn(
+      'The objects were written, but e2d could not check that Kubernetes kept them: ' +
+        `${textOf(error).replace(/\.$/, '')}. Check them with kubectl.`,
+    );
+  });
+}
+
+/** Reads the objects until a check finds no new loss, because a deletion spreads to dependents. */
+async function findDeleted(objects: readonly PlannedKey[], context: Context): Promise<void> {
+  const remaining = new Set(objects);
+  for (let checks = 0; checks < maxChecks; checks++) {
+    await pause(checkAfterMs, systemClock, context.signal);
+    const live = await context.keys.read([...remaining].map(({ key }) => key));
+    const count = remaining.size;
+    for (const planned of remaining) {
+      const fate = await fateOf(planned, live.get(planned.key));
+      if (fate === 'kept') continue;
+      remaining.delete(planned);
+      reportLoss(planned, fate, context);
+    }
+    if (remaining.size === count || remaining.size === 0) return;
+  }
+  context.warn('Kubernetes is still deleting restored objects, so more may be lost than listed.');
+}
+
+async function fateOf({ writtenAt = '0' }: PlannedKey, live: LiveValue | undefined) {
+  if (live === undefined) return 'deleted';
+  if (live.modRevision === writtenAt) return 'kept';
+  if (BigInt(live.createRevision) > BigInt(writtenAt)) return 'replaced';
+  return isMarkedForDeletion(await inspectValue(live.value)) ? 'deleted' : 'kept';
+}
+
+function reportLoss(planned: PlannedKey, fate: 'deleted' | 'replaced', { warn }: Context): void {
+  const { stored, leaseId, key } = planned;
+  if ((leaseId ?? stored.object?.spec?.ttlSecondsAfterFinished) !== undefined) {
+    const warning = 'It was deleted again after the restore, probably because its TTL expired.';
+    planned.warnings.push(warning);
+    warn(`${printableKey(key)}: ${warning}`);
+    return;
+  }
+  const mayHaveOwner = stored.object === undefined || ownersOf(stored).length > 0;
+  const cause = mayHaveOwner
+    ? 'It was deleted again after the restore, probably by the garbage collector, which ' +
+      'remembers deleted owners. Check that its owner exists, and restart the active ' +
+      'kube-controller-manager.'
+    : 'It was deleted again after the restore. It has no owner, so find the controller or ' +
+      'client that deletes it, and stop that.';
+  const replaced = ' A new object now has its name. Delete that object first.';
+  const message = fate === 'replaced' ? `${cause}${replaced}` : cause;
+  planned.verdict = { action: 'refuse', reason: 'deleted-again', message };
+}

@@ -1,0 +1,59 @@
+import type { NodeEffects } from '../../../machines/effects.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import {
+  checkRestoreRequest,
+  writeRestoreRequest,
+} from '../../adapters/etcd/e2d-keys/restore-request.ts';
+import { rejectOnAbort } from '../../base/clock/reject-on-abort.ts';
+import type { Effects } from '../shared/effects.ts';
+import { trackPendingWork } from '../shared/resources.ts';
+import { takeOver } from '../shutdown/take-over.ts';
+import { confirmAbsence, confirmLoss } from './confirm-loss.ts';
+import type { RestoreResources } from './host.ts';
+import { chooseRebuildSource, refuseLaterWrites } from './later-writes.ts';
+import { takeDataBack } from './undo-restore.ts';
+
+export function restoreEffects(resources: RestoreResources) {
+  const { host, own } = resources;
+  return {
+    chooseSnapshot: (request, signal) =>
+      request.order?.kind === 'rebuild'
+        ? chooseRebuildSource(host, request, signal)
+        : host.chooseSnapshot(request, signal),
+    fetchAhead: async ({ lineages }, signal) => ({ fit: await host.fetchAhead(lineages, signal) }),
+    stageSnapshot: async ({ plan }, signal) => {
+      await host.stageSnapshot(plan, signal);
+      return { planId: plan.id };
+    },
+    discardStaged: async () => {
+      await host.discardStaged(null);
+      return null;
+    },
+    vouchForOrder: async (restoreRequest, signal) => {
+      await confirmRestoreRequest(restoreRequest, own, signal);
+      return { planId: restoreRequest.plan.id };
+    },
+    awaitMachinesGone: ({ machines }, signal) =>
+      machines.length === 0 ? rejectOnAbort(signal) : resources.awaitMachinesGone(machines, signal),
+    confirmLoss: async ({ formerMembers, takeover, ...request }, signal) => {
+      if (formerMembers === undefined) return confirmLoss(resources, request, signal);
+      await confirmAbsence(formerMembers, resources, signal);
+      if (takeover !== undefined) await takeOver(resources, takeover, signal);
+      return null;
+    },
+    installSnapshot: async ({ plan }) => {
+      if (plan.snapshot?.isRebuild) refuseLaterWrites(await host.inspectData(), plan.snapshot);
+      return host.installSnapshot(plan);
+    },
+    takeDataBack: () => trackPendingWork(resources, takeDataBack(host)),
+  } satisfies Partial<Effects>;
+}
+
+/** Writes this node's restore request to etcd, or checks that etcd holds another node's request. */
+export function confirmRestoreRequest(
+  { plan, isOwn }: Omit<NodeEffects['vouchForOrder']['input'], 'reason'>,
+  localEtcd: EtcdEndpoint,
+  signal: AbortSignal,
+): Promise<void> {
+  return (isOwn ? writeRestoreRequest : checkRestoreRequest)(localEtcd, plan, { signal });
+}

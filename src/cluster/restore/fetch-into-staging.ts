@@ -1,0 +1,37 @@
+import { join } from 'node:path';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
+import { nameOfPlan } from '../backup/change-log/follow-plan.ts';
+import type { BackupReader } from '../backup/listing/backup-reader.ts';
+import type { OpenSnapshots } from '../backup/open-snapshots.ts';
+import { restoreSpaceForEntry } from './disk-space.ts';
+import { fetchPlan } from './fetch-plan.ts';
+import type { RestoreStaging, StagedContent } from './staging.ts';
+
+export interface FetchDeps {
+  readonly staging: RestoreStaging;
+  readonly snapshots: OpenSnapshots;
+  readonly signal: AbortSignal;
+}
+
+/** Builds a plan's database in the staging directory, unless it is there already. */
+export async function fetchIntoStaging(
+  { staging, snapshots, signal }: FetchDeps,
+  backup: BackupReader,
+  plan: RestorePlan,
+): Promise<StagedContent> {
+  const name = `${nameOfPlan(plan)}${plan.isPinned ? ' exactly' : ''}`;
+  const staged = await staging.contentFromSource(name);
+  if (staged !== null) return staged;
+  await staging.requireSpace(
+    restoreSpaceForEntry(plan.entry, { withChanges: plan.ranges.length > 0 }),
+  );
+  const workDir = staging.directory;
+  const to = join(workDir, 'fetched');
+  const binaries = () => staging.binaries(signal);
+  const request = { to, isScratch: true, signal, snapshots, backup, binaries, workDir };
+  const { sha256, warnings } = await staging.withProgress(plan.entry.storedBytes, (progress) =>
+    fetchPlan(plan, { ...request, ...progress }),
+  );
+  await staging.keep(to, sha256, { name, warnings });
+  return { sha256, warnings };
+}

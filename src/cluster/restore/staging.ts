@@ -1,0 +1,258 @@
+import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { revisionJump } from '../../../machines/backup/stored-lineage.ts';
+import type { BootstrapPlan, PinnedSnapshot } from '../../../machines/facts.ts';
+import { initialClusterOf } from '../../../machines/lifecycle/plan.ts';
+import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
+import { moveAside, movedAsideAt } from '../../adapters/etcd/data-dir/move-aside.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import { E2dError } from '../../base/errors/e2d-error.ts';
+import { exists } from '../../base/files/exists.ts';
+import { syncDirectory } from '../../base/files/sync-directory.ts';
+import { requireDiskSpace } from './disk-space.ts';
+import type { RestoreProgressCallbacks } from './fetch-plan.ts';
+import { snapshotTool } from './offline/snapshot-tool.ts';
+import { verifyRestoredDataDir } from './offline/verify-restored-data-dir.ts';
+import { RepeatedFailure } from './repeated-failure.ts';
+import { type ClusterPeer, readMembersOrEmpty } from './restore-peers.ts';
+
+export interface StagedContent {
+  readonly sha256: string;
+  /** What the replay of its changes could not restore exactly. */
+  readonly warnings: readonly string[];
+}
+
+export interface StagingDeps {
+  readonly dataDir: string;
+  readonly clock: Clock;
+  /** Returns the current etcd binaries, or those of the given version. */
+  readonly binaries: (signal: AbortSignal, version?: string) => Promise<EtcdBinaries>;
+  readonly onProgress?: (message: string) => void;
+}
+
+/**
+ * The staging directory, where a restore is prepared. It is inside the data dir, so restored data
+ * can be installed with a rename. It holds snapshot content by hash and restored data by plan ID.
+ * Nothing here has any effect until it is installed.
+ *
+ * Restored data is synced to disk. Snapshot content is not, so only the process that hashed it may
+ * use it. After a crash it is downloaded again, whatever its file name says (S4).
+ */
+export class RestoreStaging {
+  readonly #deps: StagingDeps;
+  /** The SHA-256 of each content file that this process has added. */
+  readonly #contents = new Set<string>();
+  /** The same files, keyed by the name of their source. */
+  readonly #bySource = new Map<string, StagedContent>();
+  #progress: string | null = null;
+  readonly directory: string;
+  /** Tracks repeated failures of an automatic restore. */
+  readonly failure = new RepeatedFailure();
+
+  constructor(deps: StagingDeps) {
+    this.#deps = deps;
+    this.directory = join(deps.dataDir, 'restoring');
+  }
+
+  /** Describes how far a long download or replay has got. Null if none is running. */
+  get progress(): string | null {
+    return this.#progress;
+  }
+
+  async withProgress<T>(
+    snapshotBytes: number,
+    fetch: (progress: RestoreProgressCallbacks) => Promise<T>,
+  ): Promise<T> {
+    const { reportFetchProgress } = await import('./fetch-progress.ts');
+    const progress = reportFetchProgress(snapshotBytes, this.#deps.clock, (message) => {
+      this.#progress = message;
+      this.#deps.onProgress?.(message);
+    });
+    return fetch(progress).finally(() => {
+      this.#progress = null;
+    });
+  }
+
+  async ensureDirectory(): Promise<void> {
+    await mkdir(this.directory, { recursive: true, mode: 0o700 });
+  }
+
+  /** Checks that this process added the content with this hash, and that the file still exists. */
+  async hasContent(sha256: string): Promise<boolean> {
+    return this.#contents.has(sha256) && exists(this.#contentPath(sha256));
+  }
+
+  /**
+   * Verifies a content file by having etcd's tool read every page. Returns the values that a plan
+   * pins, with `jumps` 0 if that tool cannot bump revisions. If the check fails, removes the file
+   * and throws (`E2D_SNAPSHOT_CORRUPT` for damage).
+   */
+  async admit(
+    { sha256, id }: Pick<PinnedSnapshot, 'sha256' | 'id'>,
+    bounds: { readonly signal: AbortSignal },
+  ): Promise<PinnedSnapshot> {
+    const tool = snapshotTool(await this.#deps.binaries(bounds.signal));
+    try {
+      const { revision } = await tool.status(this.#contentPath(sha256), bounds);
+      return { id, sha256, revision, ...((await tool.canBump(bounds)) ? {} : { jumps: 0 }) };
+    } catch (error) {
+      await this.#removeContent(sha256);
+      throw error;
+    }
+  }
+
+  /** Returns the members recorded in a content file, or an empty list if they cannot be read. */
+  membersIn({ sha256 }: Pick<PinnedSnapshot, 'sha256'>): Promise<readonly ClusterPeer[]> {
+    return readMembersOrEmpty(this.#contentPath(sha256));
+  }
+
+  /** Adds a content file whose hash has been verified. `source` names its source. */
+  async keep(
+    file: string,
+    sha256: string,
+    source?: { readonly name: string; readonly warnings: readonly string[] },
+  ): Promise<void> {
+    await rename(file, this.#contentPath(sha256));
+    this.#contents.add(sha256);
+    if (source !== undefined)
+      this.#bySource.set(source.name, { sha256, warnings: source.warnings });
+  }
+
+  /** Returns the content built from this source, or null if it is not staged. */
+  async contentFromSource(name: string): Promise<StagedContent | null> {
+    const cachedContent = this.#bySource.get(name);
+    return cachedContent !== undefined && (await this.hasContent(cachedContent.sha256))
+      ? cachedContent
+      : null;
+  }
+
+  binaries(signal: AbortSignal): Promise<EtcdBinaries> {
+    return this.#deps.binaries(signal);
+  }
+
+  /** Throws `E2D_DISK_FULL` unless the disk has this many bytes free, plus 10%. */
+  async requireSpace(bytes: number): Promise<void> {
+    await this.ensureDirectory();
+    await requireDiskSpace({ directory: this.#deps.dataDir, bytes, operation: 'the restore' });
+  }
+
+  /**
+   * Restores the plan's content, which must already have been added, and checks the result. The
+   * content file is then removed, to free its space and avoid writing it to disk. Throws
+   * `E2D_RESTORE_FAILED` if the revision cannot be bumped as planned, because members that start at
+   * different revisions would diverge.
+   */
+  async stage(
+    {
+      plan,
+      name,
+      peerUrl,
+    }: { readonly plan: BootstrapPlan; readonly name: string; readonly peerUrl: string },
+    { signal }: { readonly signal: AbortSignal },
+  ): Promise<void> {
+    const staged = this.#stagedPath(plan);
+    if (await this.hasStaged(plan)) return;
+    const { sha256 = '', jumps = 1, copy } = plan.snapshot ?? {};
+    if (!this.#contents.has(sha256)) throw new Error(`content ${sha256} is not staged`);
+    const file = this.#contentPath(sha256);
+    const { size } = await stat(file);
+    await this.requireSpace(size);
+    const partialDir = `${staged}.part`;
+    await rm(partialDir, { recursive: true, force: true });
+    const tool = snapshotTool(await this.#deps.binaries(signal, copy?.etcdVersion));
+    await tool.restore({
+      file,
+      dataDir: partialDir,
+      name,
+      peerUrl,
+      initialCluster: initialClusterOf(plan),
+      token: plan.id,
+      integrity: 'known',
+      bumpRevision: jumps === 0 ? null : revisionJump * jumps,
+      signal,
+    });
+    await verifyRestoredDataDir(partialDir);
+    await rename(partialDir, staged);
+    await syncDirectory(this.directory);
+    await this.#removeContent(sha256);
+  }
+
+  hasStaged(plan: BootstrapPlan): Promise<boolean> {
+    return exists(join(this.#stagedPath(plan), 'member'));
+  }
+
+  /** S3: moves the current data aside, and installs the staged data in its place. */
+  async install(plan: BootstrapPlan): Promise<{ readonly movedTo: string | null }> {
+    const { dataDir, clock } = this.#deps;
+    const [from, to] = [join(this.#stagedPath(plan), 'member'), join(dataDir, 'member')];
+    if (!(await exists(from))) {
+      throw new E2dError(
+        `The restored data of plan ${plan.id} is missing from ${this.directory}.`,
+        {
+          code: 'E2D_RESTORE_FAILED',
+          remedy: 'Nothing else was changed. e2d will restore it again.',
+        },
+      );
+    }
+    const movedTo =
+      (await moveAside(dataDir, 'restored', clock.wallTime())) ??
+      (await this.#findMovedAsideData(plan));
+    await rename(from, to);
+    await syncDirectory(dataDir);
+    await rm(this.directory, { recursive: true, force: true });
+    return { movedTo };
+  }
+
+  /**
+   * Finds the data that an interrupted attempt to install this plan moved aside, which must have
+   * happened after staging. Returns null if there was nothing to move.
+   */
+  async #findMovedAsideData(plan: BootstrapPlan): Promise<string | null> {
+    const { dataDir } = this.#deps;
+    const { mtimeMs } = await stat(this.#stagedPath(plan));
+    const stagedAtMs = Math.floor(mtimeMs / 1_000) * 1_000;
+    const latest = (await readdir(dataDir))
+      .filter((name) => name.endsWith('.restored'))
+      .filter((name) => (movedAsideAt(name)?.getTime() ?? 0) >= stagedAtMs)
+      .sort()
+      .at(-1);
+    return latest === undefined ? null : join(dataDir, latest);
+  }
+
+  /** Removes everything that earlier restores left, except the data restored by `keep`. */
+  async discard(keep: BootstrapPlan | null): Promise<void> {
+    this.#contents.clear();
+    if (keep === null) return rm(this.directory, { recursive: true, force: true });
+    await this.removeAllExcept([keep]);
+  }
+
+  /**
+   * Removes the data of cancelled plans, which could fill the disk and block the next download. Of
+   * this process's content files, keeps only `sha256`, or all of them if it is omitted.
+   */
+  async removeAllExcept(keep: readonly (BootstrapPlan | null)[], sha256?: string): Promise<void> {
+    for (const known of this.#contents) {
+      if (sha256 !== undefined && known !== sha256) this.#contents.delete(known);
+    }
+    const contents = [...this.#contents].map((known) => this.#contentPath(known));
+    const staged = keep.flatMap((plan) => (plan === null ? [] : [this.#stagedPath(plan)]));
+    for (const name of await readdir(this.directory).catch(() => [] as string[])) {
+      const path = join(this.directory, name);
+      if ([...contents, ...staged].includes(path)) continue;
+      await rm(path, { recursive: true, force: true });
+    }
+  }
+
+  async #removeContent(sha256: string): Promise<void> {
+    this.#contents.delete(sha256);
+    await rm(this.#contentPath(sha256), { force: true });
+  }
+
+  #contentPath(sha256: string): string {
+    return join(this.directory, `${sha256}.snapshot`);
+  }
+
+  #stagedPath({ id }: BootstrapPlan): string {
+    return join(this.directory, id);
+  }
+}

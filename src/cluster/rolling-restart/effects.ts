@@ -1,0 +1,62 @@
+import type { NodeEffects } from '../../../machines/effects.ts';
+import type { RestartLockOutcome } from '../../../machines/rolling-restart/effects.ts';
+import type { CertificateHost, CertificateManager } from '../certificates/host.ts';
+import type { EtcdHost } from '../local-member/host.ts';
+import { concludeSettings } from '../membership/complete-requests.ts';
+import type { LockHost } from '../membership/host.ts';
+import { lockDeps, lockHolderName } from '../membership/lock-deps.ts';
+import { confirmRestoreRequest } from '../restore/effects.ts';
+import type { Effects } from '../shared/effects.ts';
+import type { NodeResources } from '../shared/resources.ts';
+import { cancelDowngrade, lowerStorage } from './downgrade.ts';
+import { checkFetched, restartGate } from './preflight/before-restart.ts';
+import { acquireRestartLock, releaseRestartLock } from './restart-lock.ts';
+
+export function rollingRestartEffects(
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
+) {
+  const { host, own, clock } = resources;
+  const blockerOf = restartGate(resources);
+  return {
+    fetchEtcd: async (request, signal) => {
+      const { version, order } = request;
+      if (order !== undefined) await confirmRestoreRequest(order, own, signal);
+      await host.fetchEtcd(version, signal);
+      await checkFetched(host, request, signal);
+      return version;
+    },
+    lowerStorage: async (target, signal) => {
+      await lowerStorage(own, target, { clock, signal });
+      return null;
+    },
+    takeTurn: async (request, signal) =>
+      (await blockerOf(request, signal)) ?? takeRestartLock(resources, request, signal),
+    yieldTurn: async ({ leaseId }, signal) => {
+      await releaseRestartLock(own, leaseId, signal);
+      return null;
+    },
+    concludeSettings: async ({ settings }, signal) => {
+      if (settings.version !== undefined) await cancelDowngrade(own, { signal });
+      const deps = {
+        endpoint: own,
+        nodeName: lockHolderName(resources),
+        processes: host.processes,
+      };
+      await concludeSettings(deps, { settings, at: clock.wallTime() }, signal);
+      return null;
+    },
+  } satisfies Partial<Effects>;
+}
+
+/** Uses only the local etcd, so a node that cannot reach it does not get the lock. */
+async function takeRestartLock(
+  resources: NodeResources<EtcdHost & LockHost & CertificateHost>,
+  request: NodeEffects['takeTurn']['input'],
+  signal: AbortSignal,
+): Promise<RestartLockOutcome> {
+  const { certificates } = resources.host;
+  const deps = lockDeps(resources, request, { endpoint: resources.own, signal });
+  const examineTrust: CertificateManager['examineTrust'] = async (members, probeSignal) =>
+    certificates?.examineTrust(members, probeSignal) ?? { refusal: null, newlyTrusted: [] };
+  return acquireRestartLock({ ...deps, examineTrust });
+}

@@ -1,0 +1,84 @@
+import {
+  blocker,
+  blockersIn,
+  type Finding,
+  warning,
+} from '../../../../machines/preflight/finding.ts';
+import type { LaunchStep } from '../../../../machines/preflight/versions.ts';
+import { withFullStop } from '../../../../machines/rolling-restart/fallback.ts';
+import { minorOf } from '../../../../machines/versions/version-conflicts.ts';
+import { readIdentity } from '../../../adapters/etcd/data-dir/identity-file.ts';
+import { readLastEtcd } from '../../../adapters/etcd/data-dir/last-etcd.ts';
+import type { NodeConfig } from '../../../base/config/node-config.ts';
+import { E2dError } from '../../../base/errors/e2d-error.ts';
+import type { EtcdSelector, PreviewedEtcd } from '../../local-member/etcd-selector.ts';
+import type { LaunchPlan } from '../../local-member/host.ts';
+import { checkLaunch } from './check-launch.ts';
+
+/** The dependencies of `checkPlan`. */
+export interface PreflightDeps {
+  readonly config: NodeConfig;
+  readonly etcd: Pick<EtcdSelector, 'fetch' | 'preview'>;
+}
+
+/** Checks each launch of a plan on this node, and stops at the first one with a blocker. */
+export async function checkPlan(
+  { steps, isCopy = false }: LaunchPlan,
+  deps: PreflightDeps,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const { config } = deps;
+  const findings: Finding[] = [];
+  let ran = await readLastEtcd(config.stateDir);
+  for (const step of steps) {
+    try {
+      const found = await binariesFor(step, deps, { ran, signal });
+      const { binaries } = found;
+      const launch = { binaries, flags: step.flags, mayDowngrade: true, workDir: config.stateDir };
+      findings.push(
+        ...checkInstalled(found),
+        ...(await checkLaunch({ ...launch, ran: isCopy ? null : ran }, config, signal)),
+      );
+      ran = binaries.version;
+    } catch (error) {
+      if (!(error instanceof E2dError)) throw error;
+      findings.push(blocker(error.message, remedyFor(error, step), error.code));
+    }
+    if (blockersIn(findings).length > 0) break;
+  }
+  return findings;
+}
+
+/** Finds or installs the binaries of a step, without choosing them for the next launch. */
+async function binariesFor(
+  { version }: LaunchStep,
+  { config, etcd }: PreflightDeps,
+  { ran, signal }: { readonly ran: string | null; readonly signal: AbortSignal },
+): Promise<PreviewedEtcd> {
+  if (version === undefined) return etcd.preview(signal);
+  const appliedVersion = (await readIdentity(config.stateDir))?.settings?.version;
+  // Without a version change, a launch accepts any patch release of the same minor version.
+  const isUnchanged =
+    version === appliedVersion && ran !== null && minorOf(ran) === minorOf(version);
+  if (isUnchanged) return etcd.preview(signal, version);
+  return { binaries: await etcd.fetch(version, signal), problem: null };
+}
+
+/** This is not a blocker, because etcd does start from the kept copy. */
+function checkInstalled({ binaries, problem }: PreviewedEtcd): readonly Finding[] {
+  const { origin, version, dir } = binaries;
+  if (origin !== 'kept') return [];
+  const why = problem === null ? '' : ` ${withFullStop(problem)}`;
+  return [
+    warning(
+      `No working etcd ${version} is installed, so etcd will start from the copy in ${dir}.${why}`,
+      `Install etcd ${version} on this node again.`,
+    ),
+  ];
+}
+
+function remedyFor({ code, remedy = '' }: E2dError, { version }: LaunchStep): string {
+  return code === 'E2D_ETCD_BIN_DIR' && version !== undefined
+    ? `Put etcd ${version} in that directory, or restart e2d without --etcd-bin-dir.`
+    : remedy;
+}

@@ -1,0 +1,115 @@
+import type { BehaviorSubject, Observable, SchedulerLike, Subject } from 'rxjs';
+import type { NodeEffects } from '../../../machines/effects.ts';
+import type {
+  ClusterId,
+  ErrorInfo,
+  Identity,
+  Member,
+  MemberId,
+  Peer,
+} from '../../../machines/facts.ts';
+import {
+  type ClusterAffiliation,
+  isForeignNode,
+} from '../../../machines/lifecycle/foreign-nodes.ts';
+import type { MachinePlacement } from '../../../machines/probe-facts.ts';
+import type { EtcdEndpoint } from '../../adapters/etcd/client/endpoint.ts';
+import type { EndpointPool } from '../../adapters/etcd/client/endpoint-pool.ts';
+import type { EtcdProcess } from '../../adapters/etcd/process/etcd-process.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+import type { GossipKeyring, NodeGossip } from './gossip.ts';
+
+/** An etcd at an address where gossip sees no node. */
+export interface UngossipedEtcd {
+  /** Null if that etcd refuses this node's requests. */
+  readonly clusterId: ClusterId | null;
+}
+
+/**
+ * The resources that a node holds while it runs, and must release when it ends. `HostType` names
+ * the parts of the machine that the code needs. Each subject declares its part in its `host.ts`.
+ */
+export interface NodeResources<HostType = unknown> {
+  readonly config: NodeConfig;
+  readonly clock: Clock;
+  /** The same clock, for streams. */
+  readonly scheduler: SchedulerLike;
+  readonly host: HostType;
+  /** The gossip keys. Null or absent if gossip is not encrypted. */
+  readonly gossipKeys?: GossipKeyring | null;
+  /** Starts gossip under this identity. */
+  readonly meetPeers: (identity: Identity) => Promise<NodeGossip>;
+  /** See the effect of that name. Never resolves; rejects when it fails or is aborted. */
+  readonly publishEndpoints: (
+    request: NodeEffects['publishEndpoints']['input'],
+    signal: AbortSignal,
+  ) => Promise<never>;
+  /** Resolves once the cloud reports that all of these machines are permanently gone. */
+  readonly awaitMachinesGone: (machines: readonly string[], signal: AbortSignal) => Promise<null>;
+  /** Asks the cloud whether this machine was terminated. */
+  readonly isTerminated: (machine: string, signal: AbortSignal) => Promise<boolean>;
+  /** This machine's identity in the cloud, as known so far. Absent if no cloud is queried. */
+  readonly ownPlace?: () => MachinePlacement | undefined;
+  /** One connection per client URL. */
+  readonly endpoints: EndpointPool;
+  /** Our own etcd's client endpoint. */
+  readonly own: EtcdEndpoint;
+  /** The member probe interval in milliseconds. It is long while all is healthy. */
+  readonly membersEveryMs$: Observable<number>;
+  /** The probe interval of the local etcd, in milliseconds. */
+  readonly ownEveryMs$: Observable<number>;
+  /** Makes the probes of the local etcd and of the members run at once. */
+  readonly probeNow$: Subject<void>;
+  /** The client URLs to read the member list from: our own, unless our member is a learner. */
+  readonly listFrom$: Observable<readonly string[]>;
+  /** The local etcd process. Null until one is launched or adopted. */
+  etcd: EtcdProcess | null;
+  /**
+   * Work in progress that may still produce an etcd process, such as preparing the host or a
+   * launch.
+   */
+  underWay: Promise<unknown> | null;
+  gossip: NodeGossip | null;
+  /** `gossip` as a stream. A single-node cluster has no gossip until it is asked to grow. */
+  readonly gossip$: BehaviorSubject<NodeGossip | null>;
+  /** Why members did not answer their latest probe. Only status uses this. */
+  memberFaults?: Readonly<Record<MemberId, ErrorInfo>>;
+  /** The sum of the delays of our own event loop (S17). */
+  loopDelayMs: number;
+  /** The cluster that this node belongs to, as the chart knows it after its latest step. */
+  belonging: ClusterAffiliation;
+  /**
+   * The cloud machine ids by node name. They are kept here because gossip soon forgets dead nodes.
+   */
+  readonly machines: Map<string, string>;
+  /**
+   * The etcd at each client URL that was probed because gossip sees no node there. Null for none.
+   */
+  readonly ungossipedEtcds: Map<string, UngossipedEtcd | null>;
+  /** True if etcd started without comparing its data with its peers', because none was serving. */
+  hasYetToCompare?: boolean;
+  /** The cluster size that the chart knows. Absent until the state dir has been read. */
+  requiredSize?: number;
+  /** The cluster's voters that the chart knows. Empty while they are unknown. */
+  voters: readonly Member[];
+}
+
+/** Returns the current peers from gossip, except nodes of unrelated clusters (S22). */
+export function peersOf({ gossip, belonging }: NodeResources): readonly Peer[] {
+  return (gossip?.peers() ?? []).filter((peer) => !isForeignNode(peer, belonging));
+}
+
+/** Adds work that a stop must wait for. It can outlast the state of the chart that started it. */
+export function trackPendingWork<T>(resources: NodeResources, work: Promise<T>): Promise<T> {
+  resources.underWay = Promise.allSettled([resources.underWay, work]).then(() => undefined);
+  return work;
+}
+
+/** The location of this machine, as a field to spread. Empty until the cloud has identified it. */
+export function knownPlace({ ownPlace }: NodeResources): {
+  readonly place?: MachinePlacement;
+} {
+  const place = ownPlace?.();
+  return place?.machine === undefined ? {} : { place };
+}

@@ -1,0 +1,95 @@
+import type { SnapshotRecord } from '../../../machines/backup/snapshot-record.ts';
+import type { Member } from '../../../machines/facts.ts';
+import type { Clock } from '../../base/clock/clock.ts';
+import { e2dVersion } from '../../base/config/e2d-version.ts';
+import type { OpenSnapshots } from '../backup/open-snapshots.ts';
+import { type SaveEnvironment, saveSnapshot } from '../backup/snapshots/save-snapshot.ts';
+import type { SnapshotSource } from '../backup/snapshots/snapshot-source.ts';
+import type { SnapshotBase } from './host.ts';
+
+/** The database of an etcd that has stopped. */
+export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
+  /** The last applied raft index. */
+  readonly index: number;
+  readonly revision: number;
+  readonly members: readonly Omit<Member, 'learner'>[];
+  /** Null if it is not known. */
+  readonly etcdVersion: string | null;
+}
+
+type Previous = Pick<SnapshotRecord, 'etcdVersion' | 'raftTerm' | 'raftIndex' | 'members'>;
+
+/** Has the lowest term, so that no later snapshot looks like a rollback. */
+const startOfLineage: Previous = { etcdVersion: '', raftTerm: 1, raftIndex: 0, members: [] };
+
+interface SaveDeps {
+  readonly snapshots: OpenSnapshots;
+  readonly clock: Clock;
+  readonly environment?: SaveEnvironment;
+  readonly signal: AbortSignal;
+}
+
+/** Uploads the database as the next snapshot of its lineage. */
+export async function saveStoppedDatabase(
+  database: StoppedDatabase,
+  base: SnapshotBase,
+  { snapshots, clock, environment, signal }: SaveDeps,
+): Promise<void> {
+  const { config, catalogue, encryptionKey } = snapshots;
+  const newest = 'record' in base ? base : null;
+  const { lineage, parent, requiredSize, settings } = 'record' in base ? base.record : base;
+  await saveSnapshot({
+    source: sourceOf(database, newest?.record ?? startOfLineage),
+    store: catalogue.store,
+    describe: {
+      lineage,
+      parent,
+      requiredSize,
+      ...(settings && { settings }),
+      e2dVersion: e2dVersion(),
+      retention: config.retention,
+      trigger: newest === null && parent !== null ? 'after-restore' : 'interval',
+      // Each member keeps the machine id that the newest snapshot has for it.
+      machines: {},
+    },
+    // Compare only with this snapshot. A later one from another member does not mean a rollback.
+    past: { newest, isInDoubt: false },
+    compression: config.compression ? 'gzip' : 'none',
+    key: encryptionKey,
+    withHashKv: false,
+    signal,
+    wallTime: () => clock.wallTime(),
+    ...environment,
+  });
+}
+
+function sourceOf(database: StoppedDatabase, newest: Previous): SnapshotSource {
+  const { index, revision, members, stream } = database;
+  const version = database.etcdVersion ?? newest.etcdVersion;
+  if (version === '') throw new Error('The version of the etcd that wrote the data is unknown.');
+  // Members that stop together may end in different terms. All reuse the newest snapshot's term,
+  // so that their snapshots are ordered by revision.
+  const { raftTerm } = newest;
+  const raftAppliedIndex = Math.max(index, newest.raftIndex);
+  return {
+    status: async () => ({ revision, raftTerm, raftAppliedIndex, version }),
+    members: async () => members.map((one) => asVoter(one, newest)),
+    hashKv: () => Promise.reject(new Error('A stopped etcd cannot hash its keys.')),
+    stream,
+    isSilent: async () => false,
+  };
+}
+
+/**
+ * Some versions of etcd do not write promotions to the database, so every member counts as a voter.
+ * Names and client URLs may be missing there too.
+ */
+function asVoter(member: Omit<Member, 'learner'>, { members }: Previous): Member {
+  const recorded = members.find(({ id }) => id === member.id);
+  return {
+    ...member,
+    name: member.name || (recorded?.name ?? ''),
+    clientUrls: member.clientUrls.length > 0 ? member.clientUrls : (recorded?.clientUrls ?? []),
+    learner: false,
+  };
+}

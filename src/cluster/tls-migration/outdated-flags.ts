@@ -1,0 +1,20 @@
+import { isSecure } from '../../../machines/schemes.ts';
+import { flagValue } from '../../adapters/etcd/process/adopt.ts';
+import type { NodeConfig } from '../../base/config/node-config.ts';
+
+/**
+ * Returns a message if an adopted etcd's peer TLS flags differ from the current configuration, or
+ * null.
+ */
+export function outdatedFlags(
+  { pid, args }: { readonly pid: number; readonly args: readonly string[] },
+  { tls, urls }: Pick<NodeConfig, 'tls' | 'urls'>,
+): string | null {
+  const listensTls = isSecure(flagValue(args, 'listen-peer-urls') ?? '');
+  const hasPeerCert = flagValue(args, 'peer-cert-file') !== null;
+  if (listensTls === isSecure(urls.peerAdvertise) && hasPeerCert === (tls !== null)) return null;
+  return (
+    `etcd (process ${pid}) still has the flags of an earlier TLS migration step. Stop e2d with ` +
+    '--on-exit=stop-etcd, and start it again'
+  );
+}

@@ -1,0 +1,115 @@
+import type { ClusterId } from '../../../../machines/facts.ts';
+import { recordKey } from '../../../cluster/backup/listing/layout.ts';
+import type { AcknowledgedWrite } from '../etcd/events.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
+import { restoredFrom } from '../etcd/restored-data.ts';
+import { writeName } from '../etcd/writes.ts';
+import type { WorldEvent } from '../events.ts';
+import type { World } from '../world.ts';
+import { lineageIn } from './backup-retention.ts';
+import { intactSnapshots } from './change-log.ts';
+import type { Checker, Violation } from './checker.ts';
+
+interface Origin {
+  readonly keyspace: Keyspace;
+  readonly atMs: number;
+}
+
+/**
+ * Checks that the log that the voters would elect has every acknowledged write, unless more disks
+ * were lost than quorum tolerates. A restored cluster must have every write up to its snapshot. It
+ * may lack later writes only if the disks were lost, or if an operator discarded the lineage by
+ * name.
+ */
+export class AcknowledgedWrites implements Checker {
+  readonly violations: Violation[] = [];
+  /** The initial keyspace of each restored cluster, and when it was first seen. */
+  readonly #origins = new Map<ClusterId, Origin>();
+
+  /** The writes in intact snapshots at the time of each automatic restore, by content hash. */
+  readonly #backedUpWrites = new Map<string, ReadonlySet<string>>();
+  #store: World['store'] = null;
+
+  happened(event: WorldEvent): void {
+    const store = this.#store;
+    if (event.kind !== 'chosen' || event.order !== null || store === null) return;
+    const listed = intactSnapshots(store).filter(({ id }) => store.isListed(recordKey(id)));
+    const writes = listed.flatMap(({ keyspace }) => keyspace.writes);
+    this.#backedUpWrites.set(event.keyspace.sha256, new Set(writes));
+  }
+
+  /** Must be called frequently, because a restored cluster may lose its disks again. */
+  check({ machines, time, store }: World): void {
+    this.#store = store;
+    for (const { disk } of machines) {
+      const { data } = disk;
+      if (data === null || this.#origins.has(data.clusterId)) continue;
+      const origin = restoredFrom(data);
+      if (origin === null) continue;
+      this.#origins.set(data.clusterId, { keyspace: origin.keyspace, atMs: time.nowMs() });
+    }
+  }
+
+  finish(world: World): void {
+    this.check(world);
+    for (const clusterId of world.clusterIds) this.#check(world, clusterId);
+  }
+
+  #check(world: World, clusterId: ClusterId): void {
+    const { etcd, lostClusters } = world;
+    const writes = world.acknowledged.filter(
+      (write) => write.clusterId === clusterId && write.value !== null,
+    );
+    // Ignore restores that were undone by a rollback of the whole cluster.
+    const successors = [...this.#origins.values()]
+      .filter((origin) => !world.isForgotten(origin))
+      .filter(({ keyspace }) => keyspace.clusterId === clusterId);
+    for (const successor of successors) this.#checkSuccessor(world, writes, successor);
+    if (successors.length > 0 || lostClusters.has(clusterId)) return;
+    this.#reportViolation(world, missingWrites(writes, etcd.durableWrites(clusterId)));
+  }
+
+  #checkSuccessor(world: World, writes: readonly AcknowledgedWrite[], origin: Origin): void {
+    const successor = origin.keyspace;
+    // A recovered log can end with uncommitted entries. If the old cluster returns, it gives the
+    // same revisions to other writes, and those come after the recovery.
+    const isLater = ({ revision, atMs }: AcknowledgedWrite) =>
+      Number(revision) > successor.revision || atMs > origin.atMs;
+    const kept = new Set(successor.writes);
+    // A cluster that is lost just after a roll-back may have stored only the undone history.
+    // That excuses the loss of later writes, except those that a snapshot already held.
+    const undoneAtMs = world.etcd.acknowledged.find(
+      (write) =>
+        write.clusterId === successor.clusterId &&
+        world.isForgotten(write) &&
+        kept.has(writeName(write.key, write.value ?? '')),
+    )?.atMs;
+    const backedUp = this.#backedUpWrites.get(successor.sha256);
+    const before = writes.filter((write) =>
+      write.atMs <= (undoneAtMs ?? write.atMs)
+        ? !isLater(write)
+        : backedUp?.has(writeName(write.key, write.value ?? '')),
+    );
+    this.#reportViolation(world, missingWrites(before, kept));
+    const after = writes.filter(isLater);
+    if (world.lostClusters.has(successor.clusterId)) return;
+    if (world.givenUp.has(lineageIn(successor) ?? '')) return;
+    this.#reportViolation(world, missingWrites(after, kept));
+  }
+
+  #reportViolation({ time }: World, lost: readonly AcknowledgedWrite[]): void {
+    const [first] = lost;
+    if (first === undefined) return;
+    const message =
+      `${lost.length} acknowledged writes are lost, starting with ${first.key} at revision ` +
+      `${first.revision}`;
+    this.violations.push({ rule: 'S1', sentence: message, atMs: time.nowMs() });
+  }
+}
+
+function missingWrites(
+  writes: readonly AcknowledgedWrite[],
+  present: ReadonlySet<string>,
+): readonly AcknowledgedWrite[] {
+  return writes.filter(({ key, value }) => value !== null && !present.has(writeName(key, value)));
+}

@@ -1,0 +1,122 @@
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import {
+  buildChangeLog,
+  lineageDirectory,
+} from '../../../cluster/backup/change-log/segments/change-log-layout.ts';
+import { dataKey } from '../../../cluster/backup/listing/layout.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
+import { writeName } from '../etcd/writes.ts';
+import type { WorldEvent } from '../events.ts';
+import { isClusterHealthy } from '../health.ts';
+import { writesOf } from '../store/apply-changes.ts';
+import type { SimulatedStore } from '../store/simulated-store.ts';
+import { futureEtcdVersion } from '../store/stored-snapshot.ts';
+import type { World } from '../world.ts';
+import { lineageIn } from './backup-retention.ts';
+import type { Checker, Violation } from './checker.ts';
+
+/** The time that a healthy cluster may take to back up a change, beyond the configured delay. */
+const uploadGraceMs = 2_000;
+
+type ChosenEvent = Extract<WorldEvent, { readonly kind: 'chosen' }>;
+
+/**
+ * Checks the continuous backup. A healthy cluster has backed up all its writes after the delay. An
+ * automatic restore never omits a backed-up write, even one after a gap in the change log, for
+ * which e2d must wait (S1).
+ */
+export class ChangeLogChecker implements Checker {
+  readonly violations: Violation[] = [];
+  readonly #world: () => World;
+
+  constructor(world: () => World) {
+    this.#world = world;
+  }
+
+  happened(event: WorldEvent): void {
+    if (event.kind === 'chosen' && event.order === null) this.#checkChoice(event);
+  }
+
+  #checkChoice({ machine, keyspace, shown = [] }: ChosenEvent): void {
+    const world = this.#world();
+    const { store } = world;
+    const lineage = lineageIn(keyspace);
+    if (store === null || lineage === null) return;
+    const restoredWrites = new Set(keyspace.writes);
+    const [missingChange] = intactSnapshots(store)
+      .filter(({ record }) => record.lineage === lineage)
+      .flatMap((entry) => segmentsAfterSnapshot(entry, store))
+      .filter(([key, { isForeign }]) => shown.includes(key) && !isForeign)
+      .filter(([, { closedAtMs }]) => !world.isForgotten({ atMs: closedAtMs }))
+      .flatMap(([, { changes }]) => changes)
+      .filter((change) => !writesOf([change]).every((write) => restoredWrites.has(write)));
+    if (missingChange === undefined) return;
+    const omission = `without revision ${missingChange.revision}, which is backed up`;
+    this.#reportViolation(
+      'S1',
+      `${machine} automatically chose revision ${keyspace.revision}, ${omission}`,
+    );
+  }
+
+  finish(world: World): void {
+    const { store, machines, time } = world;
+    const delayMs = machines[0]?.config.snapshots?.backupDelayMs ?? null;
+    if (store === null || delayMs === null || !isClusterHealthy(world)) return;
+    const clusterId = machines.find(({ isGone }) => !isGone)?.disk.data?.clusterId;
+    const due = world.acknowledged.findLast(
+      (write) =>
+        write.clusterId === clusterId &&
+        write.value !== null &&
+        write.atMs < time.nowMs() - delayMs - uploadGraceMs,
+    );
+    if (due === undefined) return;
+    const write = writeName(due.key, due.value ?? '');
+    if (intactSnapshots(store).some((one) => writesFrom(one, store).includes(write))) return;
+    const seconds = Math.round((time.nowMs() - due.atMs) / 1_000);
+    const what = `revision ${due.revision}, written ${seconds} s ago`;
+    this.#reportViolation(
+      'liveness',
+      `the cluster is healthy, but its backup cannot restore ${what}`,
+    );
+  }
+
+  #reportViolation(rule: Violation['rule'], message: string): void {
+    this.violations.push({ rule, sentence: message, atMs: this.#world().time.nowMs() });
+  }
+}
+
+type IntactSnapshot = E2dEntry & { readonly keyspace: Keyspace };
+
+/** Returns the snapshots that no fault has made unusable, whatever e2d's restore tests found. */
+export function intactSnapshots(store: SimulatedStore): readonly IntactSnapshot[] {
+  return store.snapshots.flatMap((entry) => {
+    const { encryptionKeyId, etcdVersion } = entry.record;
+    const data = store.objects.get(dataKey(entry.id));
+    if (data?.kind !== 'data' || data.damage !== null) return [];
+    const isUsable = encryptionKeyId === null && etcdVersion !== futureEtcdVersion;
+    return isUsable ? [{ ...entry, keyspace: data.keyspace }] : [];
+  });
+}
+
+function segmentDirectory({ id, record }: E2dEntry): string {
+  return `${lineageDirectory(record.lineage)}${id}/`;
+}
+
+export function segmentsAfterSnapshot(entry: E2dEntry, { segments }: SimulatedStore) {
+  return segments.filter(([key]) => key.startsWith(segmentDirectory(entry)));
+}
+
+/** Returns the writes restorable from a snapshot, plus those after a gap that a fault caused. */
+function writesFrom(entry: IntactSnapshot, store: SimulatedStore): readonly string[] {
+  const laterSegments = segmentsAfterSnapshot(entry, store);
+  const isDamaged = [...store.damagedSegments].some((key) =>
+    key.startsWith(segmentDirectory(entry)),
+  );
+  const listed = laterSegments.map(([key]) => ({ key, sizeBytes: 0 }));
+  const contiguousKeys = new Set(
+    buildChangeLog(entry.record, listed, []).segments.map(({ key }) => key),
+  );
+  const restorableSegments = laterSegments.filter(([key]) => isDamaged || contiguousKeys.has(key));
+  const changes = restorableSegments.flatMap(([, segment]) => segment.changes);
+  return [...entry.keyspace.writes, ...writesOf(changes)];
+}

@@ -1,0 +1,133 @@
+import type { ClusterId } from '../../../../machines/facts.ts';
+import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
+import type { AcknowledgedWrite } from '../etcd/events.ts';
+import { restoredFrom } from '../etcd/restored-data.ts';
+import { writeName } from '../etcd/writes.ts';
+import type { StatedLoss, WorldEvent } from '../events.ts';
+import { servingClusters } from '../health.ts';
+import type { World } from '../world.ts';
+import type { Checker, Violation } from './checker.ts';
+import { type RestoreSource, restorableSources } from './restorable.ts';
+
+/** The acknowledged writes of one cluster, and the restore sources at one point in time. */
+interface Inventory {
+  readonly histories: readonly (readonly AcknowledgedWrite[])[];
+  readonly sources: readonly RestoreSource[];
+}
+
+/**
+ * Checks the data loss of the operator's recovery. The recovered cluster must not lose more
+ * acknowledged writes than the most complete source lacked (S15). It must not lose a restorable
+ * write unless the confirmation said so.
+ */
+export class MinimalLossChecker implements Checker {
+  readonly violations: Violation[] = [];
+  readonly #world: () => World;
+  /** The writes that each restored cluster started with. Its disks may be lost later. */
+  readonly #inherited = new Map<ClusterId, ReadonlySet<string>>();
+  /** The inventory from when the operator started the repair. */
+  #beforeRepair: Inventory | null = null;
+  #confirmed: (Inventory & { readonly loss: StatedLoss }) | null = null;
+
+  constructor(world: () => World) {
+    this.#world = world;
+  }
+
+  /** True if the operator found no readable disk and no usable backup. */
+  get wasNothingLeft(): boolean {
+    return this.#beforeRepair?.sources.length === 0;
+  }
+
+  check({ machines }: World): void {
+    for (const { disk } of machines) {
+      if (disk.data === null || this.#inherited.has(disk.data.clusterId)) continue;
+      const origin = restoredFrom(disk.data);
+      if (origin) this.#inherited.set(disk.data.clusterId, new Set(origin.keyspace.writes));
+    }
+  }
+
+  happened(event: WorldEvent): void {
+    if (event.kind === 'operatorArrived') this.#beforeRepair = this.#takeInventory();
+    if (event.kind === 'confirmed')
+      this.#confirmed = { ...this.#takeInventory(), loss: event.loss };
+  }
+
+  finish(world: World): void {
+    const [clusterId, other] = servingClusters(world);
+    if (clusterId === undefined || other !== undefined) return;
+    const served = world.etcd.durableWrites(clusterId);
+    for (const message of [this.#avoidableLoss(served), this.#unstatedLoss(served)]) {
+      if (message === null) continue;
+      this.violations.push({ rule: 'S15', sentence: message, atMs: world.time.nowMs() });
+    }
+  }
+
+  #takeInventory(): Inventory {
+    const world = this.#world();
+    this.check(world);
+    const writes = world.acknowledged.filter(isClientWrite);
+    const histories = currentClusters(world).map((id) =>
+      writes.filter((one) => one.clusterId === id || this.#inherited.get(id)?.has(nameOf(one))),
+    );
+    return { histories, sources: restorableSources(world) };
+  }
+
+  #avoidableLoss(served: ReadonlySet<string>): string | null {
+    const { histories = [], sources = [] } = this.#beforeRepair ?? {};
+    return errorIfAllFail(histories, (history) => {
+      const lost = missingFrom(served, history).length;
+      const [best] = sources
+        .map(({ name, writes }) => ({ name, lacks: missingFrom(writes, history).length }))
+        .sort((a, b) => a.lacks - b.lacks);
+      if (best === undefined || lost <= best.lacks) return null;
+      return `the remedy lost ${lost} acknowledged writes, but ${best.name} lacked only ${best.lacks}`;
+    });
+  }
+
+  #unstatedLoss(served: ReadonlySet<string>): string | null {
+    if (this.#confirmed === null) return null;
+    const { histories, sources, loss } = this.#confirmed;
+    return errorIfAllFail(histories, (history) => {
+      const unstated = missingFrom(served, history)
+        .filter((write) => sources.some(({ writes }) => writes.has(nameOf(write))))
+        .filter((write) => !covers(loss, Number(write.revision)));
+      const [first] = unstated;
+      if (first === undefined) return null;
+      return `the remedy lost ${unstated.length} writes that its confirmation did not mention, the first at revision ${first.revision}`;
+    });
+  }
+}
+
+/**
+ * Returns the clusters whose writes count: those that serve, or else the newest one. Writes that an
+ * earlier restore discarded are not part of its history.
+ */
+function currentClusters(world: World): readonly ClusterId[] {
+  const serving = servingClusters(world);
+  if (serving.length > 0) return serving;
+  const written = new Set(world.acknowledged.map(({ clusterId }) => clusterId));
+  return world.clusterIds.filter((id) => written.has(id)).slice(-1);
+}
+
+/** When two clusters serve, the operator may keep either of them. */
+function errorIfAllFail<T>(items: readonly T[], errorOf: (item: T) => string | null) {
+  const errors = items.map(errorOf);
+  return errors.includes(null) ? null : (errors[0] ?? null);
+}
+
+function covers(loss: StatedLoss, revision: number): boolean {
+  return loss !== null && revision >= loss.from && revision <= loss.to;
+}
+
+/** A restore clears or rewrites e2d's own keys (S5), so they do not count. */
+function isClientWrite({ key, value }: AcknowledgedWrite): boolean {
+  return value !== null && !key.startsWith(volatilePrefix);
+}
+
+function nameOf({ key, value }: AcknowledgedWrite): string {
+  return writeName(key, value ?? '');
+}
+
+function missingFrom(present: ReadonlySet<string>, writes: readonly AcknowledgedWrite[]) {
+  return writes.filter((write) => !present.has(nameOf(write)));
+}

@@ -1,0 +1,58 @@
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import { writesIn } from '../etcd/writes.ts';
+import { writesOf } from '../store/apply-changes.ts';
+import type { SimulatedStore } from '../store/simulated-store.ts';
+import type { World } from '../world.ts';
+import { intactSnapshots, segmentsAfterSnapshot } from './change-log.ts';
+
+/** A disk or a backup from which a cluster could be rebuilt. */
+export interface RestoreSource {
+  readonly name: string;
+  /** The writes that the rebuilt cluster would have, as `writeName` names them. */
+  readonly writes: ReadonlySet<string>;
+}
+
+/**
+ * Returns every readable data directory and every usable backup of our clusters. It reads the
+ * simulated disks and objects directly, and uses neither e2d's ranking nor its restore planner.
+ */
+export function restorableSources(world: World): readonly RestoreSource[] {
+  const disks = world.machines
+    .filter(({ isGone }) => !isGone)
+    .flatMap(({ name, disk }) =>
+      disk.everything.map(({ log }) => ({ name: `the disk of ${name}`, writes: writesIn(log) })),
+    );
+  return [...disks, ...backups(world)].filter(({ writes }) => writes.size > 0);
+}
+
+function backups({ store, clusterIds, rollBackCount }: World): readonly RestoreSource[] {
+  if (store === null) return [];
+  const ownSnapshots = intactSnapshots(store).filter((one) =>
+    clusterIds.includes(one.keyspace.clusterId),
+  );
+  return ownSnapshots.map((snapshot) => {
+    // After all disks were rolled back, two change logs can hold different writes at one revision.
+    const logs = rollBackCount > 0 ? [snapshot] : readableLogs(store, snapshot.record.lineage);
+    const changes = intactChanges(store, logs);
+    const writes = new Set(snapshot.keyspace.writes);
+    for (let revision = snapshot.keyspace.revision + 1; changes.has(revision); revision += 1) {
+      for (const write of changes.get(revision) ?? []) writes.add(write);
+    }
+    return { name: `snapshot ${snapshot.id}`, writes };
+  });
+}
+
+/** A change log outlives damage to its snapshot, but not the loss of the encryption key. */
+function readableLogs(store: SimulatedStore, lineage: string): readonly E2dEntry[] {
+  return store.snapshots.filter(
+    ({ record }) => record.lineage === lineage && record.encryptionKeyId === null,
+  );
+}
+
+/** Returns the writes in the undamaged segments of these snapshots' change logs, by revision. */
+function intactChanges(store: SimulatedStore, logs: readonly E2dEntry[]) {
+  const changes = logs
+    .flatMap((entry) => segmentsAfterSnapshot(entry, store))
+    .flatMap(([, { isCut, isForeign, changes }]) => (isCut || isForeign ? [] : changes));
+  return new Map(changes.map((change) => [change.revision, writesOf([change])]));
+}

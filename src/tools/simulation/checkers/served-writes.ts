@@ -1,0 +1,67 @@
+import { clusterRecordKey } from '../../../adapters/etcd/e2d-keys/keys.ts';
+import type { DataDir } from '../etcd/disk.ts';
+import { replayLog } from '../etcd/durability.ts';
+import { writeName, writesIn } from '../etcd/writes.ts';
+import type { World } from '../world.ts';
+import type { Checker, Violation } from './checker.ts';
+
+/**
+ * Checks that, if any cluster serves at the end, every acknowledged write that is still on a disk
+ * is served. This applies even if more disks were temporarily unavailable or lost than quorum
+ * tolerates.
+ */
+export class ServedWritesChecker implements Checker {
+  readonly violations: Violation[] = [];
+
+  finish(world: World): void {
+    const served = servedWrites(world);
+    if (served === null) return;
+    const kept = writesOnDisks(world);
+    const missing = world.acknowledged.filter(({ key, value }) => {
+      const name = value === null ? null : writeName(key, value);
+      return name !== null && kept.has(name) && !served.has(name);
+    });
+    const [first] = missing;
+    if (first === undefined) return;
+    const message =
+      `${missing.length} acknowledged writes are on an available disk but are not served, ` +
+      `starting with ${first.key} at revision ${first.revision}`;
+    this.violations.push({ rule: 'S2', sentence: message, atMs: world.time.nowMs() });
+  }
+}
+
+/** Returns the writes of all serving clusters, or null if none serves. */
+function servedWrites({ etcd, clusterIds }: World): ReadonlySet<string> | null {
+  const clusters = etcd.clusters();
+  const serving = clusterIds.filter((id) =>
+    clusters.get(id)?.processes.some(({ role, paused }) => role === 'leader' && !paused),
+  );
+  if (serving.length === 0) return null;
+  return new Set(serving.flatMap((id) => [...etcd.durableWrites(id)]));
+}
+
+/**
+ * Returns the writes on all remaining disks. Excludes lineages that an operator discarded by name
+ * and that another cluster has replaced.
+ */
+function writesOnDisks(world: World): ReadonlySet<string> {
+  const { machines, givenUp, replaced } = world;
+  // Until a cluster has written its record, its data names no lineage, or that of its snapshot.
+  const recorded = new Set(
+    world.acknowledged.filter(({ key }) => key === clusterRecordKey).map((one) => one.clusterId),
+  );
+  const isGivenUp = (data: DataDir) =>
+    givenUp.has(lineageOf(data)) || (replaced.has(data.clusterId) && !recorded.has(data.clusterId));
+  const dataDirs = machines
+    .filter(({ isGone }) => !isGone)
+    .flatMap(({ disk }) => [disk.kept, ...disk.aside.map(({ data }) => data)])
+    .filter((data) => data !== null)
+    .filter((data) => !(isGivenUp(data) && world.hasSuccessor(data.clusterId)));
+  return new Set(dataDirs.flatMap(({ log }) => [...writesIn(log)]));
+}
+
+export function lineageOf(data: DataDir): string {
+  const record = replayLog(data, 'committed').get(clusterRecordKey);
+  if (record === null) return '';
+  return (JSON.parse(record.value) as { readonly lineage: string }).lineage;
+}

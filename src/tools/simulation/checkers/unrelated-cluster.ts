@@ -1,0 +1,52 @@
+import { volatilePrefix } from '../../../adapters/etcd/e2d-keys/keys.ts';
+import type { EtcdDisk } from '../etcd/disk.ts';
+import type { World } from '../world.ts';
+import type { Checker, Violation } from './checker.ts';
+
+/**
+ * Checks S22: our e2d never writes to an unrelated etcd, and none of our nodes considers itself a
+ * member of one.
+ */
+export class UnrelatedClusterChecker implements Checker {
+  readonly violations: Violation[] = [];
+
+  finish(world: World): void {
+    for (const [clusterId, disk] of world.strangers) {
+      const modification = describeModification(disk, world.neighbourRecords.get(clusterId));
+      if (modification !== null)
+        this.#reportViolation(
+          world,
+          `cluster ${clusterId} is an unrelated cluster, but ${modification}`,
+        );
+      for (const { name, identity } of world.machines) {
+        if (identity?.clusterId !== clusterId) continue;
+        this.#reportViolation(
+          world,
+          `${name} considers itself a member of the unrelated cluster ${clusterId}`,
+        );
+      }
+    }
+  }
+
+  #reportViolation({ time }: World, message: string): void {
+    this.violations.push({ rule: 'S22', sentence: message, atMs: time.nowMs() });
+  }
+}
+
+/**
+ * Describes the first change that our e2d made to an unrelated etcd, as a clause for a message.
+ * Returns null if there was none.
+ */
+function describeModification({ data }: EtcdDisk, itsRecord: string | undefined): string | null {
+  const initialConfigIndex = 1;
+  for (const { command, index } of data?.log ?? []) {
+    if (command.kind === 'config' && index > initialConfigIndex) return 'its members were changed';
+    if (command.kind !== 'transaction') continue;
+    const { success, failure = [] } = command.transaction;
+    for (const operation of [...success, ...failure]) {
+      if (operation.kind !== 'put' || !operation.key.startsWith(volatilePrefix)) continue;
+      if (operation.value !== itsRecord) return `${operation.key} was written into it`;
+    }
+  }
+  return null;
+}

@@ -1,0 +1,27 @@
+import { peersReportingQuorum } from '../../../machines/local-member/status.ts';
+import type { NodeSnapshot } from '../../../machines/runtime/snapshot.ts';
+import type { StatusReport } from '../../../machines/status-report.ts';
+import { statusReport } from '../../node/reports/status.ts';
+import { hostOf } from './etcd/world.ts';
+import type { SimulatedMachine } from './simulated-machine.ts';
+
+/** Returns what `e2d status --json` prints on a machine; null if e2d does not run there. */
+export function statusOf(machine: SimulatedMachine, earlier?: NodeSnapshot): StatusReport | null {
+  const { e2dProcess, world, address } = machine;
+  if (e2dProcess === null) return null;
+  const snapshot = earlier ?? e2dProcess.node.driver.snapshot;
+  return statusReport(snapshot, {
+    processId: 0,
+    stateSinceMs: 0,
+    lastErrorAgeMs: 0,
+    quorumSinceMs: 0,
+    certificates: [],
+    distrusted: peersReportingQuorum(snapshot.context).filter(({ peerUrl }) =>
+      world.distrusts(address, hostOf(peerUrl)),
+    ),
+    search: null,
+    room: null,
+    warnings: [],
+    clock: e2dProcess.time,
+  });
+}

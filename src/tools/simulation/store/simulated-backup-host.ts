@@ -1,0 +1,87 @@
+import { utcSeconds } from '../../../../machines/backup/snapshot-id.ts';
+import type { RestoreTestRecord } from '../../../../machines/backup/snapshot-record.ts';
+import type { EndpointPool } from '../../../adapters/etcd/client/endpoint-pool.ts';
+import { findEntry } from '../../../cluster/backup/listing/find.ts';
+import { dataKey } from '../../../cluster/backup/listing/layout.ts';
+import { Catalogue } from '../../../cluster/backup/listing/read-catalogue.ts';
+import { StoreManager } from '../../../cluster/backup/manager.ts';
+import type { BackupHost } from '../../../cluster/backup/real-backup-host.ts';
+import { reportedRestoreTest } from '../../../cluster/backup/reports/restore-test-status.ts';
+import type { SaveEnvironment } from '../../../cluster/backup/snapshots/save-snapshot.ts';
+import { revisionOf } from '../../../cluster/backup/store-watch.ts';
+import { storeRestoreTestResult } from '../../../cluster/restore/restore-test-entry.ts';
+import type { E2dProcess } from '../machine.ts';
+import { SimulatedSegments } from './simulated-segments.ts';
+import type { SimulatedStore } from './simulated-store.ts';
+import { StoreAccess } from './store-access.ts';
+import { type StoredBody, simulatedEtcdVersion } from './stored-snapshot.ts';
+
+/** Returns the real backup manager for a simulated process, or null if it has no backup store. */
+export function storeManagerOf(
+  e2dProcess: E2dProcess,
+  endpoints: EndpointPool,
+): StoreManager | null {
+  const { machine } = e2dProcess;
+  const { config, world } = machine;
+  if (config.snapshots === null || world.store === null) return null;
+  return new StoreManager({
+    ...simulatedBackupHost(e2dProcess, world.store),
+    config: config.snapshots,
+    lineage: async () => machine.identity?.lineage ?? null,
+    revision: () => revisionOf(endpoints.at(config.urls.clientAdvertise)),
+    // A simulated node has no log.
+    onProblem: () => undefined,
+  });
+}
+
+export function simulatedBackupHost(e2dProcess: E2dProcess, store: SimulatedStore): BackupHost {
+  const { machine, time: clock } = e2dProcess;
+  const access = new StoreAccess(e2dProcess, store);
+  return {
+    clock,
+    openSnapshots: async (config, verifierFor) => ({
+      config,
+      catalogue: new Catalogue(access, verifierFor?.(access.objects.place)),
+      keys: [],
+      encryptionKey: null,
+      close: access.objects.close,
+    }),
+    record: {
+      read: async () => machine.knownStore,
+      write: (knownStore) =>
+        e2dProcess.reach(async () => {
+          machine.knownStore = knownStore;
+        }, false),
+      path: async () => '/var/lib/e2d/mark.json',
+      missingMount: async () => (store.isMounted ? null : '/var/backups'),
+    },
+    files: new SimulatedSegments(e2dProcess, access),
+    environment: saveEnvironmentOf(e2dProcess),
+    etcdVersion: async () => simulatedEtcdVersion,
+    async runRestoreTest(snapshotId, snapshots, signal) {
+      const { id } = findEntry((await snapshots.catalogue.list({ signal })).entries, snapshotId);
+      const result = restoreTestOf(await access.read(dataKey(id), { signal }), clock.wallTime());
+      await storeRestoreTestResult(id, result, { snapshots, clock, signal });
+      return reportedRestoreTest(id, result);
+    },
+  };
+}
+
+export function saveEnvironmentOf({ machine, time }: E2dProcess): SaveEnvironment {
+  return { timers: time, randomSuffix: () => machine.random.hexadecimal(6) };
+}
+
+/** Stands in for the etcd that a real restore test starts. */
+function restoreTestOf(body: StoredBody, now: Date): RestoreTestRecord {
+  const isIntact = body.kind === 'data' && body.damage === null;
+  return {
+    version: 1,
+    provenAt: utcSeconds(now.getTime()),
+    outcome: isIntact ? 'proven' : 'failed',
+    sentence: isIntact ? 'It was restored.' : 'Its hash differs.',
+    keys: null,
+    revision: null,
+    rtoMs: isIntact ? 1_000 : null,
+    etcdVersion: simulatedEtcdVersion,
+  };
+}

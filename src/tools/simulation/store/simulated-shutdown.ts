@@ -1,0 +1,71 @@
+import type { StoreManager } from '../../../cluster/backup/manager.ts';
+import type { ShutdownHost } from '../../../cluster/shutdown/host.ts';
+import { saveStoppedDatabase } from '../../../cluster/shutdown/save-stopped-database.ts';
+import { lastIndex } from '../etcd/disk.ts';
+import { replayLog } from '../etcd/durability.ts';
+import { streamOf } from '../etcd/keyspace-stream.ts';
+import type { E2dProcess } from '../machine.ts';
+import { saveEnvironmentOf } from './simulated-backup-host.ts';
+import { simulatedEtcdVersion } from './stored-snapshot.ts';
+
+/** The disk and the backup store of a simulated machine, as a clean shutdown uses them (S29). */
+export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreManager): ShutdownHost {
+  const readData = () =>
+    e2dProcess.reach(async () => {
+      const { data, state, ioError } = e2dProcess.machine.disk;
+      if (data !== null && state === 'readable' && ioError === null) return data;
+      throw new Error('EIO: the data directory cannot be read');
+    }, false);
+  return {
+    async open(signal) {
+      const snapshots = await manager.open();
+      await snapshots.catalogue.mark({ signal });
+      return snapshots;
+    },
+    hasConditionalWrites: async () => e2dProcess.machine.world.store?.hasConditionalWrites === true,
+    needsSnapshotAfter: async () => false,
+    async readStoppedData() {
+      const data = await readData();
+      const { revision, config } = replayLog(data, 'committed');
+      return {
+        memberId: data.memberId,
+        clusterId: data.clusterId,
+        memberIds: config.members.map(({ id }) => id),
+        appliedIndex: data.commit,
+        logIndex: lastIndex(data),
+        revision,
+        loggedRevision: replayLog(data, 'whole').revision,
+      };
+    },
+    history: {
+      async *eventsFrom(revision) {
+        const events = replayLog(await readData(), 'committed').history.since(revision);
+        if (events instanceof Error) throw events;
+        yield* events;
+      },
+      async leases() {
+        const { leases } = replayLog(await readData(), 'committed');
+        return new Map([...leases].map(([id, { ttlSeconds }]) => [id, ttlSeconds]));
+      },
+    },
+    async saveStoppedData(base, signal) {
+      const data = await readData();
+      const { clusterId, commit } = data;
+      const machine = replayLog(data, 'committed');
+      const stream = streamOf({ clusterId, machine, data, applied: commit });
+      const database = {
+        index: commit,
+        revision: machine.revision,
+        members: machine.config.members,
+        etcdVersion: e2dProcess.machine.etcdVersion ?? simulatedEtcdVersion,
+        stream: async () => stream,
+      };
+      await saveStoppedDatabase(database, base, {
+        snapshots: await manager.open(),
+        clock: e2dProcess.time,
+        environment: saveEnvironmentOf(e2dProcess),
+        signal,
+      });
+    },
+  };
+}

@@ -1,0 +1,76 @@
+import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type { E2dEntry } from '../../../../machines/backup/snapshot-order.ts';
+import type {
+  RestoreTestRecord,
+  SnapshotRecord,
+} from '../../../../machines/backup/snapshot-record.ts';
+import { dataKey, recordKey } from '../../../cluster/backup/listing/layout.ts';
+import type { Keyspace } from '../etcd/keyspace.ts';
+
+export const simulatedEtcdVersion = '3.6.14';
+
+/** The kinds of damage to stored bytes. */
+type Damage = 'truncated' | 'flipped' | 'emptied';
+
+/** The data object of a snapshot in the backup store. */
+interface StoredData {
+  readonly keyspace: Keyspace;
+  sizeBytes: number;
+  damage: Damage | null;
+}
+
+/** A segment of the change log after a snapshot. */
+export interface StoredSegment {
+  readonly kind: 'segment';
+  /** The running hash before these changes. */
+  readonly before: string;
+  readonly changes: readonly StoredRevision[];
+  /** When the segment was closed, in true time rather than by a machine's clock. */
+  readonly closedAtMs: number;
+  /** True if a fault truncated the segment. */
+  readonly isCut: boolean;
+  /** Set if no cluster of this world made these changes. */
+  readonly isForeign?: true;
+}
+
+export const segmentBytes = 512;
+
+/** The content of an object. `proof` is a restore test result. */
+export type StoredBody =
+  | StoredSegment
+  | { readonly kind: 'text'; readonly text: string }
+  | { readonly kind: 'record'; record: SnapshotRecord }
+  | { readonly kind: 'proof'; readonly proof: RestoreTestRecord }
+  | ({ readonly kind: 'data' } & StoredData);
+
+export type Objects = ReadonlyMap<string, StoredBody>;
+
+/** Returns e2d's snapshots. A directory counts once it has its data and its record. */
+export function entriesOf(objects: Objects): readonly E2dEntry[] {
+  const ids = new Set([...objects.keys()].map(directoryOf));
+  return [...ids].flatMap((id) => {
+    const record = objects.get(recordKey(id));
+    const data = objects.get(dataKey(id));
+    if (record?.kind !== 'record' || data?.kind !== 'data') return [];
+    const restoreTest = latestRestoreTest(objects, id);
+    const { takenAt } = record.record;
+    const stored = { id, takenAt, storedBytes: data.sizeBytes };
+    return [{ kind: 'e2d', ...stored, record: record.record, proof: restoreTest }];
+  });
+}
+
+export function directoryOf(key: string): string {
+  return key.slice(0, key.indexOf('/'));
+}
+
+/** Returns a snapshot's latest restore test. Their names sort by time. */
+function latestRestoreTest(objects: Objects, id: string): RestoreTestRecord | null {
+  const restoreTests = [...objects]
+    .filter(([key, { kind }]) => kind === 'proof' && directoryOf(key) === id)
+    .sort(([a], [b]) => (a < b ? 1 : -1));
+  const [, body] = restoreTests[0] ?? [];
+  return body?.kind === 'proof' ? body.proof : null;
+}
+
+/** A version of etcd whose snapshots no simulated machine can restore. */
+export const futureEtcdVersion = '3.99.0';

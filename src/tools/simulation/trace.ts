@@ -1,0 +1,78 @@
+import { createHash } from 'node:crypto';
+import { statePath } from '../../../machines/state-path.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import type { ConfigChangeEvent } from './etcd/events.ts';
+import type { SharedWorld } from './machine.ts';
+import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';
+import type { WorldWatcher } from './world.ts';
+
+/** The number of transitions that the report of a failure shows. */
+const tailLength = 30;
+
+/** The record of a run: a hash of all events in order, and the last transitions as text. */
+export class Trace implements WorldWatcher {
+  readonly #hash = createHash('sha256');
+  readonly #tail: string[] = [];
+  readonly #states = new Map<string, string>();
+  readonly #startCounts = new Map<string, number>();
+  steps = 0;
+
+  onProcessStart(e2dProcess: SimulatedE2dProcess): void {
+    const { name } = e2dProcess.machine;
+    const count = (this.#startCounts.get(name) ?? 0) + 1;
+    this.#startCounts.set(name, count);
+    this.#states.set(name, '');
+    this.note(e2dProcess.machine.world, `${name} e2d starts (${count})`);
+  }
+
+  stepped({ machine }: SimulatedE2dProcess, { event, snapshot, effects }: DriverEntry): void {
+    this.steps += 1;
+    const { name, world } = machine;
+    const state = statePath(snapshot.value);
+    const startedEffects = effects.flatMap((effect) =>
+      effect.kind === 'start' ? [effect.id] : [],
+    );
+    this.#hash.update(
+      `${world.time.nowMs()} ${name} ${event.type} ${state} ${startedEffects.join()}\n`,
+    );
+    if (this.#states.get(name) === state && startedEffects.length === 0) return;
+    const from = this.#states.get(name) ?? '';
+    this.#states.set(name, state);
+    const transitionText = from === state ? state : `${from} → ${state}`;
+    const effectsText = startedEffects.length === 0 ? '' : ` [${startedEffects.join(', ')}]`;
+    this.#appendToTail(
+      world.time.nowMs(),
+      `${name} ${event.type.padEnd(28)} ${transitionText}${effectsText}`,
+    );
+  }
+
+  configChanged({ kind, memberId, atMs, votersBefore }: ConfigChangeEvent): void {
+    this.#hash.update(`${atMs} ${kind} ${memberId}\n`);
+    this.#appendToTail(atMs, `etcd  ${kind} ${memberId} (voters ${votersBefore.join(', ')})`);
+  }
+
+  /** Records an event that is not a chart step. */
+  note(world: Pick<SharedWorld, 'time'>, line: string): void {
+    this.#hash.update(`${world.time.nowMs()} ${line}\n`);
+    this.#appendToTail(world.time.nowMs(), line);
+  }
+
+  /** The last transitions, one per line, oldest first. */
+  get tail(): readonly string[] {
+    return this.#tail;
+  }
+
+  /** Returns the hash. Call it only once, at the end. */
+  digest(): string {
+    return this.#hash.digest('hex').slice(0, 16);
+  }
+
+  #appendToTail(atMs: number, line: string): void {
+    this.#tail.push(`${formatTime(atMs)} ${line}`);
+    if (this.#tail.length > tailLength) this.#tail.shift();
+  }
+}
+
+function formatTime(atMs: number): string {
+  return `${(atMs / 1_000).toFixed(3).padStart(8)}s`;
+}

@@ -1,0 +1,377 @@
+import type { Issuer, RotationPhase } from '../../../machines/certificates/progress.ts';
+import type { ClusterId, Member, MemberId } from '../../../machines/facts.ts';
+import { quorumOf } from '../../../machines/quorum.ts';
+import { clusterRecordKey } from '../../adapters/etcd/e2d-keys/keys.ts';
+import type { NodeConfig, SnapshotConfig } from '../../base/config/node-config.ts';
+import type { DriverEntry } from '../../cluster/shared/effects.ts';
+import { type CertificateFiles, trustEachOther } from './certificates/trust.ts';
+import { type EtcdDisk, lastIndex } from './etcd/disk.ts';
+import type { AcknowledgedWrite, ConfigChangeEvent } from './etcd/events.ts';
+import { EtcdModel } from './etcd/model.ts';
+import type { WorldEvent } from './events.ts';
+import { GossipNetwork } from './gossip-network.ts';
+import { Links } from './links.ts';
+import type { SharedWorld } from './machine.ts';
+import { SeededRandom } from './seeded-random.ts';
+import type { SimulatedE2dProcess } from './simulated-e2d-process.ts';
+import { type ProcessWatcher, SimulatedMachine } from './simulated-machine.ts';
+import { SimulatedStore } from './store/simulated-store.ts';
+import { VirtualTime } from './virtual-time.ts';
+
+/** The cluster settings that a seed chooses before the run. */
+export interface ClusterSettings {
+  readonly size: 1 | 3 | 5;
+  readonly healthCheckTimeoutMs: number;
+  readonly learnerTimeoutMs: number;
+  readonly maxRemovalsPerHour: number;
+  readonly bootstrapTimeoutMs: number;
+  readonly onExit: NodeConfig['onExit'];
+  /** Null if no backup store is configured. */
+  readonly snapshots: SnapshotSettings | null;
+}
+
+export interface SnapshotSettings {
+  readonly intervalMs: number;
+  readonly restorePolicy: 'auto' | 'manual';
+  readonly verifyIntervalMs: number | null;
+  /** How long all snapshots are kept. After that, one per hour is kept. */
+  readonly keepAllMs: number;
+  readonly keepCount: number | null;
+  /** Absent if continuous backup is off. */
+  readonly changes?: { readonly delayMs: number; readonly fullIntervalMs: number };
+}
+
+/** Observes a whole world. */
+export interface WorldWatcher extends ProcessWatcher {
+  configChanged(event: ConfigChangeEvent): void;
+  happened?(event: WorldEvent): void;
+}
+
+/** The machines, the network and etcd, with one shared clock and random seed. */
+export class World implements SharedWorld {
+  readonly time = new VirtualTime();
+  readonly random: SeededRandom;
+  readonly links: Links;
+  /** Carries gossip only. The etcd model uses `links` directly. */
+  readonly network: GossipNetwork;
+  readonly etcd: EtcdModel;
+  readonly machines: SimulatedMachine[] = [];
+  readonly store: SimulatedStore | null;
+  /** Clusters that lost more disks than quorum tolerates, so acknowledged writes may be gone. */
+  readonly lostClusters = new Set<ClusterId>();
+  /** When all machines were rolled back to an older copy, and when that copy was made. */
+  readonly #rollBacks: { readonly copiedAtMs: number; readonly atMs: number }[] = [];
+  /** Lineages that an operator discarded by name. */
+  readonly givenUp = new Set<string>();
+  /** Clusters that an operator declared lost, and asked e2d to rebuild. */
+  readonly replaced = new Set<ClusterId>();
+  /** The cluster sizes that an operator requested. */
+  readonly requestedSizes = new Set<number>();
+  /** The members that an operator asked to leave. */
+  readonly askedToLeave = new Set<MemberId>();
+  /** The machines that were not members when a phase of a CA rotation ended. */
+  readonly absentFromRotation = new Set<SimulatedMachine>();
+  /** The disks of unrelated clusters, by cluster ID. */
+  readonly strangers = new Map<ClusterId, EtcdDisk>();
+  /** The cluster records of the unrelated clusters that also run e2d, by cluster ID. */
+  readonly neighbourRecords = new Map<ClusterId, string>();
+  /** When an operator last deleted keys, possibly including e2d's own. */
+  keysDeletedAtMs: number | null = null;
+  hasCertificates = false;
+  /** The CA rotation phase, or null if there is no rotation. */
+  rotationPhase: RotationPhase | null = null;
+  readonly #settings: ClusterSettings;
+  readonly #watchers: readonly WorldWatcher[];
+
+  constructor(seed: number, settings: ClusterSettings, watchers: readonly WorldWatcher[]) {
+    this.random = new SeededRandom(seed);
+    this.#settings = settings;
+    this.#watchers = watchers;
+    this.links = new Links(this.random.fork());
+    this.network = new GossipNetwork(this.time, this.links);
+    this.etcd = new EtcdModel(
+      {
+        clock: this.time,
+        random: this.random.fork(),
+        reaches: (from, to) => this.links.reaches(from, to) && this.#isTrusted(from, to),
+        distrusts: (from, to) => this.distrusts(from, to),
+        latencyMs: (from, to) => this.links.latencyMs(from, to),
+      },
+      {
+        onConfigChange: (event) => {
+          for (const watcher of watchers) watcher.configChanged(event);
+        },
+      },
+    );
+    this.store =
+      settings.snapshots &&
+      new SimulatedStore({
+        passed: (delayMs) => this.passed(delayMs),
+        onChange: (change) => this.happened(change),
+      });
+    this.links.onChange = () => this.etcd.linksChanged();
+    this.addMachines();
+  }
+
+  /** Adds a full set of machines with new names and addresses. They only know of one another. */
+  addMachines(): readonly SimulatedMachine[] {
+    const numbers = Array.from(
+      { length: this.#settings.size },
+      (_, at) => this.machines.length + at + 1,
+    );
+    const added = numbers.map(
+      (number) =>
+        new SimulatedMachine(this, configOf(this.#settings, number, numbers.map(addressOf)), {
+          random: this.random.fork(),
+          watcher: this,
+        }),
+    );
+    for (const machine of added) this.machines.push(machine);
+    return added;
+  }
+
+  onProcessStart(e2dProcess: SimulatedE2dProcess): void {
+    for (const watcher of this.#watchers) watcher.onProcessStart(e2dProcess);
+  }
+
+  stepped(e2dProcess: SimulatedE2dProcess, entry: DriverEntry): void {
+    for (const watcher of this.#watchers) watcher.stepped(e2dProcess, entry);
+  }
+
+  happened(event: WorldEvent): void {
+    if (event.kind === 'ordered' && event.order.lineage !== null) {
+      this.givenUp.add(event.order.lineage);
+      if (event.order.kind === 'rebuild') this.#recordReplaced(event.order.lineage, event.machine);
+    }
+    for (const watcher of this.#watchers) watcher.happened?.(event);
+  }
+
+  /**
+   * Notes the cluster of a lineage as replaced. Until a cluster has written its record, only the
+   * disk of the machine that got the request identifies it.
+   */
+  #recordReplaced(lineage: string, machineName: string): void {
+    const recorded = this.etcd.acknowledged.find(
+      ({ key, value }) => key === clusterRecordKey && value?.includes(JSON.stringify(lineage)),
+    );
+    const disk = this.machines.find(({ name }) => name === machineName)?.disk;
+    const onDisk = disk?.everything[0] ?? disk?.data;
+    const clusterId = (recorded ?? onDisk)?.clusterId;
+    if (clusterId !== undefined) this.replaced.add(clusterId);
+  }
+
+  /** Returns our clusters that first ran after this one did. */
+  successorsOf(clusterId: ClusterId): readonly ClusterId[] {
+    const ids = this.clusterIds;
+    return ids.includes(clusterId) ? ids.slice(ids.indexOf(clusterId) + 1) : [];
+  }
+
+  hasSuccessor(clusterId: ClusterId): boolean {
+    return this.successorsOf(clusterId).length > 0;
+  }
+
+  issuerAt(host: string): Issuer | null {
+    const machine = this.machines.find(({ address }) => address === host);
+    return machine?.etcd?.isRunning === true ? machine.certificates.issuer : null;
+  }
+
+  distrusts(from: string, to: string): boolean {
+    if (this.#isTrusted(from, to)) return false;
+    return (
+      this.issuerAt(to) !== null && this.links.reaches(from, to) && this.links.reaches(to, from)
+    );
+  }
+
+  /**
+   * Tells whether two hosts accept each other's certificates. Clients always have one that every
+   * member accepts.
+   */
+  #isTrusted(from: string, to: string): boolean {
+    if (this.rotationPhase === null || from === to) return true;
+    const [one, other] = [from, to].map((host) =>
+      this.machines.find(({ address }) => address === host),
+    );
+    return !one || !other || trustEachOther(inUseOn(one), inUseOn(other));
+  }
+
+  /**
+   * Records the loss of a machine's disk, whether or not quorum survives it. An empty disk is not a
+   * loss.
+   */
+  recordDiskLoss(machine: SimulatedMachine): void {
+    const { isEmpty, everything } = machine.disk;
+    if (isEmpty && everything.length === 0) return;
+    // An unmounted disk is lost like any other.
+    for (const { clusterId } of everything) {
+      if (!this.canLoseDiskOf(machine)) this.lostClusters.add(clusterId);
+    }
+    machine.dataLost = true;
+  }
+
+  /**
+   * Checks whether a quorum of voter disks remains without this machine's disk. Losing more is a
+   * disaster, which loses acknowledged writes.
+   */
+  canLoseDiskOf(machine: SimulatedMachine): boolean {
+    const data = machine.disk.data ?? machine.disk.kept;
+    if (data === null) return false;
+    const voters =
+      this.etcd
+        .clusters()
+        .get(data.clusterId)
+        ?.members.filter((m) => !m.learner) ?? [];
+    const hasOtherDisk = (voter: Member) =>
+      this.machines.some(({ disk }) => disk !== machine.disk && disk.kept?.memberId === voter.id);
+    return voters.filter(hasOtherDisk).length >= quorumOf(voters.length);
+  }
+
+  /**
+   * Checks whether this machine's disk can safely be rolled back to an older copy. Every other
+   * voter must have all entries known to be committed, so that no quorum can miss them.
+   */
+  canRollBackDisk({ disk: { kept } }: SimulatedMachine): boolean {
+    if (kept === null) return false;
+    const { clusterId, memberId } = kept;
+    const members = this.etcd.clusters().get(clusterId)?.members ?? [];
+    const others = members.filter(({ id, learner }) => !learner && id !== memberId);
+    const logs = this.machines.flatMap(({ disk }) =>
+      disk.kept?.clusterId === clusterId ? [disk.kept] : [],
+    );
+    const committed = Math.max(...logs.map(({ commit }) => commit));
+    const hasAll = ({ id }: Member) =>
+      logs.some((log) => log.memberId === id && lastIndex(log) >= committed);
+    return others.length > 0 && others.every(hasAll);
+  }
+
+  /** The number of times that all machines were rolled back so far. */
+  get rollBackCount(): number {
+    return this.#rollBacks.length;
+  }
+
+  recordRollback(copiedAtMs: number): void {
+    this.#rollBacks.push({ copiedAtMs, atMs: this.time.nowMs() });
+  }
+
+  /**
+   * Checks whether a rollback of all machines undid this point in time: the copy was made before
+   * it, and restored after it.
+   */
+  isForgotten({ atMs }: { readonly atMs: number }): boolean {
+    return this.#rollBacks.some((one) => atMs > one.copiedAtMs && atMs <= one.atMs);
+  }
+
+  /** The ids of all clusters in which a node of ours ever ran. */
+  get clusterIds(): readonly ClusterId[] {
+    return [...this.etcd.clusterIds].filter((id) => !this.strangers.has(id));
+  }
+
+  /**
+   * The writes that our clusters acknowledged, except those that a rollback of all machines undid.
+   */
+  get acknowledged(): readonly AcknowledgedWrite[] {
+    return this.etcd.acknowledged.filter(
+      (write) => !this.strangers.has(write.clusterId) && !this.isForgotten(write),
+    );
+  }
+
+  /** Resolves when this much time has passed. */
+  passed(delayMs: number): Promise<void> {
+    return new Promise((resolve) => void this.time.setTimeout(resolve, delayMs));
+  }
+}
+
+/** While etcd is stopped, only e2d connects, and it trusts the CAs in the files. */
+function inUseOn({ certificates, etcd }: SimulatedMachine): CertificateFiles {
+  return etcd?.isRunning ? certificates : { ...certificates, inEtcd: certificates.trusted };
+}
+
+const [clientPort, peerPort, gossipPort] = [2379, 2380, 7980];
+
+const addressOf = (number: number) => `10.0.0.${number}`;
+
+function configOf(
+  settings: ClusterSettings,
+  number: number,
+  addresses: readonly string[],
+): NodeConfig {
+  const host = addressOf(number);
+  const client = `http://${host}:${clientPort}`;
+  const peer = `http://${host}:${peerPort}`;
+  const gossip = { host, port: gossipPort };
+  return {
+    name: `n${number}`,
+    dataDir: '/var/lib/etcd',
+    stateDir: '/var/lib/etcd/e2d',
+    host,
+    urls: {
+      clientListen: [client],
+      clientAdvertise: client,
+      peerListen: [peer],
+      peerAdvertise: peer,
+    },
+    gossip: { ...gossip, advertise: gossip },
+    remoteControl: null,
+    http: null,
+    discovery: { methods: [], doToken: null },
+    zone: null,
+    gossipLabel: null,
+    kubernetesService: { namespace: 'db', name: 'etcd' },
+    bootstrapAddresses: addresses.map((address) => ({ host: address, port: gossipPort })),
+    requiredSize: settings.size,
+    healthCheckIntervalMs: Math.min(60_000, settings.healthCheckTimeoutMs / 5),
+    healthCheckTimeoutMs: settings.healthCheckTimeoutMs,
+    bootstrapTimeoutMs: settings.bootstrapTimeoutMs,
+    learnerTimeoutMs: settings.learnerTimeoutMs,
+    maxRemovalsPerHour: settings.maxRemovalsPerHour,
+    defragMaxStallMs: 30_000,
+    etcd: {
+      binDir: null,
+      cacheDir: '/var/cache/e2d',
+      version: null,
+      releasesUrl: null,
+      extraArgs: [],
+      passEnv: [],
+    },
+    tls: null,
+    caKeyFile: null,
+    gossipKeyFile: null,
+    snapshots: settings.snapshots && snapshotConfigOf(settings.snapshots),
+    onExit: settings.onExit,
+    observes: false,
+    logLevel: 'info',
+    logFormat: 'json',
+    verbose: false,
+    warnings: [],
+  };
+}
+
+function snapshotConfigOf(settings: SnapshotSettings): SnapshotConfig {
+  const { intervalMs, restorePolicy, verifyIntervalMs, keepAllMs, keepCount } = settings;
+  return {
+    url: 'file:///var/backups/etcd',
+    compression: false,
+    encryptionKeyFile: null,
+    readKeyFiles: [],
+    backupDelayMs: settings.changes?.delayMs ?? null,
+    fullIntervalMs: settings.changes?.fullIntervalMs ?? 24 * 3_600_000,
+    restoreTimeTargetMs: null,
+    // Simulated segments have no bytes to merge.
+    isCompacting: false,
+    intervalMs,
+    retention: { allMs: keepAllMs, hourlyMs: 3_600_000, dailyMs: 86_400_000, count: keepCount },
+    verifyIntervalMs,
+    restorePolicy,
+    presumeLostAfterMs: null,
+    controlStore: false,
+    schedule: null,
+    store: {
+      s3: {
+        endpoint: null,
+        region: null,
+        accessKey: null,
+        roleSessionName: null,
+        spacesKey: null,
+      },
+    },
+  };
+}

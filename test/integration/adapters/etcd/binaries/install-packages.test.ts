@@ -1,0 +1,127 @@
+import { readdir } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import type { AptSuite } from '../../../../../src/adapters/etcd/binaries/apt.ts';
+import {
+  parseVersionPin,
+  supportOf,
+} from '../../../../../src/adapters/etcd/binaries/etcd-version.ts';
+import { installEtcd } from '../../../../../src/adapters/etcd/binaries/install.ts';
+import { installFromSuites } from '../../../../../src/adapters/etcd/binaries/install-packages.ts';
+import {
+  firstExecutable,
+  readBinaryVersion,
+} from '../../../../../src/adapters/etcd/binaries/probe-binaries.ts';
+import type { EtcdInstallProgress } from '../../../../../src/adapters/etcd/binaries/progress.ts';
+import { type FakeSuite, suiteOf, writeRepository } from './apt-repository.ts';
+import { temporaryDirectory } from './fake-etcd.ts';
+import { answers, serve } from './release-server.ts';
+
+const pathDirs = (process.env['PATH'] ?? '').split(delimiter);
+const aptGet = await firstExecutable('apt-get', pathDirs);
+
+const old: FakeSuite = { suite: 'old', version: '3.4.23', packageVersion: '3.4.23-4+b4' };
+const newer: FakeSuite = { suite: 'newer', version: '3.5.16', packageVersion: '3.5.16-4' };
+const newest: FakeSuite = { suite: 'newest', version: '3.5.30', packageVersion: '3.5.30-2' };
+
+/** Sets up a package repository on disk and an empty cache to install into. */
+async function createFixture(...fakeSuites: FakeSuite[]) {
+  const temporary = await temporaryDirectory();
+  const repository = join(temporary.path, 'repository');
+  const cacheDir = join(temporary.path, 'cache');
+  const suites = await writeRepository(repository, fakeSuites);
+  const refusals: string[] = [];
+  return {
+    suites,
+    refusals,
+    missing: suiteOf(repository, 'missing'),
+    install(from: readonly AptSuite[] = suites, wanted?: string) {
+      const signal = AbortSignal.timeout(60_000);
+      const pin = wanted === undefined ? null : parseVersionPin(wanted);
+      const onProgress = (event: EtcdInstallProgress) => {
+        if (event.kind === 'refused') refusals.push(event.reason);
+      };
+      return installFromSuites(from, { pin, cacheDir, env: process.env, signal, onProgress });
+    },
+    cached: () => readdir(cacheDir),
+    [Symbol.asyncDispose]: () => temporary[Symbol.asyncDispose](),
+  };
+}
+
+describe.skipIf(aptGet === null)('distribution packages', () => {
+  test('come from the first suite with a supported etcd', async () => {
+    await using fixture = await createFixture(old, newer, newest);
+    const installed = await fixture.install();
+    expect(installed).toMatchObject({
+      version: '3.5.16',
+      source: 'packages etcd-server and etcd-client 3.5.16-4 of newer',
+      warnings: [],
+    });
+    expect(fixture.refusals).toEqual(['old: only etcd 3.4.23 is available']);
+    expect(await fixture.cached()).toEqual(['3.5.16']);
+  });
+
+  test('are skipped with a reason if they do not run on this machine', async () => {
+    const behaviour = 'echo "version GLIBC_9.9 not found" >&2; exit 1';
+    await using fixture = await createFixture({ ...newer, behaviour }, newest);
+    expect((await fixture.install()).version).toBe('3.5.30');
+    expect(fixture.refusals).toEqual([
+      expect.stringMatching(/^newer: etcd failed \(1\): .*GLIBC_9\.9 not found/),
+    ]);
+    expect(await fixture.cached()).toEqual(['3.5.30']);
+  });
+
+  test('are used past their end of life, with a warning, if there are no others', async () => {
+    await using fixture = await createFixture({ ...old, without: ['etcdutl'] });
+    const installed = await fixture.install([...fixture.suites, fixture.missing]);
+    expect(installed).toMatchObject({ version: '3.4.23', etcdutl: null });
+    expect(installed.warnings).toEqual([expect.stringMatching(/has reached end of life/)]);
+  });
+
+  test('must match the pinned version', async () => {
+    await using fixture = await createFixture(old, newer, newest);
+    expect((await fixture.install(fixture.suites, '3.5.30')).version).toBe('3.5.30');
+    expect((await fixture.install(fixture.suites, '3.4')).version).toBe('3.4.23');
+    await expect(fixture.install(fixture.suites, '3.6')).rejects.toThrow(
+      'old: only etcd 3.4.23 is available; newer: only etcd 3.5.16 is available; newest: ' +
+        'only etcd 3.5.30 is available',
+    );
+  });
+
+  test('must have the same version for server and client', async () => {
+    await using fixture = await createFixture({ ...newer, clientVersion: '3.5.15-1' }, newest);
+    expect((await fixture.install()).version).toBe('3.5.30');
+    expect(fixture.refusals).toEqual([
+      'newer: no matching etcd-server and etcd-client packages are available',
+    ]);
+  });
+
+  test('come from the next suite if the mirror lacks the first', async () => {
+    await using fixture = await createFixture(newest);
+    expect((await fixture.install([fixture.missing, ...fixture.suites])).version).toBe('3.5.30');
+    expect(fixture.refusals).toHaveLength(1);
+    expect(await fixture.cached()).toEqual(['3.5.30']);
+  });
+});
+
+describe.skipIf(aptGet === null)(
+  'on this machine, when the official releases are unavailable',
+  () => {
+    test('a supported etcd comes from the configured mirror', async () => {
+      await using temporary = await temporaryDirectory();
+      await using server = await serve(answers.status(503));
+      const env = { ...process.env, E2D_ETCD_RELEASES_URL: server.url };
+      const events: EtcdInstallProgress[] = [];
+      const signal = AbortSignal.timeout(170_000);
+      const cacheDir = temporary.path;
+      const onProgress = (event: EtcdInstallProgress) => void events.push(event);
+      const installed = await installEtcd({ cacheDir, env, signal, onProgress });
+      expect(supportOf(installed.version)).toBe('supported');
+      expect(installed.source).toMatch(/^packages etcd-server and etcd-client /);
+      expect(await readBinaryVersion(installed.etcd, signal)).toBe(installed.version);
+      expect(await readdir(cacheDir)).toEqual([installed.version]);
+      expect(events[0]).toMatchObject({ kind: 'refused', source: 'official releases' });
+      expect(events.at(-1)).toMatchObject({ kind: 'installed', version: installed.version });
+    });
+  },
+);

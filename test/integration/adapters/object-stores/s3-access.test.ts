@@ -1,0 +1,108 @@
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { removeSnapshot } from '../../../../src/cluster/backup/retention/prune.ts';
+import { CertificateAuthority } from '../../../support/certificates.ts';
+import { startS3Server } from '../../../support/s3-server/s3-server.ts';
+import { bodyOf, bounds, KEY, mebibytes, openStore, start, startServer } from './s3-fixture.ts';
+
+/**
+ * Starts a proxy that forwards every host name to `to`, and records the credentials it receives.
+ */
+async function startProxy(to: string) {
+  const asked: string[] = [];
+  const proxy = createServer().on('connect', (request, socket) => {
+    asked.push(`${request.url} ${request.headers['proxy-authorization']}`);
+    const { hostname, port } = new URL(to);
+    const upstream = connect(Number(port), hostname, () => {
+      socket.write('HTTP/1.1 200 OK\r\n\r\n');
+      upstream.pipe(socket).pipe(upstream);
+    });
+    for (const side of [socket, upstream]) side.on('error', () => undefined);
+  });
+  proxy.listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  onTestFinished(() => void proxy.close());
+  const { port } = proxy.address() as AddressInfo;
+  return { url: `http://ann:hunter2@127.0.0.1:${port}`, asked };
+}
+
+test('a virtual-hosted bucket works through a proxy and with a private CA', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-s3-access-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const ca = new CertificateAuthority();
+  const dnsNames = ['s3.test', '*.s3.test'];
+  const server = await startS3Server({
+    buckets: ['backups'],
+    credentials: [{ accessKeyId: KEY.id, secretAccessKey: KEY.secret }],
+    tls: ca.issue('s3', [], { dnsNames }),
+  });
+  onTestFinished(() => server.close());
+  const proxy = await startProxy(server.url);
+  const caCertFile = join(directory, 'ca.pem');
+  await writeFile(caCertFile, ca.certificate);
+  const connection = { endpoint: 'https://s3.test:9000', proxy: proxy.url, isHostStyle: true };
+  const { objects } = await openStore(server, { ...connection, caCertFile });
+  await objects.create('it', bodyOf('x'), bounds());
+  expect(server.objects()).toEqual([{ bucket: 'backups', key: 'prod/etcd/it', sizeBytes: 1 }]);
+  expect(server.headersOf('backups', 'prod/etcd/it')).toMatchObject({
+    'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
+  });
+  const login = `Basic ${Buffer.from('ann:hunter2').toString('base64')}`;
+  expect(new Set(proxy.asked)).toEqual(new Set([`backups.s3.test:9000 ${login}`]));
+
+  const withoutCa = await openStore(server, connection);
+  await expect(withoutCa.objects.list('', bounds())).rejects.toMatchObject({
+    code: 'E2D_STORE_UNREACHABLE',
+    message: expect.not.stringContaining('hunter2'),
+  });
+  const missing = openStore(server, { caCertFile: join(directory, 'none.pem') });
+  await expect(missing).rejects.toMatchObject({ code: 'E2D_TLS_FILE' });
+});
+
+describe('an upload', () => {
+  test('is verified by the service’s checksum', async () => {
+    const { server, objects } = await start();
+    expect(await objects.create('small', bodyOf('x'), bounds())).toBe(true);
+    expect(await objects.create('large', mebibytes(12), bounds())).toBe(true);
+    server.faults.add({ operation: 'UploadPart', times: 1, loseAnswer: true });
+    expect(await objects.create('larger', mebibytes(12), bounds())).toBe(true);
+  });
+
+  test('is verified by AWS, starting with the first object', async () => {
+    const server = await startServer();
+    vi.stubEnv('AWS_ENDPOINT_URL_S3', server.url);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { objects } = await openStore(server, { endpoint: null });
+    expect(await objects.create('large', mebibytes(12), bounds())).toBe(true);
+    expect(await objects.create('small', bodyOf('x'), bounds())).toBe(true);
+  });
+
+  test('is reported as unverified if the service has no checksums', async () => {
+    const { server, objects } = await start();
+    server.faults.checksums = false;
+    expect(await objects.create('small', bodyOf('x'), bounds())).toBe(false);
+    expect(await objects.create('large', mebibytes(12), bounds())).toBe(false);
+    expect(server.requests.filter(({ status }) => status === 400)).toHaveLength(1);
+  });
+});
+
+test('a locked object is distinguished from denied access', async () => {
+  const { server, objects } = await start();
+  for (const key of ['id/_etcd_backup.meta', 'id/e2d.json', 'other']) {
+    await objects.create(key, bodyOf('x'), bounds());
+  }
+  server.lock('backups', 'prod/etcd/id/_etcd_backup.meta');
+  await expect(removeSnapshot(objects, 'id', bounds())).rejects.toMatchObject({
+    code: 'E2D_STORE_LOCKED',
+  });
+  expect(server.objects()).toHaveLength(3);
+  server.faults.add({ operation: 'DeleteObject', status: 403 });
+  await expect(objects.remove('other', bounds())).rejects.toMatchObject({
+    code: 'E2D_STORE_DENIED',
+  });
+});

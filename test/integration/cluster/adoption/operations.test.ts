@@ -1,0 +1,102 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { TestCluster } from '../../../support/cluster.ts';
+import { cacheDir } from '../../../support/etcd-versions.ts';
+import { startPlainEtcd } from '../../../support/plain-etcd.ts';
+import { identityOf } from '../../../support/recovery.ts';
+import { fileTestStore } from '../../../support/shelf.ts';
+import type { TestNode } from '../../../support/test-node.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+/** Starts plain etcd members, and adopts the first one without restarting it. */
+async function startAdoptedCluster(
+  version: string,
+  { size = 1, flags = [] as readonly string[] } = {},
+) {
+  vi.stubEnv('E2D_ETCD_BIN_DIR', '');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const cluster = new TestCluster({ size, flags: ['--etcd-cache-dir', cacheDir, ...flags] });
+  onTestFinished(() => cluster.destroy());
+  for (const node of cluster.nodes) await startPlainEtcd(cluster, node, join(cacheDir, version));
+  await cluster.isHealthy();
+  const node = cluster.node(0);
+  const pid = node.etcdPid;
+  await node.gateway.put('/app/key', 'before adoption', 10_000);
+  await expectSuccess(node, 'adopt', '--yes', '--config', `${node.dataDir}.yaml`);
+  node.start();
+  await node.isSettled();
+  expect(node.etcdPid).toBe(pid);
+  return { cluster, node, pid };
+}
+
+async function expectSuccess(node: TestNode, ...args: readonly string[]): Promise<void> {
+  const { code, stdout, stderr } = await node.run(...args);
+  expect(code, `${stdout}${stderr}${code === 0 ? '' : await node.explain()}`).toBe(0);
+}
+
+async function expectServes(node: TestNode, version: string): Promise<void> {
+  await node.isSettled();
+  expect(await node.gateway.status()).toMatchObject({ version });
+  expect(await node.gateway.list('/app/')).toMatchObject([{ value: 'before adoption' }]);
+}
+
+test.for([
+  ['upgraded', '3.5.30', '3.6.14'],
+  ['downgraded', '3.6.14', '3.5.30'],
+] as const)('an adopted etcd is %s', async ([, from, to]) => {
+  const { node } = await startAdoptedCluster(from);
+  await expectSuccess(node, 'cluster', 'set', '--etcd-version', to, '--yes', '--wait');
+  await expectServes(node, to);
+});
+
+test('an adopted etcd is defragmented, and restarted by the next e2d', async () => {
+  const { node, pid } = await startAdoptedCluster('3.5.30');
+  await expectSuccess(node, 'defrag', 'n1', '--yes');
+  await node.killE2d();
+  node.start();
+  await node.isSettled();
+  expect(node.etcdPid).toBe(pid);
+  await expectSuccess(node, 'restart', '--all', '--yes', '--wait');
+  expect(node.etcdPid).not.toBe(pid);
+  await expectServes(node, '3.5.30');
+});
+
+test('an adopted etcd gets a second and third member, and then new settings', async () => {
+  const { cluster, node, pid } = await startAdoptedCluster('3.5.30');
+  const flags = ['--bootstrap-addrs', `${node.host}:7980`];
+  await expectSuccess(node, 'cluster', 'set', '--size', '3', '--yes');
+  for (const _ of [2, 3]) cluster.addNode({ size: 3, flags }).start();
+  await cluster.isHealthy(cluster.nodes, 120_000);
+  for (const member of cluster.nodes) await member.isSettled();
+  expect(node.etcdPid).toBe(pid);
+  await expectSuccess(node, 'cluster', 'set', '--etcd', 'max-txn-ops=200', '--yes', '--wait');
+  expect(await readFile(`/proc/${node.etcdPid}/cmdline`, 'utf8')).toContain('--max-txn-ops=200\0');
+  await expectServes(node, '3.5.30');
+});
+
+test('an adopted etcd is restored from a snapshot', async () => {
+  const { shelf, remove } = fileTestStore();
+  onTestFinished(remove);
+  const { cluster, node } = await startAdoptedCluster('3.5.30', { flags: shelf.flags });
+  const { id } = await shelf.hasSnapshot((await node.gateway.status()).revision, { cluster });
+  await node.gateway.put('/app/key', 'a mistake', 10_000);
+  const { lineage } = await identityOf(node);
+  await expectSuccess(node, 'restore', id, '--yes', '--lineage', `${lineage}`, ...shelf.access);
+  await expectServes(node, '3.5.30');
+});
+
+test('an adopted etcd that has lost quorum is recovered', async () => {
+  const { cluster, node } = await startAdoptedCluster('3.5.30', { size: 3 });
+  const { lineage } = await identityOf(node);
+  const [, ...lost] = cluster.nodes;
+  for (const member of lost) await member.killEtcd();
+  await node.isInState(/quorum\.lost/, 60_000);
+  await expectSuccess(node, 'recover', '--source', 'this-node', '--yes', '--lineage', `${lineage}`);
+  await waitUntil(async () => (await identityOf(node)).lineage !== lineage, {
+    what: 'the node has a new lineage',
+    withinMs: 60_000,
+    explain: () => node.explain(),
+  });
+  await expectServes(node, '3.5.30');
+});

@@ -1,0 +1,210 @@
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { formatUtcSeconds } from '../../../../src/adapters/x509/expiry.ts';
+import { readCertificates } from '../../../../src/adapters/x509/read-certificates.ts';
+import type { TlsFiles } from '../../../../src/base/config/node-config.ts';
+import { CertificateWatch } from '../../../../src/cluster/certificates/watch.ts';
+import { callE2d } from '../../../support/call-e2d.ts';
+import { CertificateAuthority } from '../../../support/certificates.ts';
+import { waitUntil } from '../../../support/wait-until.ts';
+
+const dayMs = 86_400_000;
+const url = 'https://127.0.0.1:2379';
+const urls = { clientAdvertise: url, clientListen: [url], peerAdvertise: url, peerListen: [url] };
+const defaultCa = new CertificateAuthority();
+const longLivedCa = new CertificateAuthority('lasting', { to: new Date(Date.now() + 900 * dayMs) });
+
+async function createTlsFiles(signedBy = defaultCa) {
+  const directory = await mkdtemp(join(tmpdir(), 'e2d-watch-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  const pair = (name: string) => ({
+    certFile: join(directory, `${name}.crt`),
+    keyFile: join(directory, `${name}.key`),
+  });
+  const peer = pair('peer');
+  const caCertFile = join(directory, 'ca.crt');
+  const pairs = { server: peer, peer, client: peer };
+  const files = { caCertFile, peerCaCertFile: caCertFile, clientCertAuth: true, ...pairs };
+  const renew = async (host = '127.0.0.1') => {
+    const { certificate, key } = signedBy.issue('member', [host]);
+    await writeFile(peer.keyFile, key);
+    await writeFile(peer.certFile, certificate);
+    return certificate;
+  };
+  await writeFile(files.caCertFile, signedBy.certificate);
+  const first = await renew();
+  return { files: files as TlsFiles, renew, first };
+}
+
+/** A clock whose timers and wall time the test controls. */
+class ManualClock {
+  /**
+   * The clock starts slightly ahead, so that certificates issued during the test are already valid.
+   */
+  now = new Date(Date.now() + 600_000);
+  due: (() => void) | null = null;
+  wallTime() {
+    return this.now;
+  }
+  setTimeout(run: () => void) {
+    this.due = run;
+    return run;
+  }
+  clearTimeout() {
+    this.due = null;
+  }
+}
+
+async function start(files: TlsFiles, caKeyFile: string | null = null) {
+  const clock = new ManualClock();
+  const said: string[] = [];
+  const record = (message: string) => void said.push(message);
+  const log = { info: record, warn: record };
+  const watch = await CertificateWatch.start(files, { clock, log, caKeyFile, urls });
+  onTestFinished(() => watch.stop());
+  const refresh = async () => {
+    const run = clock.due;
+    clock.due = null;
+    run?.();
+    await waitUntil(() => clock.due !== null, { what: 'the check has finished', withinMs: 5_000 });
+  };
+  return { clock, said, watch, refresh };
+}
+
+test('a renewed certificate is used after the next check, and logged once', async () => {
+  const { files, renew, first } = await createTlsFiles();
+  const { said, watch, refresh } = await start(files);
+  expect(String(watch.shown().certificate)).toBe(first);
+  const loggedCount = said.length;
+  const second = await renew();
+  await refresh();
+  await refresh();
+  expect(String(watch.shown().certificate)).toBe(second);
+  expect(said.slice(loggedCount)).toEqual(['Loaded the renewed certificates.']);
+});
+
+test('each expiry stage is logged once and appears in the warnings', async () => {
+  const { files } = await createTlsFiles();
+  const { clock, said, watch, refresh } = await start(files);
+  // The remedy for the node's certificate names the CA's file too.
+  const linesAbout = (path: string) =>
+    said.filter((line) => line.includes(path) && !line.includes(files.peer.certFile));
+  expect(linesAbout(files.caCertFile)).toHaveLength(1);
+  expect(linesAbout(files.caCertFile)[0]).toContain('in less than a day');
+  await refresh();
+  expect(linesAbout(files.caCertFile)).toHaveLength(1);
+  clock.now = new Date(clock.now.getTime() + 2 * dayMs);
+  await refresh();
+  await refresh();
+  expect(linesAbout(files.caCertFile)).toHaveLength(2);
+  expect(watch.warnings()).toContainEqual(expect.stringContaining('ca.crt expired at'));
+  expect(watch.report().find(({ role }) => role === 'ca')?.leftMs).toBeLessThan(0);
+});
+
+describe('the remedy for an expiring certificate', () => {
+  test('is a command that works as printed', async () => {
+    const { files, first } = await createTlsFiles(longLivedCa);
+    const { watch } = await start(files);
+    const [warning = ''] = watch.warnings();
+    const [, command = ''] = /renew it with "e2d ([^"]+ ca\.key)", where/.exec(warning) ?? [];
+    const caKey = join(dirname(files.caCertFile), 'elsewhere.key');
+    await writeFile(caKey, longLivedCa.key);
+    const renewed = await callE2d(...command.replace(/ca\.key$/, caKey).split(' '));
+    expect(renewed, warning).toMatchObject({ exit: 0, err: '' });
+    expect(await readFile(files.peer.certFile, 'utf8')).not.toBe(first);
+  });
+
+  test('is not shown for an automatically renewed certificate until it has expired', async () => {
+    const { files } = await createTlsFiles(longLivedCa);
+    const caKey = join(dirname(files.caCertFile), 'ca.key');
+    await writeFile(caKey, longLivedCa.key);
+    const { clock, said, watch, refresh } = await start(files, caKey);
+    expect(watch.warnings()).toEqual([]);
+    const { notBefore, notAfter } = readCertificates(await readFile(files.peer.certFile))[0] ?? {};
+    const thirdMs = (Number(notAfter) - Number(notBefore)) / 3;
+    const from = formatUtcSeconds(new Date(Number(notBefore) + 2 * thirdMs));
+    expect(said[0]).toContain(`in less than a day: it will be renewed automatically from ${from}.`);
+    clock.now = new Date(clock.now.getTime() + 2 * dayMs);
+    await refresh();
+    const { certFile } = files.peer;
+    const flags = `${certFile} --ca-cert ${files.caCertFile} --ca-key ${caKey}`;
+    expect(watch.warnings()).toEqual([
+      expect.stringContaining(`: renew it with "e2d pki renew ${flags}"`),
+    ]);
+  });
+
+  test('is given once, for the CA, if that expires just as soon', async () => {
+    const { files } = await createTlsFiles();
+    const { watch } = await start(files);
+    expect(watch.warnings()).toEqual([
+      expect.stringMatching(/ca\.crt expires .*"e2d pki renew --ca .*"e2d pki init /),
+      expect.stringMatching(
+        /peer\.crt expires .*: renewal cannot extend it beyond its CA, so renew \S+ca\.crt first$/,
+      ),
+    ]);
+  });
+});
+
+test('a CA key of no trusted CA is logged once, but not while a rotation trusts both', async () => {
+  const { files } = await createTlsFiles(longLivedCa);
+  const old = new CertificateAuthority('old');
+  const caKey = join(dirname(files.caCertFile), 'ca.key');
+  await writeFile(caKey, old.key);
+  const aboutKey = (said: string[]) => said.filter((line) => line.includes('matches no CA'));
+  expect(aboutKey((await start(files, caKey)).said)).toHaveLength(1);
+  await writeFile(files.caCertFile, longLivedCa.certificate + old.certificate);
+  const { said, refresh } = await start(files, caKey);
+  expect(aboutKey(said)).toEqual([]);
+  await writeFile(files.caCertFile, longLivedCa.certificate);
+  await refresh();
+  await refresh();
+  expect(aboutKey(said)).toEqual([expect.stringContaining('renewal is off')]);
+});
+
+test('a missing file causes a warning, and the previous certificate stays in use', async () => {
+  const { files, first } = await createTlsFiles();
+  const { watch, refresh } = await start(files);
+  await rm(files.peer.certFile);
+  await refresh();
+  expect(watch.warnings()).toContainEqual(
+    expect.stringMatching(/cannot read the certificate \S+peer\.crt/),
+  );
+  expect(String(watch.shown().certificate)).toBe(first);
+});
+
+test('a CA file that signed none of the certificates is not used until they match', async () => {
+  const { files } = await createTlsFiles();
+  const { said, watch, refresh } = await start(files);
+  const loggedCount = said.length;
+  const before = watch.shown().ca;
+  await writeFile(files.caCertFile, new CertificateAuthority('another').certificate);
+  await refresh();
+  await refresh();
+  expect(watch.shown().ca).toEqual(before);
+  expect(watch.warnings()).toContainEqual(
+    expect.stringContaining('cannot use the changed certificates yet'),
+  );
+  expect(
+    said
+      .slice(loggedCount)
+      .filter((line) => line.includes('cannot use the changed certificates yet')),
+  ).toHaveLength(1);
+  await writeFile(files.caCertFile, defaultCa.certificate);
+  await refresh();
+  expect(watch.warnings().join()).not.toContain('cannot use the changed certificates yet');
+});
+
+test('a certificate for another host causes a warning until it is replaced', async () => {
+  const { files, renew } = await createTlsFiles();
+  const { said, watch, refresh } = await start(files);
+  await renew('127.0.0.2');
+  await refresh();
+  const refused = 'etcd now uses certificates that clients or peers will reject: The certificate';
+  expect(watch.warnings()).toContainEqual(expect.stringContaining(refused));
+  expect(said.at(-1)).toContain('is not valid for 127.0.0.1');
+  await renew();
+  await refresh();
+  expect(watch.warnings().join()).not.toContain('clients or peers will reject');
+});

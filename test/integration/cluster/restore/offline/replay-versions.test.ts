@@ -1,0 +1,72 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { locateEtcd } from '../../../../../src/adapters/etcd/binaries/locate.ts';
+import { readKeysAt } from '../../../../../src/adapters/etcd/data-dir/database-keys.ts';
+import { readDatabaseLeases } from '../../../../../src/adapters/etcd/data-dir/database-leases.ts';
+import { walVersions } from '../../../../../src/cluster/restore/offline/wal-versions.ts';
+import { cacheDir, etcdVersions } from '../../../../support/etcd-versions.ts';
+import type { RandomHistory } from '../../../../support/random-history.ts';
+import {
+  base64,
+  changeAt,
+  enableAuthentication,
+  liveHistory,
+  methods,
+  putOf,
+  touchKeysTwice,
+} from './live-history.ts';
+
+const { signal } = new AbortController();
+
+/** The newest patch of every minor version whose WAL e2d writes. A missing one fails its test. */
+const versions = walVersions.map(
+  (minor) => etcdVersions.findLast((version) => version.startsWith(`${minor}.`)) ?? minor,
+);
+
+/** Returns a revision of 12 MB, which etcd 3.4 cannot read from its WAL. */
+function largeAt(revision: number) {
+  const value = Buffer.alloc(1_500_000);
+  const puts = Array.from({ length: 8 }, (_, index) => ({ ...putOf(`big-${index}`), value }));
+  return changeAt(revision, puts);
+}
+
+function useVersion(version: string) {
+  vi.stubEnv('E2D_ETCD_BIN_DIR', join(cacheDir, version));
+  onTestFinished(() => void vi.unstubAllEnvs());
+  return locateEtcd({ env: process.env, signal, onProgress: () => undefined });
+}
+
+test.each(versions.flatMap((version) => methods.map((method) => [version, method] as const)))(
+  'a replay on etcd %s through the %s has the hash of the live etcd',
+  async (version, method) => {
+    const binaries = await useVersion(version);
+    expect(binaries.version).toBe(version);
+    const before = (history: RandomHistory) => history.steps(50);
+    const options = { seed: 7, binaries, before, shortestTtl: 600 };
+    const { history, hashLike, replay } = await liveHistory(method, options);
+    await history.steps(100);
+    await history.call('kv/put', { key: base64('large'), value: base64('x'.repeat(1_500_000)) });
+    await touchKeysTwice(history);
+    const last = await history.note();
+    await history.close();
+    const replayOptions = { batchBytes: 1_000_000 };
+    for (const hash of history.hashes) expect(await hashLike(hash, replayOptions)).toEqual(hash);
+    expect(await replay([...history.changes, largeAt(last + 1)])).toBe(last + 1);
+  },
+);
+
+test.each([
+  [versions[0] ?? '', 'WAL'],
+  [versions.at(-1) ?? '', 'WAL'],
+  [versions.at(-1) ?? '', 'API'],
+] as const)('etcd %s replays through the %s with authentication', async (version, method) => {
+  const binaries = await useVersion(version);
+  const options = { binaries, before: enableAuthentication, login: 'root:secret' };
+  const { replay, file } = await liveHistory(method, options);
+  const leased = (revision: number) => changeAt(revision, [putOf(`${revision}`, { leaseId: '5' })]);
+  const first = { ...leased(2), leases: [{ id: '5', grantedSeconds: 600 }] };
+  expect(await replay([first, largeAt(3), leased(4)], { forgetBefore: () => 2 })).toBe(4);
+  const keys = await readKeysAt(file, { revision: 4, markOf: () => '' });
+  expect(keys.size).toBe(10);
+  expect(await readDatabaseLeases(file)).toEqual(new Map([['5', 600]]));
+});

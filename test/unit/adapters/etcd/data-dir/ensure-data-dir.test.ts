@@ -1,0 +1,18 @@
+import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ensureDataDir } from '../../../../../src/adapters/etcd/data-dir/ensure-data-dir.ts';
+
+test('creates a directory and its parents with mode 0700, also when called concurrently', async () => {
+  const parent = await mkdtemp(join(tmpdir(), 'e2d-folder-'));
+  onTestFinished(() => rm(parent, { recursive: true }));
+  const directory = join(parent, 'a', 'b');
+  await Promise.all([ensureDataDir(directory), ensureDataDir(directory)]);
+  for (const created of [join(parent, 'a'), directory])
+    expect((await stat(created)).mode & 0o777).toBe(0o700);
+});
+
+test('fails immediately if the file system refuses directories', async () => {
+  await expect(ensureDataDir('/proc/none/data')).rejects.toMatchObject({ code: 'E2D_DATA_DIR' });
+});

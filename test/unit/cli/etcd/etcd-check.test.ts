@@ -1,0 +1,94 @@
+import { expect, test } from 'vitest';
+import { knownOn } from '../../../../machines/versions/hazards.ts';
+import { checkReport, renderCheck } from '../../../../src/cli/etcd/check-report.ts';
+import type { MemberView } from '../../../../src/cluster/local-member/compare-members.ts';
+
+const newestOf = (minor: string) => ({ '3.5': '3.5.33', '3.6': '3.6.14' })[minor] ?? null;
+
+function runCheck(
+  members: readonly (readonly [version: string | null, hash: number | null])[],
+  ...kinds: readonly string[]
+) {
+  const views = members.map(
+    ([version, hash], at): MemberView => ({
+      name: `n${at + 1}`,
+      clientUrl: null,
+      clusterId: 'c1',
+      leader: 'n1',
+      members: '',
+      version,
+      hash,
+      revision: version === null ? null : 812,
+    }),
+  );
+  const comparison = { revision: 812, members: views, differences: [] };
+  const alarms = kinds.map((kind) => ({ memberId: '0', kind }));
+  const report = checkReport({ alarms, comparison, newestOf });
+  return { report, text: renderCheck(report) };
+}
+
+test('reports no issues for the latest etcd and identical data', () => {
+  const { report, text } = runCheck([
+    ['3.5.33', 7],
+    ['3.5.33', 7],
+  ]);
+  expect(report.isSound).toBe(true);
+  expect(text).toBe(
+    [
+      'n1 runs etcd 3.5.33: no known issues.',
+      'n2 runs etcd 3.5.33: no known issues.',
+      'All members have the same data at revision 812.',
+      '',
+      `The list of known issues is from ${knownOn}. A newer e2d may know of more.`,
+      '',
+    ].join('\n'),
+  );
+});
+
+test('lists known issues once per version, with the command that fixes them', () => {
+  const { report, text } = runCheck([
+    ['3.5.32', 7],
+    ['3.5.32', 7],
+    ['3.5.33', 7],
+  ]);
+  expect(report.isSound).toBe(false);
+  expect(text).toContain('n2 runs etcd 3.5.32: 2 known issues, fixed in 3.5.33.');
+  expect(text.match(/CVE-2026-73499 \(high\): .*; fixed in 3\.5\.33/g)).toHaveLength(1);
+  expect(text).toContain('To fix all of them, run: e2d cluster set --etcd-version 3.5.33\n');
+});
+
+test.each([
+  [
+    'an unreachable member',
+    [
+      ['3.5.33', 7],
+      [null, null],
+    ],
+    [],
+    /n2 is unreachable/,
+  ],
+  ['an alarm', [['3.5.33', 7]], ['nospace'], /nospace alarm is active/],
+  [
+    'a member with different data',
+    [
+      ['3.5.33', 7],
+      ['3.5.33', 8],
+      ['3.5.33', 7],
+    ],
+    ['corrupt'],
+    /data on n2 differs from the majority at revision 812\. Run "e2d node replace n2"/,
+  ],
+  [
+    'no majority',
+    [
+      ['3.5.33', 7],
+      ['3.5.33', 8],
+    ],
+    [],
+    /No majority agrees/,
+  ],
+] as const)('%s fails the check', (_, members, alarms, message) => {
+  const { report, text } = runCheck(members, ...alarms);
+  expect(report.isSound).toBe(false);
+  expect(text).toMatch(message);
+});

@@ -1,0 +1,67 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { type Clock, systemClock } from '../../../../src/base/clock/clock.ts';
+import type { OpenSnapshots } from '../../../../src/cluster/backup/open-snapshots.ts';
+import { StoreWatch } from '../../../../src/cluster/backup/store-watch.ts';
+import { buildEntry, buildRestoreTest } from './listing/build-entries.ts';
+
+/** Makes the watch poll the backup store without a pause until it is stopped. */
+const immediateClock: Clock = {
+  ...systemClock,
+  setTimeout: (run) => setImmediate(run),
+  clearTimeout: (timer) => clearImmediate(timer as NodeJS.Immediate),
+};
+
+test('every node warns that the latest restore test failed, not only the leader', async () => {
+  const failed = buildEntry({ revision: 200, proof: buildRestoreTest('failed') });
+  const listing = { entries: [buildEntry({ revision: 300 }), failed], unknown: [] };
+  const watch = new StoreWatch(
+    {
+      config: { backupDelayMs: null, intervalMs: 60_000 },
+      clock: immediateClock,
+      lineage: async () => failed.record.lineage,
+      revision: async () => 300,
+      onProblem: () => undefined,
+    },
+    {
+      open: async () =>
+        ({ catalogue: { list: async () => listing, store: {} } }) as unknown as OpenSnapshots,
+      remember: async () => undefined,
+    },
+  );
+  onTestFinished(() => watch.stop());
+  expect(watch.warnings()).toEqual([]);
+  watch.begin();
+  await expect.poll(() => watch.warnings()).toHaveLength(1);
+  const warning = `snapshot ${failed.id} failed its restore test: ${failed.proof?.sentence}`;
+  expect(watch.warnings()).toEqual([warning]);
+});
+
+test('S1: a read that began before a new snapshot does not record the older one', async () => {
+  const [older, newer] = [buildEntry({ revision: 200 }), buildEntry({ revision: 300 })];
+  const entries = [older];
+  const recorded = [];
+  const list = async () => ({ entries: [...entries], unknown: [] });
+  const takeSnapshotOnce = async () => {
+    if (entries.includes(newer)) return 300;
+    entries.unshift(newer);
+    watch.markListingStale();
+    return 300;
+  };
+  const watch = new StoreWatch(
+    {
+      config: { backupDelayMs: null, intervalMs: 60_000 },
+      clock: immediateClock,
+      lineage: async () => older.record.lineage,
+      revision: takeSnapshotOnce,
+      onProblem: () => undefined,
+    },
+    {
+      open: async () => ({ catalogue: { list, store: {} } }),
+      remember: async ({ revision }) => void recorded.push(revision),
+    },
+  );
+  onTestFinished(() => watch.stop());
+  watch.begin();
+  await expect.poll(() => recorded.length).toBeGreaterThan(0);
+  expect(recorded[0]).toBe(300);
+});

@@ -1,0 +1,96 @@
+import { expect, test, vi } from 'vitest';
+import type { OwnProbe } from '../../../../machines/probe-facts.ts';
+import type { DisputeStore } from '../../../../src/cluster/disk/host.ts';
+import { dataVerdicts } from '../../../../src/cluster/local-member/data-verdict.ts';
+import { clientUrlOf, member, status } from '../../../support/builders.ts';
+import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
+import { runningEtcd } from '../../node/scripted-host.ts';
+
+const serving = { linearizable: 'ok', alarms: [] } as unknown as OwnProbe;
+
+/** A node that started without comparing its data. The members respond with these hashes. */
+function lateComparison(
+  hashes: Record<string, number | null>,
+  copies: Record<string, boolean | null> = {},
+  dispute = memoryDisputeStore(),
+) {
+  const members = Object.keys(hashes).map((name) => member(name));
+  const endpoints = members.map(({ name }) =>
+    scriptedEndpoint(clientUrlOf(name), {
+      memberList: async () => ({ clusterId: 'c1', members }),
+      status: async () => ({ ...status(name), alarms: [] }),
+      wasSentDatabase: async () => {
+        if (copies[name] === null) throw new Error('it does not tell');
+        return copies[name] ?? false;
+      },
+      hashKv: async () => {
+        const hash = hashes[name];
+        if (hash == null) throw new Error('it is away');
+        return { hash, compactRevision: 1, revision: 900 };
+      },
+    }),
+  );
+  let nowMs = 0;
+  const recordCompared = vi.fn(async () => undefined);
+  const resources = {
+    own: scriptedEndpoint(clientUrlOf('a'), {}),
+    endpoints: scriptedPool(...endpoints),
+    clock: { nowMs: () => nowMs } as never,
+    etcd: { ...runningEtcd, recordCompared },
+    hasYetToCompare: true,
+    host: { dispute },
+  };
+  const verdictAt = dataVerdicts(resources);
+  const look = async (afterMs: number) => {
+    nowMs += afterMs;
+    verdictAt(serving);
+    await new Promise((done) => setImmediate(done));
+    return { ...verdictAt(serving), goesOn: resources.hasYetToCompare };
+  };
+  return { look, hashes, recordCompared, dispute };
+}
+
+test('S2: a late comparison finishes once a majority reports the same hash', async () => {
+  const { look, hashes, recordCompared } = lateComparison({ a: 7, b: null, c: null });
+  for (let count = 0; count < 20; count += 1) {
+    expect(await look(3_600_000), 'nothing was compared').toEqual({ goesOn: true });
+  }
+  hashes['b'] = 8;
+  expect(await look(3_600_000)).toEqual({ dataVerdict: { kind: 'disputed' }, goesOn: true });
+  expect(recordCompared).not.toHaveBeenCalled();
+  hashes['c'] = 7;
+  expect(await look(3_600_000)).toMatchObject({ goesOn: false });
+  expect(recordCompared, 'for the next e2d').toHaveBeenCalledOnce();
+});
+
+test('S2: a member that was sent the leader’s database does not count in outvoting another', async () => {
+  const hashes = { a: 7, b: 8, c: 8 };
+  const outvoted = { kind: 'differing', names: ['a'] };
+  expect((await lateComparison(hashes).look(0)).dataVerdict).toEqual(outvoted);
+  const five = lateComparison({ ...hashes, d: 8, e: 8 }, { c: true });
+  expect((await five.look(0)).dataVerdict).toEqual(outvoted);
+  const inconclusive = { dataVerdict: { ...outvoted, copies: ['c'] }, goesOn: true };
+  expect(await lateComparison(hashes, { c: null }).look(0), 'untold').toEqual(inconclusive);
+  const { look, dispute } = lateComparison(hashes, { c: true });
+  expect(await look(0)).toEqual(inconclusive);
+  const restarted = lateComparison({ ...hashes }, {}, dispute);
+  expect(await restarted.look(0), 'after all have been started anew').toEqual(inconclusive);
+  Object.assign(restarted.hashes, { b: 7, c: 7 });
+  expect(await restarted.look(60_000)).toEqual({ goesOn: false });
+  expect(await dispute.read()).toBeNull();
+});
+
+test('S2: a member that was sent the leader’s database does not confirm the leader’s data', async () => {
+  const { look } = lateComparison({ a: 8, b: 7, c: 8 }, { c: true });
+  expect(await look(0)).toMatchObject({ dataVerdict: { copies: ['c'] }, goesOn: true });
+});
+
+function memoryDisputeStore(): DisputeStore {
+  let known: readonly string[] | null = null;
+  return {
+    read: async () => known,
+    write: async (copies) => {
+      known = copies;
+    },
+  };
+}

@@ -1,0 +1,410 @@
+import { describe, expect, test, vi } from 'vitest';
+import type { ClusterDesiredState } from '../../../../machines/desired-state.ts';
+import type { MemberList, RaftProgress } from '../../../../machines/facts.ts';
+import type { MembershipChange } from '../../../../machines/membership/evidence.ts';
+import type { EtcdEndpoint, Operation } from '../../../../src/adapters/etcd/client/endpoint.ts';
+import { EtcdError, type EtcdErrorCode } from '../../../../src/adapters/etcd/client/etcd-error.ts';
+import { lockKey, removalKey } from '../../../../src/adapters/etcd/e2d-keys/keys.ts';
+import {
+  changeMembership,
+  replaceMember,
+} from '../../../../src/cluster/membership/change-membership.ts';
+import type { MembershipDeps } from '../../../../src/cluster/membership/locked-work.ts';
+import { lockedWorkLimitMs } from '../../../../src/cluster/membership/membership-lock.ts';
+import { createEffects } from '../../../../src/node/effects.ts';
+import {
+  clientUrlOf,
+  evidence,
+  member,
+  peer,
+  peerUrlOf,
+  policy,
+  raftSamples,
+  removalOfGone,
+  status,
+} from '../../../support/builders.ts';
+import { scriptedEndpoint, scriptedPool } from '../../adapters/etcd/scripted-endpoint.ts';
+import { nodeOn } from '../../node/scripted-host.ts';
+
+const three: MemberList = { clusterId: 'c1', members: evidence().members };
+const two: MemberList = { clusterId: 'c1', members: [member('a'), member('b')] };
+
+interface Script {
+  /** The successive results of the member list call. The last one repeats. */
+  readonly lists?: readonly MemberList[];
+  readonly removalsLastHour?: number;
+  readonly lockIsLost?: boolean;
+  /** The sizes in the cluster record. If absent, there is no record. */
+  readonly size?: ClusterDesiredState;
+  /** The error that etcd returns for every membership change. */
+  readonly fault?: EtcdError;
+  /** The leader's view of each member's log, or null if the leader cannot be queried. */
+  readonly progress?: RaftProgress | null;
+  readonly memberList?: EtcdEndpoint['memberList'];
+  /** Renews the lease of the lock. */
+  readonly renewLease?: EtcdEndpoint['renewLease'];
+}
+
+/**
+ * A cluster of `a`, `b` and the dead `c`, in which `a` makes changes. Records the calls to etcd.
+ */
+function cluster({ lists = [three, two], removalsLastHour = 0, ...script }: Script) {
+  const { fault, lockIsLost, memberList, progress, renewLease = async () => undefined } = script;
+  const record = { value: JSON.stringify({ lineage: 'l1', ...script.size }), modRevision: '1' };
+  const asked: string[] = [];
+  const revoked: string[] = [];
+  let leases = 6;
+  const writes: Operation[] = [];
+  const remainingLists = [...lists];
+  const removals = Array.from({ length: removalsLastHour }, (_, at) => ({
+    key: removalKey(`m${at}`),
+    value: '{}',
+    leaseId: '5',
+  }));
+  const endpoint = scriptedEndpoint(clientUrlOf('a'), {
+    status: async () => ({ ...status('a'), alarms: [] }),
+    linearizableRead: async () => undefined,
+    raftProgress: async () => {
+      if (progress === null) throw new Error('the leader cannot be asked');
+      return progress ?? raftSamples({ ma: 1_002, mb: 1_002, mc: 990 }).first;
+    },
+    grantLease: async () => `${++leases}`,
+    renewLease,
+    revokeLease: async (id) => void revoked.push(id),
+    memberList:
+      memberList ??
+      (async () =>
+        (remainingLists.length > 1 ? remainingLists.shift() : remainingLists[0]) as MemberList),
+    remove: async (id) => {
+      asked.push(`remove ${id}`);
+      if (fault) throw fault;
+      return three;
+    },
+    setPeerUrls: async (id, urls) => {
+      asked.push(`${id} at ${urls.join()}`);
+    },
+    addLearner: async ([url]) => {
+      asked.push(`add ${url}`);
+      if (fault) throw fault;
+      return { ...three, memberId: 'mnew' };
+    },
+    transact: async ({ conditions, success }) => {
+      const takesLock = conditions.some(
+        (condition) => 'leaseId' in condition && condition.leaseId === '0',
+      );
+      if (!takesLock) writes.push(...success);
+      const succeeded = takesLock || !lockIsLost;
+      const found = takesLock ? [removals, [], [], script.size ? [record] : []] : [];
+      return { succeeded, found: found as never, revision: '9' };
+    },
+  });
+  const b = scriptedEndpoint(clientUrlOf('b'), {
+    status: async () => ({ ...status('b'), alarms: [] }),
+  });
+  /** The pending timers. */
+  const timers = new Map<unknown, { readonly run: () => void; readonly ms: number }>();
+  const deps: MembershipDeps = {
+    endpoint,
+    endpoints: scriptedPool(endpoint, b),
+    peers: () => [peer('b', { status: 'running', unreachable: ['mc'] }), peer('d')],
+    requiredSize: 3,
+    policy,
+    nodeName: 'a',
+    clock: {
+      nowMs: () => 0,
+      // The pause between two checks ends immediately. Longer timers fire only when a test fires
+      // them.
+      setTimeout(run, ms) {
+        if (ms <= 1_000) return run();
+        const timer = Symbol(ms);
+        timers.set(timer, { run, ms });
+        return timer;
+      },
+      clearTimeout: (timer) => void timers.delete(timer),
+    },
+  };
+  /** Fires the only timer that has this delay. */
+  const endTimer = (ms: number) => {
+    const found = [...timers].filter(([, timer]) => timer.ms === ms);
+    expect(found).toHaveLength(1);
+    for (const [key, { run }] of found) {
+      timers.delete(key);
+      run();
+    }
+  };
+  return { deps, asked, revoked, writes, timers, endTimer };
+}
+
+describe('a membership change', () => {
+  test('is made and then verified', async () => {
+    const { deps, asked } = cluster({});
+    expect(await changeMembership(removalOfGone, deps)).toEqual({
+      kind: 'done',
+      ...two,
+      memberId: 'mc',
+    });
+    expect(asked).toEqual(['remove mc']);
+  });
+
+  test.each<[string, readonly string[]]>([
+    ['HTTP://c:2380', []],
+    ['HTTp://c:2380', ['HTTP://c:2380']],
+  ])('moves a member to another’s address, which the other keeps as %s', async (url, others) => {
+    const old = others.map((one) => member('d', { peerUrls: [one], learner: true }));
+    const before = { clusterId: 'c1', members: [...three.members, ...old] };
+    const after = { clusterId: 'c1', members: [member('b', { peerUrls: [peerUrlOf('c')] })] };
+    const { deps, asked } = cluster({ lists: [before, after] });
+    const move = { memberId: 'mb', peerUrl: peerUrlOf('c'), isUnheard: false } as const;
+    const peers = () => [peer('e', { status: 'running', unreachable: ['mc'] })];
+    const outcome = await changeMembership({ kind: 'move', ...move }, { ...deps, peers });
+    expect(outcome.kind).toBe('done');
+    expect(asked).toEqual([`mc at ${url}`, 'mb at http://c:2380']);
+  });
+
+  test('lists a member under both http and https', async () => {
+    const peerUrls = [peerUrlOf('b'), peerUrlOf('b').replace('http:', 'https:')];
+    const after = { clusterId: 'c1', members: [member('b', { peerUrls })] };
+    const { deps, asked } = cluster({ lists: [three, after] });
+    const outcome = await changeMembership({ kind: 'relist', memberId: 'mb', peerUrls }, deps);
+    expect(outcome.kind).toBe('done');
+    expect(asked).toEqual(['mb at http://b:2380,https://b:2380']);
+  });
+
+  test('what a rule forbids is not even asked for', async () => {
+    const { deps, asked, writes } = cluster({});
+    const tooRecent = { ...removalOfGone, ground: { kind: 'gone', heldMs: 59_999 } } as const;
+    expect(await changeMembership(tooRecent, deps)).toMatchObject({
+      kind: 'refused',
+      refusal: { rule: 'S11' },
+    });
+    expect(asked).toEqual([]);
+    expect(writes.filter(({ kind }) => kind === 'put')).toEqual([]);
+  });
+
+  test('S25: the choice of who leaves includes the zone of the requesting node', async () => {
+    const members = ['a', 'b', 'c', 'd'].map((name) => member(name));
+    const lists = [{ clusterId: 'c1', members }, three];
+    const { deps, asked } = cluster({ lists, size: { requiredSize: 5, wantedSize: 3 } });
+    const zones = { b: 'y', c: 'z', d: 'x' };
+    const peers = Object.entries(zones).map(([name, zone]) =>
+      peer(name, { status: 'running', data: 'readable', zone }),
+    );
+    const gossip = { name: 'a', peers: () => peers };
+    const { resources } = await nodeOn({});
+    const known = { ...deps, gossip, belonging: { clusterId: null }, machines: new Map() };
+    const effects = createEffects({ ...resources, ...known } as never);
+    const request = {
+      change: { kind: 'remove', memberId: 'md', ground: { kind: 'ordered' } },
+      endpoints: [clientUrlOf('a')],
+      clusterId: 'c1',
+      requiredSize: 5,
+      policy,
+      place: { peerUrl: peerUrlOf('a'), zone: 'x' },
+      reason: { rule: 'S25', sentence: 'it is the next to leave' },
+    } as const;
+    const raftProgress = vi.spyOn(deps.endpoint, 'raftProgress');
+    const outcome = await effects.changeMembership(request, new AbortController().signal);
+    expect(outcome).toMatchObject({ kind: 'done' });
+    expect(asked).toEqual(['remove md']);
+    // No rule for a requested removal needs the samples, which take a second.
+    expect(raftProgress).not.toHaveBeenCalled();
+  });
+
+  test('S13: without a cluster record, no node joins beyond the size that a member announces', async () => {
+    const { deps, asked } = cluster({ lists: [three] });
+    const peers = () => [peer('b', { status: 'running', clusterId: 'c1', requiredSize: 3 })];
+    const spare = { ...deps, peers, requiredSize: 5 };
+    const outcome = await changeMembership({ kind: 'addLearner', peerUrl: peerUrlOf('d') }, spare);
+    expect(outcome).toMatchObject({ kind: 'refused', refusal: { rule: 'S13' } });
+    expect(asked).toEqual([]);
+  });
+
+  test('a voter that still follows the leader stays, whatever else is silent', async () => {
+    const { deps, asked } = cluster({ progress: raftSamples({ mc: 1_002 }).first });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'refused',
+      refusal: { rule: 'S11' },
+    });
+    expect(asked).toEqual([]);
+  });
+
+  test('asks the cloud about the machine by name if the leader cannot be queried', async () => {
+    const { deps, asked } = cluster({ progress: null });
+    const refused = await changeMembership(removalOfGone, deps);
+    expect(refused).toMatchObject({ kind: 'refused', refusal: { rule: 'S11' } });
+    expect(asked).toEqual([]);
+    const again = cluster({ progress: null });
+    const isTerminated = async (name: string) => name === 'c';
+    const outcome = await changeMembership(removalOfGone, { ...again.deps, isTerminated });
+    expect(outcome.kind).toBe('done');
+    expect(again.asked).toEqual(['remove mc']);
+  });
+
+  test('a lock that was lost meanwhile changes nothing', async () => {
+    const { deps, asked } = cluster({ lockIsLost: true });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'failed',
+      fault: { code: 'lock-lost' },
+    });
+    expect(asked).toEqual([]);
+  });
+
+  /** Makes the first member list call block until `go` is called or the caller aborts it. */
+  function slowMemberList() {
+    let onCall: () => void = () => undefined;
+    const looked = new Promise<void>((resolve) => {
+      onCall = resolve;
+    });
+    let go: () => void = () => undefined;
+    const lists = [three, two];
+    const memberList: EtcdEndpoint['memberList'] = (options) => {
+      const list = lists.shift() ?? two;
+      if (list !== three) return Promise.resolve(list);
+      return new Promise((resolve, reject) => {
+        options?.signal?.addEventListener('abort', () => reject(new Error('aborted')));
+        go = () => resolve(list);
+        onCall();
+      });
+    };
+    return { memberList, looked, go: () => go() };
+  }
+
+  test('work that takes too long is given up before the lock ends', async () => {
+    const { memberList, looked, go } = slowMemberList();
+    const { deps, asked, endTimer } = cluster({ memberList });
+    const outcome = changeMembership(removalOfGone, deps);
+    await looked;
+    endTimer(lockedWorkLimitMs);
+    go();
+    expect(await outcome).toMatchObject({ kind: 'failed', fault: { code: 'deadline' } });
+    expect(asked).toEqual([]);
+  });
+
+  test('slow work continues as long as the lease of its lock is renewed', async () => {
+    const { memberList, looked, go } = slowMemberList();
+    const renewed: string[] = [];
+    const renewLease = async (id: string) => void renewed.push(id);
+    const { deps, timers, endTimer } = cluster({ memberList, renewLease });
+    const limits = () => [...timers].filter(([, { ms }]) => ms === lockedWorkLimitMs);
+    const outcome = changeMembership(removalOfGone, deps);
+    await looked;
+    const [first] = limits();
+    endTimer(1_500);
+    await vi.waitFor(() => expect(limits()).not.toEqual([first]));
+    expect(limits()).toHaveLength(1);
+    expect(renewed).toEqual(['7', '7']);
+    go();
+    expect(await outcome).toMatchObject({ kind: 'done' });
+    expect(timers.size).toBe(0);
+  });
+
+  test('changes nothing if the lease has expired by the time the lock is held', async () => {
+    const renewLease = () => Promise.reject(new EtcdError('not-found', 'the lease has ended'));
+    const { deps, asked } = cluster({ renewLease });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'failed',
+      fault: { code: 'not-found' },
+    });
+    expect(asked).toEqual([]);
+  });
+
+  test('a change that the member list does not show has failed', async () => {
+    const { deps } = cluster({ lists: [three] });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'failed',
+      fault: { code: 'unexpected-answer' },
+    });
+  });
+
+  test('a learner is promoted through the leader, whichever node asks', async () => {
+    const joining = { ...three, members: [...two.members, member('c', { learner: true })] };
+    const { deps } = cluster({ lists: [joining, three] });
+    const promoted: string[] = [];
+    const endpointOf = (name: string, learner = false) =>
+      scriptedEndpoint(clientUrlOf(name), {
+        status: async () => ({ ...status(name, { leaderId: 'mb', learner }), alarms: [] }),
+        promote: async (id) => {
+          promoted.push(`${id} at ${name}`);
+          return three;
+        },
+      });
+    const endpoints = scriptedPool(endpointOf('a'), endpointOf('b'), endpointOf('c', true));
+    const peers = () => [peer('b'), peer('c')];
+    const outcome = await changeMembership(
+      { kind: 'promote', memberId: 'mc' },
+      { ...deps, endpoints, peers },
+    );
+    expect(outcome).toMatchObject({ kind: 'done' });
+    expect(promoted).toEqual(['mc at b']);
+  });
+
+  test('a list of another cluster confirms nothing', async () => {
+    const { deps } = cluster({ lists: [three, { ...two, clusterId: 'c2' }] });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'failed',
+      fault: { code: 'wrong-cluster' },
+    });
+  });
+
+  test('S12: the leader is queried about a member before its address is taken over', async () => {
+    const { deps, asked } = cluster({ progress: raftSamples({ mc: 1_002 }).first });
+    const own = { memberId: 'mc', peerUrl: peerUrlOf('c') };
+    expect(await replaceMember(own, deps)).toMatchObject({
+      kind: 'refused',
+      refusal: { rule: 'S12' },
+    });
+    expect(asked).toEqual([]);
+  });
+
+  test('a replacement ends where the removal is refused', async () => {
+    const { deps, asked } = cluster({ lists: [three] });
+    const foreign = { memberId: 'mc', peerUrl: peerUrlOf('d') };
+    expect(await replaceMember(foreign, deps)).toMatchObject({
+      kind: 'refused',
+      refusal: { rule: 'S12' },
+    });
+    expect(asked).toEqual([]);
+  });
+});
+
+describe('the cap on removals (S14)', () => {
+  test('the removal of a voter is written down for an hour, before it is made', async () => {
+    const { deps, writes, asked } = cluster({ lists: [three] });
+    await changeMembership(removalOfGone, deps);
+    expect(asked).toEqual(['remove mc']);
+    expect(writes).toContainEqual({
+      kind: 'put',
+      key: removalKey('mc'),
+      value: JSON.stringify(removalOfGone.ground),
+      leaseId: '8',
+    });
+    expect(writes.at(-1)).toEqual({ kind: 'delete', key: lockKey });
+  });
+
+  test.each<[string, MembershipChange, MemberList]>([
+    ['a removal', removalOfGone, three],
+    ['an addition', { kind: 'addLearner', peerUrl: peerUrlOf('c') }, two],
+  ])(
+    '%s does not count if etcd refused it, but does if the outcome is unknown',
+    async (_, change, list) => {
+      const revokedAfter = async (code: EtcdErrorCode) => {
+        const fault = new EtcdError(code, 'etcdserver: no');
+        const { deps, revoked } = cluster({ lists: [list], fault });
+        expect(await changeMembership(change, deps)).toMatchObject({ kind: 'failed' });
+        return revoked;
+      };
+      const [lock, count] = ['7', '8'];
+      expect(await revokedAfter('unhealthy-cluster')).toEqual([count, lock]);
+      expect(await revokedAfter('deadline')).toEqual([lock]);
+    },
+  );
+
+  test('removals by others count to the cap', async () => {
+    const { deps, asked } = cluster({ removalsLastHour: 3 });
+    expect(await changeMembership(removalOfGone, deps)).toMatchObject({
+      kind: 'refused',
+      refusal: { rule: 'S14' },
+    });
+    expect(asked).toEqual([]);
+  });
+});

@@ -1,0 +1,58 @@
+import { randomBytes } from 'node:crypto';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { writeIdentity } from '../../../../src/adapters/etcd/data-dir/identity-file.ts';
+import { Keyring } from '../../../../src/adapters/gossip/wire/keyring.ts';
+import type { NodeConfig } from '../../../../src/base/config/node-config.ts';
+import { E2dError } from '../../../../src/base/errors/e2d-error.ts';
+import { createLog } from '../../../../src/base/log/create-log.ts';
+import { prepareWhileGossiping } from '../../../../src/cluster/peers/wait-in-gossip.ts';
+import { identity } from '../../../support/builders.ts';
+import { LoopbackBlock } from '../../../support/loopback.ts';
+import { load } from '../../base/config/machine.ts';
+
+test.each<[string, Readonly<Record<string, string>>]>([
+  ['a member', { 'required-cluster-size': '3', 'bootstrap-addrs': '127.0.0.1:1' }],
+  ['a member of a cluster that has grown from one', {}],
+])(
+  'S11: %s keeps gossiping while it waits for matching certificates or an address',
+  async (_, cluster) => {
+    const directory = await mkdtemp(join(tmpdir(), 'e2d-heard-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const block = new LoopbackBlock();
+    const flags = { 'data-dir': directory, host: block.next() };
+    const config = await load({ flags: { ...flags, ...cluster } });
+    await mkdir(join(directory, 'member/wal'), { recursive: true });
+    await writeFile(join(directory, 'member/wal/0000000000000000-0000000000000000.wal'), 'a log');
+    await mkdir(config.stateDir, { recursive: true });
+    await writeIdentity(config.stateDir, identity('a', { memberId: 'a', clusterId: 'c' }));
+    // The address that the certificates are valid for comes up late, as at boot.
+    const late = await load({ flags: { ...flags, ...cluster, host: block.next() } });
+    const steps: string[] = [];
+    const prepare = async ({ host }: NodeConfig) => {
+      steps.push('tried');
+      if (host === late.host) return 'ready';
+      throw new E2dError('They do not fit.', { code: 'E2D_TLS_REFUSED' });
+    };
+    const loaded = [null, config, late];
+    const reload = async () => loaded.shift() ?? null;
+    // This timeout only stops a hang. Loading the gossip modules is slow on a busy machine.
+    const signal = AbortSignal.timeout(300_000);
+    const log = createLog({ level: 'fatal', format: 'json' });
+    const errorCodes: string[] = [];
+    const onProblem = async ({ code }: E2dError) => void errorCodes.push(code);
+    const openKeys = async () => {
+      const follow = () => {
+        steps.push('keys followed');
+        return { unsubscribe: () => void steps.push('keys left') };
+      };
+      return { keyring: new Keyring([randomBytes(32)]), follow };
+    };
+    const waiting = { log, signal, reload, onProblem, openKeys };
+    expect(await prepareWhileGossiping(config, prepare, waiting)).toBe('ready');
+    expect(new Set(errorCodes)).toEqual(new Set(['E2D_TLS_REFUSED']));
+    expect(steps).toEqual(['tried', 'keys followed', 'tried', 'tried', 'keys left', 'tried']);
+  },
+);

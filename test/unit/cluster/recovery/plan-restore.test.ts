@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest';
+import { renderApproval } from '../../../../src/cli/restore/preview.ts';
+import { pointInsteadOfLatest } from '../../../../src/cluster/backup/listing/restorable-points.ts';
+import { findRestoreTarget } from '../../../../src/cluster/recovery/plan-restore.ts';
+import { BackupFixture } from '../../../support/built-backup.ts';
+import { surveying } from '../../cli/status-example.ts';
+
+/** A cluster that was restored once, and whose second lineage has a change log. */
+async function twoLineages() {
+  const built = new BackupFixture();
+  const old = built.snapshot(10, { lineage: 'oak' });
+  const parent = { lineage: 'oak', revision: 10, snapshotId: old.id };
+  const current = built.snapshot(100, { lineage: 'elm', parent });
+  await built.log(current, 115);
+  return { built, old, current };
+}
+
+test('S15: the preview names the newer restorable data that a restore gives up', async () => {
+  const { built, old, current } = await twoLineages();
+  const node = { report: surveying, mode: 'approve', askPosition: async () => null } as const;
+  const previewOf = async (request: Parameters<typeof findRestoreTarget>[0]) =>
+    renderApproval({ ...(await findRestoreTarget(request, await built.reader(), node)), nowMs: 0 });
+  const newer = `NOT be restored: revision 115 of lineage elm. To restore it instead, pass ${current.id}@115.`;
+  expect(await previewOf({ kind: 'latest', from: old.id })).toContain(newer);
+  expect(await previewOf({ kind: 'snapshot', id: current.id })).toContain(newer);
+  expect(await previewOf({ kind: 'latest' })).not.toContain('NOT be restored');
+});
+
+test('S28: a remedy names another point only if the planner refuses "latest"', async () => {
+  const { built, current } = await twoLineages();
+  const requester = { lineages: ['elm'], etcdVersion: '3.6.14' };
+  expect(await pointInsteadOfLatest(await built.reader(), requester)).toBeNull();
+  await built.lose(built.segmentKey(current, 106));
+  const point = await pointInsteadOfLatest(await built.reader(), requester);
+  expect(point?.name).toBe(`${current.id}@105`);
+});

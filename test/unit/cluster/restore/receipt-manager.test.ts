@@ -1,0 +1,157 @@
+import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import type { PinnedSnapshot } from '../../../../machines/facts.ts';
+import { renderReceipt } from '../../../../src/cli/restore/receipt.ts';
+import { receiptPath, writeReceipt } from '../../../../src/cluster/restore/receipt.ts';
+import { ReceiptManager } from '../../../../src/cluster/restore/receipt-manager.ts';
+
+let stateDir = '';
+let problems: string[] = [];
+let manager: ReceiptManager;
+beforeEach(async () => {
+  stateDir = await mkdtemp(join(tmpdir(), 'e2d-receipt-'));
+  problems = [];
+  const clock = { wallTime: () => new Date('2026-11-21T10:00:01.900Z') };
+  manager = new ReceiptManager({ stateDir, clock, onProblem: (message) => problems.push(message) });
+});
+afterEach(() => rm(stateDir, { recursive: true }));
+
+const snapshot = { id: 's-1', sha256: '0'.repeat(64), revision: 800, replaces: 'l0' };
+const secured = { kind: 'taken', id: 's-9', revision: 900, storedBytes: 1, atMs: 1 } as const;
+const installed = (pinned: PinnedSnapshot = snapshot) => ({
+  plan: { id: 'l1', coordinator: 'n-1', members: [], snapshot: pinned },
+  node: 'm1',
+  nodeId: 'n-1',
+  clusterId: 'c0',
+  secured,
+  movedTo: '/data/member.restored',
+});
+const record = {
+  lineage: 'l1',
+  requiredSize: 3,
+  parent: { lineage: 'l0', snapshotId: 's-1', revision: 800 },
+};
+
+test('the node writes a receipt for a request, whether or not a client is waiting', async () => {
+  manager.expect({ from: 801, to: 880 });
+  await manager.begin(installed());
+  await manager.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  const path = join(stateDir, 'receipts', 'l1.json');
+  expect((await stat(path)).mode & 0o777).toBe(0o600);
+  expect(await manager.read('l1')).toEqual({
+    path,
+    receipt: {
+      version: 1,
+      kind: 'goBack',
+      writtenAt: '2026-11-21T10:00:01Z',
+      node: 'm1',
+      source: { name: 's-1', revision: 800, lineage: 'l0' },
+      before: { lineage: 'l0', clusterId: 'c0' },
+      after: { lineage: 'l1', clusterId: 'c1', revision: 1_000_000_800 },
+      leftBehind: { from: 801, to: 900 },
+      freshSnapshot: 's-9',
+      movedAside: ['/data/member.restored'],
+    },
+  });
+  expect(await manager.read('l2')).toBeNull();
+});
+
+test.each([
+  [
+    { lastRevision: 905, loggedRevision: 905 },
+    /every write that reached m1, and ends at revision 910/,
+  ],
+  [{ lastRevision: 912, loggedRevision: 912 }, /not backed up.*: revisions 911 to 912/],
+  [{ lastRevision: 910, loggedRevision: 913 }, /not backed up.*: revisions 911 to 913.* WAL of m1/],
+  [{ lastRevision: 910 }, /ends at revision 910; any later writes may be only in the data/],
+  [{}, /ends at revision 910; any later writes may be only in the data/],
+])('S30: a receipt vouches only for the data that its node has read: %o', async (end, expected) => {
+  const clock = { wallTime: () => new Date(0) };
+  const backedUpTo = async () => 910;
+  const receipts = new ReceiptManager({ stateDir, clock, backedUpTo, onProblem: expect.fail });
+  await receipts.begin({ ...installed(), ...end });
+  await receipts.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  const { receipt, path } = (await receipts.read('l1')) ?? expect.unreachable();
+  const text = renderReceipt(receipt, path);
+  expect(text).toMatch(expected);
+  expect(text.includes('has every write')).toBe(receipt.loggedRevision === 905);
+  expect(text).toContain('other members may have later writes');
+});
+
+test('only the coordinator records the fresh snapshot, and only for a rollback', async () => {
+  await manager.begin({ ...installed(), nodeId: 'n-2' });
+  expect((await manager.read('l1'))?.receipt.freshSnapshot).toBeNull();
+  await manager.begin(installed({ ...snapshot, isRebuild: true, id: 'data-of-8e9e' }));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'rebuild',
+    freshSnapshot: null,
+    source: { name: 'data of m1' },
+  });
+});
+
+test('the extra fields of a manual restore’s receipt are preserved', async () => {
+  await manager.begin(installed());
+  const pending = (await manager.read('l1'))?.receipt;
+  if (pending === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...pending, kind: 'byHand', from: '/a/file' } as typeof pending);
+  await manager.conclude(record, { clusterId: 'c1', revision: 9 });
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    from: '/a/file',
+    after: { clusterId: 'c1' },
+  });
+});
+
+test('a manual restore that e2d finishes keeps its receipt and lists what was moved aside', async () => {
+  await manager.begin({ ...installed(), movedTo: null });
+  const pending = (await manager.read('l1'))?.receipt;
+  if (pending === undefined) throw new Error('there is a receipt');
+  await writeReceipt(stateDir, { ...pending, kind: 'byHand', from: '/a/file' } as typeof pending);
+  await manager.begin(installed({ ...snapshot, isByHand: true }));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'byHand',
+    from: '/a/file',
+    installedAt: '2026-11-21T10:00:01Z',
+    movedAside: ['/data/member.restored'],
+  });
+});
+
+test('a manual restore’s receipt from an earlier e2d is read and completed', async () => {
+  const first = {
+    version: 1,
+    plan: { id: 'l1', coordinator: 'n-1', members: [] },
+    from: '/a/file',
+    snapshot: { id: 's-1', sha256: '0'.repeat(64), revision: 800, lineage: 'l0' },
+    name: 'm1',
+    begunAt: '2026-11-20T10:00:00Z',
+    installedAt: '2026-11-20T10:00:09Z',
+    movedTo: '/data/member.restored',
+    replacedIdentity: null,
+  };
+  await mkdir(join(stateDir, 'receipts'));
+  await writeFile(receiptPath(stateDir, 'l1'), JSON.stringify(first));
+  expect((await manager.read('l1'))?.receipt).toMatchObject({
+    kind: 'byHand',
+    writtenAt: '2026-11-20T10:00:09Z',
+    node: 'm1',
+    from: '/a/file',
+    source: { name: 's-1', revision: 800, lineage: 'l0' },
+    before: { lineage: null, clusterId: null },
+    movedAside: ['/data/member.restored'],
+  });
+  await manager.conclude(record, { clusterId: 'c1', revision: 1_000_000_800 });
+  expect((await manager.read('l1'))?.receipt.after).toEqual({
+    lineage: 'l1',
+    clusterId: 'c1',
+    revision: 1_000_000_800,
+  });
+});
+
+test('an unwritable receipt is not fatal, and a lineage name cannot escape the directory', async () => {
+  await writeFile(join(stateDir, 'receipts'), '');
+  await manager.begin(installed());
+  expect(problems).toEqual([expect.stringContaining('Cannot write the restore receipt')]);
+  await manager.conclude(record, { clusterId: 'c1', revision: 9 });
+  expect(receiptPath('/state', '../../x')).toBe('/state/receipts/.._.._x.json');
+});

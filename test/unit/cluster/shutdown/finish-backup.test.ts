@@ -1,0 +1,36 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { systemClock } from '../../../../src/base/clock/clock.ts';
+import { finishBackup } from '../../../../src/cluster/shutdown/finish-backup.ts';
+import { BackupFixture } from '../../../support/built-backup.ts';
+
+const wait = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
+test.each([
+  [44_000, { storedRevision: 120 }],
+  [46_000, { storedRevision: 100, problem: expect.stringContaining('timed out') }],
+])('S30: after slow listings, the snapshot still has 45 s (it takes %i ms)', async (ms, result) => {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const store = new BackupFixture();
+  const members = [{ id: 'm1', name: 'n1', peerUrls: [], clientUrls: [], learner: false }];
+  const { lineage } = store.snapshot(100, { members });
+  const data = { revision: 120, loggedRevision: 120, memberIds: ['m1'] };
+  const shutdown = {
+    readStoppedData: async () => data,
+    open: () => wait(9_000).then(() => store.view),
+    saveStoppedData: () => wait(ms),
+  };
+  const host = { shutdown, snapshots: { storeChanges: () => wait(9_000) } };
+  const finished = finishBackup(
+    { host, etcd: null, clock: systemClock } as never,
+    { lineage, endpoints: [] } as never,
+    new AbortController().signal,
+  );
+  // Each call to the store in memory takes one turn of the event loop.
+  for (let nowMs = 0; nowMs < 90_000; nowMs += 10) {
+    await setImmediate();
+    vi.advanceTimersByTime(10);
+  }
+  expect(await finished).toMatchObject({ revision: 120, ...result });
+});

@@ -1,0 +1,124 @@
+import { expect, test } from 'vitest';
+import { LivenessChecker } from '../../../../../src/tools/simulation/checkers/liveness.ts';
+import type { World } from '../../../../../src/tools/simulation/world.ts';
+import {
+  clientOf,
+  emptyWorld,
+  machineAt,
+  memberIdOf,
+  resultOf,
+  settledWorld,
+  stopAllE2d,
+  withStore,
+} from './run-world.ts';
+
+function verdict(world: World) {
+  const checker = new LivenessChecker();
+  checker.finish(world);
+  return {
+    isWell: checker.isWell,
+    said: checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`),
+  };
+}
+
+test('accepts a cluster that has formed', async () => {
+  const { world } = await settledWorld();
+  expect(verdict(world)).toEqual({ isWell: true, said: [] });
+});
+
+test('reports a machine on which e2d is not running', async () => {
+  const run = await settledWorld();
+  machineAt(run.world, 1).powerOff();
+  await run.pass(1_000);
+  expect(verdict(run.world)).toEqual({ isWell: false, said: ['liveness n2 is not running'] });
+});
+
+test('reports a hung e2d, even if its last state was healthy', async () => {
+  const run = await settledWorld();
+  machineAt(run.world, 1).pauseE2d();
+  await run.pass(80_000);
+  const { isWell, said } = verdict(run.world);
+  expect(isWell).toBe(false);
+  expect(said).toEqual([expect.stringMatching(/^liveness n2 is stuck in .*healthy/)]);
+});
+
+test('also reports an e2d that hangs while it is waiting', async () => {
+  const run = await settledWorld();
+  const { world } = run;
+  for (const { address } of world.machines.slice(1)) {
+    world.links.cut(['10.0.0.1'], [address]);
+    world.links.cut([address], ['10.0.0.1']);
+  }
+  await run.pass(10_000);
+  machineAt(world, 0).pauseE2d();
+  await run.pass(80_000);
+  expect(verdict(world).said).toContainEqual(expect.stringMatching(/^liveness n1 is stuck/));
+});
+
+test('a node whose etcd hangs is not healthy', async () => {
+  const run = await settledWorld();
+  machineAt(run.world, 1).pauseEtcd();
+  expect(verdict(run.world).isWell).toBe(false);
+});
+
+test('reports the stopped nodes, not the node that waits for them', async () => {
+  const run = await settledWorld();
+  const { world } = run;
+  for (const index of [0, 1]) {
+    machineAt(world, index).powerOff();
+    machineAt(world, index).disk.full = true;
+  }
+  await run.pass(30_000);
+  const { said } = verdict(world);
+  expect(said).toContain('liveness n1 is not running');
+  expect(said.filter((line) => line.startsWith('liveness n3'))).toEqual([]);
+});
+
+test('reports nodes that all wait by a rule, unless they lost disks that they need', async () => {
+  const run = await settledWorld();
+  const { world } = run;
+  const isolated = world.machines.map(({ address }) => address);
+  for (const one of isolated) {
+    world.links.cut(
+      [one],
+      isolated.filter((other) => other !== one),
+    );
+  }
+  await run.pass(30_000);
+  const { isWell, said } = verdict(world);
+  expect(isWell).toBe(false);
+  expect(said).toEqual([expect.stringMatching(/^liveness no data was lost, but .*n1 .*n2 .*n3 /)]);
+  machineAt(world, 0).dataLost = true;
+  machineAt(world, 0).disk.wipe();
+  expect(verdict(world).said).toEqual([
+    expect.stringMatching(/^liveness a quorum of disks is available, but .*n1 .*n2 .*n3 /),
+  ]);
+  machineAt(world, 1).disk.wipe();
+  expect(verdict(world)).toEqual({ isWell: false, said: [] });
+});
+
+test('a cluster with a missing member is not healthy, even if its nodes are', async () => {
+  const run = await settledWorld();
+  const { world } = run;
+  stopAllE2d(world);
+  const gone = machineAt(world, 2);
+  await resultOf(run, clientOf(world, machineAt(world, 0)).remove(memberIdOf(gone)));
+  expect(verdict(world).isWell).toBe(false);
+});
+
+test('new nodes that find another cluster’s snapshot may wait for an operator', async () => {
+  const { snapshots } = withStore;
+  if (!snapshots) throw new Error('no store');
+  const run = emptyWorld([], { snapshots: { ...snapshots, restorePolicy: 'manual' } });
+  const { store, machines } = run.world;
+  store?.putForeign({
+    kind: 'single',
+    id: 'etcd.snapshot',
+    takenAt: '2026-01-01T00:00:00Z',
+    storedBytes: 4_096,
+  });
+  for (const machine of machines) machine.startE2d();
+  await run.pass(20_000);
+  expect([...run.world.etcd.clusterIds]).toEqual([]);
+  expect(verdict(run.world)).toEqual({ isWell: false, said: [] });
+});

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { UnrelatedClusterChecker } from '../../../../../src/tools/simulation/checkers/unrelated-cluster.ts';
+import { startUnrelatedEtcd } from '../../../../../src/tools/simulation/neighbour.ts';
+import type { World } from '../../../../../src/tools/simulation/world.ts';
+import { machineAt, resultOf, settledWorld } from './run-world.ts';
+
+const clientUrl = 'http://10.0.8.1:2379';
+
+function violationsIn(world: World): readonly string[] {
+  const checker = new UnrelatedClusterChecker();
+  checker.finish(world);
+  return checker.violations.map(({ rule, sentence }) => `${rule} ${sentence}`);
+}
+
+async function withUnrelatedCluster() {
+  const run = await settledWorld();
+  const options = { host: '10.0.8.1', clientUrl, token: 'theirs' };
+  const { clusterId } = startUnrelatedEtcd(run.world, options);
+  await run.pass(5_000);
+  return { run, clusterId, endpoint: run.world.etcd.endpoint('10.0.0.1', clientUrl) };
+}
+
+test('accepts writes by others to their own cluster', async () => {
+  const { run, endpoint } = await withUnrelatedCluster();
+  await resultOf(run, endpoint.put('/registry/pods', '1'));
+  expect(violationsIn(run.world)).toEqual([]);
+});
+
+test('reports an e2d key or a new member in a foreign cluster', async () => {
+  const { run, clusterId, endpoint } = await withUnrelatedCluster();
+  await resultOf(run, endpoint.put('/_e2d/cluster', '{}'));
+  const written = `S22 cluster ${clusterId} is an unrelated cluster, but /_e2d/cluster was written into it`;
+  expect(violationsIn(run.world)).toEqual([written]);
+  const other = await withUnrelatedCluster();
+  await resultOf(other.run, other.endpoint.addLearner(['http://10.0.0.9:2380']));
+  expect(violationsIn(other.run.world)).toEqual([
+    expect.stringMatching(/its members were changed$/),
+  ]);
+});
+
+test('reports a node that considers itself a member of a foreign cluster', async () => {
+  const { run, clusterId } = await withUnrelatedCluster();
+  const machine = machineAt(run.world, 1);
+  machine.identity = machine.identity && { ...machine.identity, clusterId };
+  expect(violationsIn(run.world)).toEqual([
+    expect.stringMatching(/^S22 n2 considers itself a member/),
+  ]);
+});

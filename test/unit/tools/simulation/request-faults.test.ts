@@ -1,0 +1,76 @@
+import { expect, test } from 'vitest';
+import { inject } from '../../../../src/tools/simulation/faults.ts';
+import type { RequestFaultKind } from '../../../../src/tools/simulation/request-faults.ts';
+import { settledWorld, type WorldRun } from './checkers/run-world.ts';
+
+const requestFault = (kind: RequestFaultKind) => ({
+  kind,
+  atMs: 0,
+  forMs: 1_000,
+  machines: [1],
+  strength: 0.3,
+});
+
+function members({ world }: WorldRun): number {
+  return [...world.etcd.clusters().values()].at(-1)?.members.length ?? 0;
+}
+
+test.each<[RequestFaultKind, number]>([
+  ['size-ordered', 1],
+  ['member-leaves', 2],
+])('%s removes members, and all return once the fault ends', async (kind, fewer) => {
+  const run = await settledWorld();
+  const end = inject(run.world, requestFault(kind));
+  await run.pass(60_000);
+  expect(members(run)).toBe(fewer);
+  end?.();
+  await run.pass(60_000);
+  expect(members(run)).toBe(3);
+});
+
+test('new settings reach every member and are then reverted', async () => {
+  const run = await settledWorld();
+  const settingsHashes = () => new Set(run.world.machines.map(({ etcdSettings }) => etcdSettings));
+  const end = inject(run.world, requestFault('settings-ordered'));
+  await run.pass(60_000);
+  expect([...settingsHashes()]).toEqual([expect.any(String)]);
+  end?.();
+  await run.pass(60_000);
+  expect([...settingsHashes()]).toEqual([undefined]);
+});
+
+test('a new etcd version reaches every member', async () => {
+  const run = await settledWorld();
+  const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.5 });
+  await run.pass(90_000);
+  const versions = run.world.machines.map(
+    ({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.identity.settings?.version,
+  );
+  expect(versions).toEqual(['3.6.99', '3.6.99', '3.6.99']);
+  end?.();
+});
+
+test('rejected settings are tried on one member only, and all members keep running', async () => {
+  const run = await settledWorld();
+  const end = inject(run.world, { ...requestFault('settings-ordered'), strength: 0.8 });
+  await run.pass(30_000);
+  const refused = run.world.machines.filter(
+    ({ e2dProcess }) => e2dProcess?.node.driver.snapshot.context.refusedSettings !== null,
+  );
+  expect(refused).toHaveLength(1);
+  expect(run.world.machines.map(({ etcd }) => etcd?.isRunning)).toEqual([true, true, true]);
+  end?.();
+});
+
+test('a paused cluster changes no members until it is resumed', async () => {
+  const run = await settledWorld();
+  const resume = inject(run.world, requestFault('cluster-paused'));
+  await run.pass(5_000);
+  const end = inject(run.world, requestFault('size-ordered'));
+  await run.pass(30_000);
+  expect(members(run)).toBe(3);
+  resume?.();
+  await run.pass(60_000);
+  expect(members(run)).toBe(1);
+  end?.();
+});
