@@ -1,218 +1,145 @@
 const { inlinedDependencies } = require('./package.json');
 
-/** Imports point downwards only: cli -> node -> subjects -> adapters -> pure core. */
-const adapters = ['gossip', 'etcd', 'control', 'journal', 'visualize', 'pki'];
+/** The folders of `src`, from top to bottom. Each imports only from those after it. */
+const layers = ['packaging', 'cli', 'tools', 'node', 'cluster', 'adapters', 'base', 'e2db'];
 
-/** One more adapter: the code that reads and writes the backup store. */
-const backupStorage =
-  'backup/(store|formats|catalogue|chain|taking)/|control-store/files/|shutdown/shutdown-log[.]ts$';
+const layerRules = layers.map((layer, index) => ({
+  name: `${layer}-imports-only-from-below`,
+  from: { path: `^src/${layer}/` },
+  to: { path: `^src/(?!(${layers.slice(index).join('|')})/)` },
+}));
 
-/** Each subject has its effects, observers and reports in one directory. `src/node` wires them. */
-const subjects = [
-  'adoption',
-  'backup',
-  'certificates',
-  'control-store',
-  'defrag',
-  'disk',
-  'k8s-endpoints',
-  'member',
-  'membership',
-  'peers',
-  'recovery',
-  'rolling-restart',
-  'shutdown',
-  'tls-migration',
-].join('|');
+/** Folders that import less than their layer allows, and the rest of `src` that they may use. */
+const narrowFolders = {
+  'tools/inspect-page': ['node/event-log', 'base'],
+  'tools/visualize': ['node/chart-model', 'base'],
+  'tools/simulation': ['node', 'cluster', 'adapters', 'base'],
+  'tools/playground': ['node', 'cluster', 'adapters', 'base'],
+  'node/admin-api': ['base'],
+  'node/chart-model': ['base'],
+  'node/event-log': ['base'],
+  'cluster/backup/change-log/segments': [
+    'cluster/backup/formats',
+    'adapters/object-stores',
+    'base',
+  ],
+  'cluster/backup/formats': ['adapters/object-stores', 'base'],
+  'adapters/etcd': ['base', 'e2db'],
+  'adapters/gossip': ['base/clock'],
+  'adapters/object-stores': ['base'],
+  'adapters/x509': ['base'],
+  'base/clock': [],
+  'base/errors': [],
+  'base/files': [],
+  'base/preflight': ['base/errors'],
+  'base/terminal': ['base/errors'],
+};
 
-const leaves = 'errors/|clock/|files/|preflight/';
+const narrowRules = Object.entries(narrowFolders).map(([folder, used]) => ({
+  name: `${folder.replaceAll('/', '-')}-imports-little`,
+  from: { path: `^src/${folder}/` },
+  to: { path: `^src/(?!(${[folder, ...used].join('|')})/)` },
+}));
 
-/** A workaround for gRPC that both the daemon and e2db need. */
-const sharedWithDaemon = '^src/e2db/ip-server-name[.]ts$';
+/** Each of these libraries is used only in the folders that wrap it. */
+const libraryHomes = {
+  cac: ['cli'],
+  etcd3: ['adapters/etcd', 'e2db'],
+  '@aws-sdk|@smithy': ['adapters/object-stores', 'adapters/discovery'],
+  '@azure|google-auth-library': ['adapters/object-stores'],
+  'pkijs|asn1js': ['adapters/x509'],
+  'pino|pino-pretty': ['base/log'],
+};
+
+const libraryRules = Object.entries(libraryHomes).map(([library, homes]) => ({
+  name: `${library}-only-in-${homes.join('-and-')}`,
+  from: { path: `^src/(?!(${homes.join('|')})/)` },
+  to: { path: `^node_modules/(${library})/` },
+}));
+
+const otherRules = [
+  { name: 'no-circular', from: {}, to: { circular: true } },
+  { name: 'not-to-unresolvable', from: {}, to: { couldNotResolve: true } },
+  {
+    name: 'every-file-is-in-a-layer',
+    from: { path: `^src/(?!(${layers.join('|')})/)` },
+    to: {},
+  },
+  {
+    name: 'machines-are-pure',
+    comment: 'machines/ imports xstate and itself: no I/O, clocks, randomness or loggers.',
+    from: { path: '^machines/' },
+    to: { pathNot: '^machines/|(^|/)node_modules/xstate/' },
+  },
+  {
+    name: 'these-know-no-charts',
+    from: { path: '^src/(adapters/gossip|base/(clock|errors|files|terminal))/' },
+    to: { path: '^machines/' },
+  },
+  {
+    name: 'shared-code-runs-no-code-of-a-subject',
+    from: { path: '^src/(cluster/shared|node/driver)/' },
+    to: { path: '^src/cluster/(?!shared/)', dependencyTypesNot: ['type-only'] },
+  },
+  {
+    name: 'shadows-have-nothing-to-act-with',
+    comment: 'A shadow only gossips: it has no other effects or hosts, and cannot launch etcd.',
+    from: { path: '^src/node/shadow/' },
+    to: {
+      path: [
+        '^src/node/(actors|effects|real-host|run)[.]ts$',
+        '^src/adapters/etcd/(process/launch|client/connection)[.]ts$',
+        '^src/cluster/(?!peers/).*/(effects|real-[a-z-]*host)[.]ts$',
+      ],
+      dependencyTypesNot: ['type-only'],
+    },
+  },
+  {
+    name: 'stores-limit-their-calls-on-files',
+    comment: 'S19: a call to a hung network share would block a thread needed for the local disk.',
+    from: { path: '^src/adapters/object-stores/(?!limited-files[.]ts$)' },
+    to: { path: '^(node:)?fs/promises$' },
+  },
+  {
+    name: 'e2db-stands-alone',
+    comment: 'Applications use it without the daemon.',
+    from: { path: '^src/e2db/' },
+    to: {
+      pathNot: '^src/e2db/|(^|/)node_modules/(etcd3|rxjs|@grpc)/',
+      dependencyTypesNot: ['core'],
+    },
+  },
+  {
+    name: 'e2db-tables-only-in-their-commands',
+    comment: "The daemon shares only e2db's workaround for gRPC.",
+    from: { path: '^src/(?!(e2db|cli/db)/)' },
+    to: { path: '^src/e2db/(?!ip-server-name[.]ts$)' },
+  },
+  {
+    name: 'no-developer-tool-at-run-time',
+    comment: 'List a package in inlinedDependencies, so that the SBOM and the audit cover it.',
+    from: { path: '^(src|machines)/', pathNot: '^src/tools/visualize/(svg|files|write)\\.ts$' },
+    to: {
+      dependencyTypes: ['npm-dev'],
+      pathNot: inlinedDependencies.map((name) => `^node_modules/${name}/`),
+    },
+  },
+  {
+    name: 'pictures-are-not-drawn-at-run-time',
+    from: { path: '^src/', pathNot: '^src/tools/visualize/(files|write)\\.ts$' },
+    to: { path: '^src/tools/visualize/(svg|files|write)\\.ts$' },
+  },
+  {
+    name: 'product-does-not-import-tests',
+    from: { path: '^(src|machines)/' },
+    to: { path: '^(test|bench)/' },
+  },
+];
+
+const rules = [...layerRules, ...narrowRules, ...libraryRules, ...otherRules];
 
 module.exports = {
-  forbidden: [
-    { name: 'no-circular', severity: 'error', from: {}, to: { circular: true } },
-    {
-      name: 'machines-are-pure',
-      comment: 'machines/ imports xstate and itself: no I/O, clocks, randomness or loggers.',
-      severity: 'error',
-      from: { path: '^machines/' },
-      to: { pathNot: '^machines/|(^|/)node_modules/xstate/' },
-    },
-    {
-      name: 'gossip-knows-no-etcd',
-      severity: 'error',
-      from: { path: '^src/gossip/' },
-      to: { path: '^(machines/|src/(?!(gossip|clock)/))' },
-    },
-    {
-      name: 'adapters-do-not-import-one-another',
-      comment: 'Adapters share only types from machines/ and the ports that they are given.',
-      severity: 'error',
-      from: { path: `^src/(${adapters.join('|')})/` },
-      to: { path: `^src/(?!$1/|${leaves})`, pathNot: sharedWithDaemon },
-    },
-    {
-      name: 'web-page-knows-only-the-event-log',
-      severity: 'error',
-      from: { path: '^src/inspect-page/' },
-      to: { path: `^src/(?!inspect-page/|journal/|${leaves})` },
-    },
-    {
-      name: 'backup-storage-is-an-adapter',
-      severity: 'error',
-      from: { path: `^src/(${backupStorage})` },
-      to: { path: `^src/(?!${backupStorage}|${leaves})`, pathNot: sharedWithDaemon },
-    },
-    {
-      name: 'subjects-are-used-only-from-above',
-      severity: 'error',
-      from: {
-        path: '^src/',
-        pathNot: `^src/(cli|node|simulation|playground|packaging|runtime|${subjects})/`,
-      },
-      to: { path: `^src/(runtime|${subjects})/`, pathNot: `^src/(${backupStorage})` },
-    },
-    {
-      name: 'runtime-runs-no-code-of-a-subject',
-      severity: 'error',
-      from: { path: '^src/runtime/' },
-      to: { path: `^src/(${subjects})/`, dependencyTypesNot: ['type-only'] },
-    },
-    {
-      name: 'preflight-is-a-leaf',
-      comment: 'Every operation uses it, so it must not depend on any of them.',
-      severity: 'error',
-      from: { path: '^src/preflight/' },
-      to: { path: '^src/(?!preflight/|errors/)' },
-    },
-    {
-      name: 'only-cli-and-node-compose',
-      severity: 'error',
-      from: { path: '^src/', pathNot: '^src/(cli|node|simulation|playground|packaging)/' },
-      to: { path: '^src/(cli|node|simulation|playground)/' },
-    },
-    {
-      name: 'node-does-not-know-its-users',
-      comment: 'cli, simulation and playground run nodes; nodes know nothing of them.',
-      severity: 'error',
-      from: { path: '^src/(node|simulation|playground)/' },
-      to: { path: '^src/(cli|playground|simulation)/', pathNot: '^src/$1/' },
-    },
-    {
-      name: 'shadows-have-nothing-to-act-with',
-      comment:
-        'Neither the effects of a node that acts, nor its host, nor etcd as it would launch it.',
-      severity: 'error',
-      from: { path: '^src/node/shadow/' },
-      to: {
-        path: [
-          '^src/(node/(actors|real-host|run)|etcd/(process/launch|client/connection))[.]ts$',
-          '^src/.*/(effects|real-[a-z-]*host)[.]ts$',
-        ],
-        // A shadow has effects of its own, and takes part in gossip.
-        pathNot: '^src/(node/shadow|peers)/effects[.]ts$',
-        dependencyTypesNot: ['type-only'],
-      },
-    },
-    {
-      name: 'errors-clock-and-files-are-leaves',
-      severity: 'error',
-      from: { path: '^src/(errors|clock|files)/' },
-      to: { path: '^(src/(?!$1/)|machines/)' },
-    },
-    {
-      name: 'terminal-is-a-leaf',
-      comment: 'What cli and playground draw with.',
-      severity: 'error',
-      from: { path: '^src/terminal/' },
-      to: { path: '^(src/(?!terminal/|errors/)|machines/)' },
-    },
-    {
-      name: 'stores-limit-their-calls-on-files',
-      comment:
-        'S19: a call to a hung network share would block a thread needed for the local disk.',
-      severity: 'error',
-      from: { path: '^src/backup/store/', pathNot: '/limited-files[.]ts$' },
-      to: { path: '^(node:)?fs/promises$' },
-    },
-    {
-      name: 'e2db-stands-alone',
-      comment: 'Applications use it without the daemon.',
-      severity: 'error',
-      from: { path: '^src/e2db/' },
-      to: {
-        pathNot: '^src/e2db/|(^|/)node_modules/(etcd3|rxjs|@grpc)/',
-        dependencyTypesNot: ['core'],
-      },
-    },
-    {
-      name: 'e2db-only-in-its-commands',
-      severity: 'error',
-      from: { pathNot: '^(src/(e2db|cli/db)|test|bench)/' },
-      to: { path: '^src/e2db/', pathNot: sharedWithDaemon },
-    },
-    {
-      name: 'cac-only-in-cli',
-      severity: 'error',
-      from: { pathNot: '^src/cli/' },
-      to: { path: '^node_modules/cac/' },
-    },
-    {
-      name: 'etcd3-only-in-etcd',
-      severity: 'error',
-      from: { pathNot: '^(src/(etcd|e2db)|test|bench)/' },
-      to: { path: '^node_modules/etcd3/' },
-    },
-    {
-      name: 'aws-only-in-stores-and-discovery',
-      severity: 'error',
-      from: { pathNot: '^(src/backup/store|src/discovery|test|bench)/' },
-      to: { path: '^node_modules/@(aws-sdk|smithy)/' },
-    },
-    {
-      name: 'azure-and-google-only-in-stores',
-      severity: 'error',
-      from: { pathNot: '^(src/backup/store|test|bench)/' },
-      to: { path: '^node_modules/(@azure|google-auth-library)/' },
-    },
-    {
-      name: 'x509-only-in-pki',
-      severity: 'error',
-      from: { pathNot: '^src/pki/' },
-      to: { path: '^node_modules/(pkijs|asn1js)/' },
-    },
-    {
-      name: 'pino-only-in-log',
-      severity: 'error',
-      from: { pathNot: '^(src/log|test|bench)/' },
-      to: { path: '^node_modules/pino(-pretty)?/' },
-    },
-    {
-      name: 'no-developer-tool-at-run-time',
-      comment: 'List a package in inlinedDependencies, so that the SBOM and the audit cover it.',
-      severity: 'error',
-      from: { path: '^(src|machines)/', pathNot: '^src/visualize/(svg|files|write)\\.ts$' },
-      to: {
-        dependencyTypes: ['npm-dev'],
-        pathNot: inlinedDependencies.map((name) => `^node_modules/${name}/`),
-      },
-    },
-    {
-      name: 'pictures-are-not-drawn-at-run-time',
-      severity: 'error',
-      from: { path: '^src/', pathNot: '^src/visualize/(files|write)\\.ts$' },
-      to: { path: '^src/visualize/(svg|files|write)\\.ts$' },
-    },
-    {
-      name: 'product-does-not-import-tests',
-      severity: 'error',
-      from: { path: '^(src|machines)/' },
-      to: { path: '^(test|bench)/' },
-    },
-    { name: 'not-to-unresolvable', severity: 'error', from: {}, to: { couldNotResolve: true } },
-  ],
+  forbidden: rules.map((rule) => ({ severity: 'error', ...rule })),
   options: {
     doNotFollow: { path: 'node_modules' },
     // Packages may be a link to another checkout's: the rules go by their names here.
