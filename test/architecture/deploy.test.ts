@@ -36,7 +36,7 @@ test('S30: every stop timeout outlasts a stop in which each step reaches its dea
   const context = { settings: { stopGraceMs } };
   const deadlinesMs = Object.entries(states['active']?.states ?? {})
     // A launch that is undone has served nothing, so it skips the backup.
-    .filter(([name]) => name !== 'undoingLaunch')
+    .filter(([name]) => name !== 'undoingIncompleteStart')
     .flatMap(([, state]) => Object.keys(state.config.after ?? {}))
     .map((name) => implementations.delays[name])
     .map((delay) => (typeof delay === 'function' ? delay({ context } as never, undefined) : delay));

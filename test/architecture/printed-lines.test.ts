@@ -81,7 +81,7 @@ const exempt: Readonly<Record<string, string>> = {
 };
 
 test('the shell lines of every page are run by a test, or exempted for a reason', () => {
-  const source = ['docs/printed-lines', 'adoption/as-printed']
+  const source = ['docs/printed-lines', 'cluster/adoption/as-printed']
     .map((name) => readProjectFile(`test/integration/${name}.test.ts`))
     .join('')
     // The formatter moves a long argument to its own line.

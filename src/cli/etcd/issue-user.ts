@@ -20,7 +20,7 @@ export interface UserCertificate extends IssuedPair {
 
 /**
  * Issues a client certificate whose CN is an etcd user name, so that its holder authenticates as
- * that user. Rejects with `E2D_BAD_CONFIG` if no CA is given, and with the errors of `src/adapters/x509`.
+ * that user. Rejects with `E2D_BAD_CONFIG` if no CA is given, or with the error of signing.
  */
 export async function issueFor(
   user: string,

@@ -27,7 +27,7 @@ test.each(['main.ts', 'commands/version.ts', 'status/status.ts', 'help.ts'])(
 );
 
 test('reading a config file loads yaml but not zod', () => {
-  const loaded = [...loadedBy(`${cli}../config/config-file.ts`)];
+  const loaded = [...loadedBy(`${cli}../base/config/config-file.ts`)];
   expect(loaded).toContain('yaml');
   expect(loaded).not.toContain('zod');
 });

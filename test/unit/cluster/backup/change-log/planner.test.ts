@@ -230,7 +230,8 @@ describe('S26: latest is refused', () => {
     store.snapshot(10, { encryptionKeyId: 'k1' });
     await expect(planRevisions(store, latest)).rejects.toMatchObject({
       code: 'E2D_SNAPSHOT_KEY',
-      ...refusal('encryption key k1', '--snapshot-decryption-key-file'),
+      message: expect.stringMatching(/encryption key k1.*--snapshot-decryption-key-file/s),
+      remedy: expect.stringContaining('e2d snapshot list'),
     });
   });
 });
