@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open as openFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
+import { withBoltTree } from '../../adapters/etcd/data-dir/bolt-tree.ts';
+import { numberIn, readDatabaseEnd } from '../../adapters/etcd/data-dir/database-end.ts';
 import { readEventsFrom } from '../../adapters/etcd/data-dir/database-events.ts';
 import { readDatabaseLeases } from '../../adapters/etcd/data-dir/database-leases.ts';
 import { readDatabaseMembers } from '../../adapters/etcd/data-dir/database-members.ts';
@@ -79,11 +80,19 @@ async function saveStoppedData(
   const path = databaseIn(dataDir);
   const database = {
     ...(await readDatabaseEnd(path)),
+    term: await readAppliedTerm(path),
     members: await readDatabaseMembers(path),
     etcdVersion: await etcdVersion(),
     stream: await streamOf(path),
   };
   await saveStoppedDatabase(database, base, { snapshots, clock, signal });
+}
+
+/** Returns the term of the last applied entry, or 0 for etcd 3.4, which does not record it. */
+function readAppliedTerm(database: string): Promise<number> {
+  return withBoltTree(database, async (tree, root) =>
+    numberIn(await tree.valueOf(await tree.bucket(root, 'meta'), 'term')),
+  );
 }
 
 /** Reads a database file the way etcd streams it: followed by its SHA-256. */

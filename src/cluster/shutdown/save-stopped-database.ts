@@ -11,6 +11,8 @@ import type { SnapshotBase } from './host.ts';
 export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
   /** The last applied raft index. */
   readonly index: number;
+  /** The term of that entry; 0 if it is not known. */
+  readonly term: number;
   readonly revision: number;
   readonly members: readonly Omit<Member, 'learner'>[];
   /** Null if it is not known. */
@@ -19,7 +21,7 @@ export interface StoppedDatabase extends Pick<SnapshotSource, 'stream'> {
 
 type Previous = Pick<SnapshotRecord, 'etcdVersion' | 'raftTerm' | 'raftIndex' | 'members'>;
 
-/** Has the lowest term, so that no later snapshot looks like a rollback. */
+/** Has the lowest term of a real snapshot. Term 0 marks a copy for another etcd version. */
 const startOfLineage: Previous = { etcdVersion: '', raftTerm: 1, raftIndex: 0, members: [] };
 
 interface SaveDeps {
@@ -64,12 +66,13 @@ export async function saveStoppedDatabase(
 }
 
 function sourceOf(database: StoppedDatabase, newest: Previous): SnapshotSource {
-  const { index, revision, members, stream } = database;
+  const { index, term, revision, members, stream } = database;
   const version = database.etcdVersion ?? newest.etcdVersion;
   if (version === '') throw new Error('The version of the etcd that wrote the data is unknown.');
-  // Members that stop together may end in different terms. All reuse the newest snapshot's term,
-  // so that their snapshots are ordered by revision.
-  const { raftTerm } = newest;
+  // Snapshots are ordered by term first. Members that stop together may end in different terms, but
+  // the term of the last applied entry grows with the revision. A term below that of the newest
+  // snapshot would look like a rollback.
+  const raftTerm = Math.max(term, newest.raftTerm);
   const raftAppliedIndex = Math.max(index, newest.raftIndex);
   return {
     status: async () => ({ revision, raftTerm, raftAppliedIndex, version }),

@@ -55,6 +55,7 @@ export function simulatedShutdownHost(e2dProcess: E2dProcess, manager: StoreMana
       const stream = streamOf({ clusterId, machine, data, applied: commit });
       const database = {
         index: commit,
+        term: data.log[commit - 1]?.term ?? 0,
         revision: machine.revision,
         members: machine.config.members,
         etcdVersion: e2dProcess.machine.etcdVersion ?? simulatedEtcdVersion,
