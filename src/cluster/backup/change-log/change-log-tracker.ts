@@ -31,7 +31,10 @@ export class ChangeLogTracker {
   #lastKey: string | null = null;
   #end: ChangesEnd | null = null;
   readonly #extents = new Map<string, LogExtent>();
-  /** The gaps that a complete listing has confirmed. */
+  /**
+   * The gaps that two listings in a row have shown. A single listing that runs during uploads can
+   * miss a segment and still show the next one.
+   */
   #gaps: ReadonlySet<string> = new Set();
 
   /**
@@ -48,17 +51,27 @@ export class ChangeLogTracker {
     const historyKey = `${ordinal} ${lineage}`;
     if (historyKey !== this.#historyKey) [this.#lastKey, this.#end] = [null, null];
     this.#historyKey = historyKey;
+    let suspected: ReadonlySet<string> = new Set();
     if (this.#lastKey !== null) {
-      const gaps = this.#applyListing(
+      suspected = this.#applyListing(
         await objects.list(lineageDirectory(lineage), { signal, after: this.#lastKey }),
       );
       // A segment from a second node may close the gap, and sort before the names that were listed.
-      if ([...gaps].every((gap) => this.#gaps.has(gap))) return this.#end;
+      if ([...suspected].every((gap) => this.#gaps.has(gap))) return this.#end;
     }
     const records = latestHistory(snapshots).map(({ record }) => record);
-    const logs = await listLatestChangeLogs(objects, records, { signal });
-    this.#extents.clear();
-    this.#gaps = this.#applyListing([...logs.values()].flat());
+    const listAll = async () => {
+      const logs = await listLatestChangeLogs(objects, records, { signal });
+      this.#extents.clear();
+      return [...this.#applyListing([...logs.values()].flat())];
+    };
+    const wasSeenBefore = (gap: string) => suspected.has(gap) || this.#gaps.has(gap);
+    let gaps = await listAll();
+    if (!gaps.every(wasSeenBefore)) {
+      suspected = new Set(gaps);
+      gaps = await listAll();
+    }
+    this.#gaps = new Set(gaps.filter(wasSeenBefore));
     return this.#end;
   }
 

@@ -58,7 +58,7 @@ export class ContinuityWatch {
     };
   }
 
-  /** Lists the change logs again, if that is due. Returns a gap found in the followed one. */
+  /** Lists the change logs again, if that is due. Returns a confirmed gap in the followed one. */
   async refresh(
     store: StoreView,
     listing: Listing,
@@ -70,8 +70,16 @@ export class ContinuityWatch {
     const [atMs, snapshotsKey, last] = [this.#clock.nowMs(), keyOf(snapshots), this.#reading];
     const isCurrent = last?.snapshotsKey === snapshotsKey && atMs < last.atMs + last.pauseMs;
     if (isCurrent && !this.isOutdated) return null;
-    const backup = new BackupReader(store, listing, signal);
-    await backup.listLogs(lineage);
+    const listLogs = async () => {
+      const backup = new BackupReader(store, listing, signal);
+      await backup.listLogs(lineage);
+      const log = backup.contents.logs.get(followedId);
+      const hasGap = log?.breaks.some(({ kind }) => kind === 'missing');
+      return { backup, gapAfter: log && hasGap ? log.end.revision : null };
+    };
+    // A listing that runs during uploads can miss a segment and still show the next one.
+    const first = await listLogs();
+    const { backup, gapAfter } = first.gapAfter === null ? first : await listLogs();
     const { reachableFrom, gaps } = continuityIn(backup, lineage);
     const names = [...backup.contents.logs.values()].reduce(
       (sum, { listed, coverage }) => sum + listed.length + coverage.length,
@@ -79,9 +87,8 @@ export class ContinuityWatch {
     );
     const pauseMs = Math.min(longestPauseMs, minuteMs * Math.max(0.5, names / namesPerMinute));
     this.#reading = { followedId, snapshotsKey, atMs, pauseMs, reachableFrom, gaps };
-    const log = backup.contents.logs.get(followedId);
-    if (!log?.breaks.some(({ kind }) => kind === 'missing')) return null;
-    return { snapshotId: followedId, afterRevision: log.end.revision };
+    if (gapAfter === null || gapAfter !== first.gapAfter) return null;
+    return { snapshotId: followedId, afterRevision: gapAfter };
   }
 }
 
