@@ -27,6 +27,7 @@ export interface LoggedEntry {
 const entryFields = { type: 1, term: 2, index: 3, data: 4 } as const;
 /** The fields of a request that write keys: put, delete, transaction. */
 const writeFields = [4, 5, 6];
+const leaseRevokeField = 9;
 /**
  * Returns true for request fields in which members write about themselves: to the v2 store, or
  * their addresses and versions.
@@ -81,11 +82,17 @@ export function entryIn(record: Buffer): LoggedEntry {
   return { term, index, request: { index, bytes, isWrite } };
 }
 
-/** Returns the highest revision that a database can reach by applying the rest of its WAL. */
+/**
+ * Returns the highest revision that a database can reach by applying the rest of its WAL. Revoking
+ * a lease creates a revision only if the lease has keys, so it counts here but not as `isWrite`.
+ */
 export async function readLoggedRevision(
   walDir: string,
   { index, revision }: { readonly index: number; readonly revision: number },
 ): Promise<number> {
   const unapplied = await readRequestsAfter(walDir, index);
-  return revision + unapplied.filter(({ isWrite }) => isWrite).length;
+  const writes = unapplied.filter(
+    ({ isWrite, bytes }) => isWrite || readFields(bytes).has(leaseRevokeField),
+  );
+  return revision + writes.length;
 }
