@@ -14,13 +14,18 @@ const requests = ['approve', 'goBack', 'rebuild', 'callOff'].map((kind) => ({
   lineage: null,
 }));
 
-/** A result with the fields that the charts read from most effects. */
-const output = {
-  kind: 'failed',
-  fault,
-  choice: { id: 'injected', sha256: '', revision: 0 },
-  planId: 'injected',
-};
+/** Makes up an effect's result. If a chart crashes because it lacks a field, add the field here. */
+function outputOf(actorId: string | undefined, { context }: Checkpoint): unknown {
+  if (actorId === 'weighDefragmentation') return [];
+  return {
+    ...context.identity,
+    id: 'injected',
+    kind: 'failed',
+    fault,
+    choice: { id: 'injected', sha256: '', revision: 0 },
+    planId: 'injected',
+  };
+}
 
 /**
  * Returns the coverage gained by injecting events into a chart state that a run has reached. The
@@ -37,25 +42,19 @@ export function coverByInjectedEvents(
     const [state = '', , eventType = ''] = name.split(' ');
     const sample = samples[state];
     if (sample === undefined) continue;
-    for (const event of sampleEventsFor(eventType)) {
-      const taken = new Coverage();
-      const snapshot = snapshotOf(sample, charts);
-      try {
-        nextStep(snapshot, event, transitionCounter(taken));
-        coverage.add(taken.data());
-      } catch (error) {
-        // The made-up result lacks a field that the chart reads, so the step does not count.
-        if (!('output' in event)) throw error;
-      }
+    for (const event of sampleEventsFor(eventType, sample)) {
+      nextStep(snapshotOf(sample, charts), event, transitionCounter(coverage));
     }
   }
   return coverage;
 }
 
-function sampleEventsFor(type: string): readonly AnyEventObject[] {
+function sampleEventsFor(type: string, sample: Checkpoint): readonly AnyEventObject[] {
   const actorId = type.split('.').at(-1);
   if (type.startsWith('xstate.error.actor.')) return [{ type, error: fault, actorId }];
-  if (type.startsWith('xstate.done.actor.')) return [{ type, output, actorId }];
+  if (type.startsWith('xstate.done.actor.')) {
+    return [{ type, output: outputOf(actorId, sample), actorId }];
+  }
   if (type === 'operator.restore.requested') return requests.map((order) => ({ type, order }));
   if (type === 'etcd.exited') {
     return exitKinds.map((kind) => ({ type, atMs: 0, reason: { kind, sentence: kind } }));
