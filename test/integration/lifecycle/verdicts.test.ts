@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -42,6 +42,12 @@ function allIsKnown() {
     const isBackedUp = backup?.state === 'behind' || backup?.state === 'up-to-date';
     return states === 'healthy,held,valid' && isBackedUp && !!snapshots?.changes?.revision;
   });
+}
+
+/** The names of snapshots and segments include their revisions. */
+function lastStoredRevision() {
+  const names = readdirSync(store, { recursive: true }).join();
+  return Math.max(...(names.match(/(?<=-)\d{12}(?=-)/g) ?? []).map(Number));
 }
 
 function etcdctlAsRoot() {
@@ -149,12 +155,13 @@ test('S24: denied access is named, and gives no false verdict', async () => {
   // The writer has no user either, so root writes instead.
   const { revision } = JSON.parse(await etcdctl('put', '/by-root', 'x', '-w', 'json')).header;
   // Depending on its version, etcd still reports its status and keeps an open watch going.
-  const { verdicts } = await waitForReport(
+  const { verdicts, snapshots } = await waitForReport(
     'the write is backed up, or the backup is not reported to work',
     ({ verdicts, snapshots }) =>
       (snapshots?.health?.restorableRevision ?? 0) >= revision ||
       ['unhealthy', 'unknown'].includes(verdicts?.backup?.state ?? ''),
   );
+  expect(snapshots?.health?.restorableRevision ?? 0).toBeLessThanOrEqual(lastStoredRevision());
   expect(verdicts).toMatchObject({ quorum: { state: 'held' }, certificates: { state: 'valid' } });
   const etcd = verdicts?.etcd;
   expect(etcd?.state === 'unknown' ? etcd.cause : etcd?.state).toMatch(/^(healthy|permission)$/);
