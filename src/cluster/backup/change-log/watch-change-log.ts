@@ -30,24 +30,25 @@ export async function watchChangeLog(
   { clock, signal }: Bounds & { readonly clock: Clock },
 ): Promise<never> {
   const { catalogue, keys, snapshotId, storedRevision } = log;
-  for (;;) {
-    // Read this before the pause, because new objects may take time to appear in a listing.
-    const stored = storedRevision();
-    await pause(checkIntervalMs, clock, signal);
-    if (stored === null) continue;
+  const check = async (stored: number): Promise<void> => {
     try {
-      const record = requireBaseSnapshot(
-        await catalogue.list({ signal, isLatestEnough: true }),
-        snapshotId,
-      );
-      if (clock.nowMs() - log.listedMs < listIntervalMs) continue;
+      const listing = await catalogue.list({ signal, isLatestEnough: true });
+      const record = requireBaseSnapshot(listing, snapshotId);
+      if (clock.nowMs() - log.listedMs < listIntervalMs) return;
       const { end } = await listChangeLog(catalogue.store.objects, record, { keys, signal });
-      log.listedMs = clock.nowMs();
       if (end.revision < stored) throw missingSegmentError(end.revision);
+      log.listedMs = clock.nowMs();
     } catch (error) {
       // S1: a backup store error does not show that anything is missing. The uploader reports it.
       if (error instanceof ChangeLogEndedError) throw error;
     }
+  };
+  for (;;) {
+    // Read this before the pause, because new objects may take time to appear in a listing.
+    const stored = storedRevision();
+    await pause(checkIntervalMs, clock, signal);
+    // A listing that overlaps a removal shows only part of it, so a second one names the cause.
+    if (stored !== null) await check(stored).catch(() => check(stored));
   }
 }
 

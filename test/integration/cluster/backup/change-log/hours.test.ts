@@ -1,4 +1,4 @@
-import { mkdtemp, readdir, rm, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -133,7 +133,8 @@ test('a change log without segments is continued only if etcd has the hash of it
 test('S24: the change log ends if its snapshot is missing', async () => {
   const { directory, record, writeUntil, ended } = await startChangeLog();
   await writeUntil('something is stored', ({ segments }) => segments > 0);
-  await rm(join(directory, record.id), rmOptions);
+  // In one step, because a snapshot that is half removed counts as damaged.
+  await rename(join(directory, record.id), `${directory}.removed`);
   expect(await ended()).toBe('its snapshot is missing from the backup store');
 });
 
