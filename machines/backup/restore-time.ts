@@ -29,7 +29,7 @@ function calibrate(modelMs: number, testedModelMs: number, measuredMs: number): 
   return measuredMs + (modelMs - testedModelMs) * factor;
 }
 
-function durationMs(work: RestoreWork, test: SnapshotRestoreTest | null): number {
+export function restoreDurationMs(work: RestoreWork, test: SnapshotRestoreTest | null): number {
   if (!test?.measured || test.rtoMs === null) return snapshotModelMs(work) + replayModelMs(work);
   const { measured, rtoMs } = test;
   const snapshotMs = Math.max(0, rtoMs - measured.replayMs);
@@ -57,8 +57,8 @@ export function estimateRestoreTime(
   };
   const shortest = { ...work, revisions: Math.min(1, work.revisions), changeBytes: 0 };
   return {
-    estimateMs: Math.round(durationMs(work, proof)),
-    minimumMs: Math.round(durationMs(shortest, proof)),
+    estimateMs: Math.round(restoreDurationMs(work, proof)),
+    minimumMs: Math.round(restoreDurationMs(shortest, proof)),
     targetMs: settings.snapshots?.restoreTimeTargetMs ?? null,
     isCalibrated: proof?.measured !== undefined,
   };

@@ -90,12 +90,14 @@ interface Content {
   readonly sha256: string;
 }
 
-/** The amounts that determine how long a restore takes. Sizes are as stored. */
+/** The amounts that determine how long a restore takes. Its own sizes are as stored. */
 export interface RestoreWork {
   readonly snapshotBytes: number;
   /** The number of revisions to replay. */
   readonly revisions: number;
   readonly changeBytes: number;
+  /** The sizes without compression. Absent in restore tests and event logs of earlier versions. */
+  readonly unpacked?: { readonly snapshotBytes: number; readonly changeBytes: number };
 }
 
 /** The result of a restore test, stored as `e2d.proof-<utc>.json` alongside the snapshot. */

@@ -20,7 +20,10 @@ import { encrypt } from '../../src/cluster/backup/formats/encryption.ts';
 import { gzipStored } from '../../src/cluster/backup/formats/gzip.ts';
 import type { SnapshotKey } from '../../src/cluster/backup/formats/snapshot-key.ts';
 import { snapshotSourceOf } from '../../src/cluster/backup/snapshots/member-snapshot-source.ts';
-import { saveSnapshot } from '../../src/cluster/backup/snapshots/save-snapshot.ts';
+import {
+  type SaveSnapshotOptions,
+  saveSnapshot,
+} from '../../src/cluster/backup/snapshots/save-snapshot.ts';
 import { startEtcdCluster } from './etcd-launcher.ts';
 
 const { signal } = new AbortController();
@@ -32,11 +35,23 @@ export async function saveEmptySnapshot(
   key: SnapshotKey | null,
 ): Promise<SnapshotRecord> {
   const cluster = await startEtcdCluster(1);
-  const endpoint = createEtcdEndpoint(cluster.member(0).clientUrl);
+  try {
+    return await saveSnapshotOf(cluster.member(0).clientUrl, { store, key, compression: 'none' });
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Saves a snapshot of a running etcd, and returns its record. */
+export async function saveSnapshotOf(
+  url: string,
+  options: Pick<SaveSnapshotOptions, 'store' | 'key' | 'compression'>,
+): Promise<SnapshotRecord> {
+  const endpoint = createEtcdEndpoint(url);
   try {
     return await saveSnapshot({
       source: snapshotSourceOf(endpoint),
-      store,
+      ...options,
       describe: {
         lineage: 'busy',
         parent: null,
@@ -45,8 +60,6 @@ export async function saveEmptySnapshot(
         retention: { allMs: 0, hourlyMs: 0, dailyMs: 0, count: null },
         trigger: 'request',
       },
-      compression: 'none',
-      key,
       withHashKv: false,
       past: { newest: null, isInDoubt: false },
       signal,
@@ -55,7 +68,6 @@ export async function saveEmptySnapshot(
     });
   } finally {
     endpoint.close();
-    await cluster.stop();
   }
 }
 
