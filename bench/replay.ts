@@ -60,14 +60,14 @@ async function replay(from: number): Promise<number> {
   return (performance.now() - startedAtMs) / 1_000;
 }
 
-async function* changesAfter(from: number): AsyncGenerator<StoredRevision> {
+async function* changesAfter(from: number): AsyncGenerator<readonly StoredRevision[]> {
   const seen = { fromMs: 0, toMs: 0 };
   for (let index = 0; index < count; index += 1) {
     const version = 1 + Math.floor(index / keys);
     const createRevision = from + 1 + (index % keys);
     const key = Buffer.from(keyOf(index));
     const events = [{ kind: 'put', key, value, createRevision, version } as const];
-    yield { revision: from + 1 + index, seen, leases: [], events };
+    yield [{ revision: from + 1 + index, seen, leases: [], events }];
   }
 }
 

@@ -97,13 +97,14 @@ async function replay(
     liveHash: null,
   };
   const firstRevision = ranges[0]?.first ?? 0;
-  async function* changes(): AsyncGenerator<StoredRevision> {
+  async function* changes(): AsyncGenerator<readonly StoredRevision[]> {
     const onDigest = (range: ChangeRange, digest: string) => digests.set(range, digest);
-    for await (const change of backup.changes(ranges, { onDigest })) {
-      last.seen = change.seen;
-      if (change.liveHash && change.liveHash.revision >= firstRevision)
-        last.liveHash = change.liveHash;
-      yield change;
+    for await (const run of backup.runsOfChanges(ranges, { onDigest })) {
+      for (const { seen, liveHash } of run) {
+        last.seen = seen;
+        if (liveHash && liveHash.revision >= firstRevision) last.liveHash = liveHash;
+      }
+      yield run;
     }
   }
   const { replayChanges } = await import('./offline/replay-changes.ts');

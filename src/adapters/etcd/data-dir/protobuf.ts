@@ -4,70 +4,94 @@ export type Field = readonly [
   value: number | bigint | Uint8Array | readonly Field[],
 ];
 
-const batchFields = 1_000;
-
-/**
- * Encodes a protobuf message. etcd's log entries contain only numbers and bytes. A replay encodes
- * millions of them, so this allocates one buffer and nothing else.
- */
+/** Encodes a protobuf message. etcd's log entries contain only numbers and bytes. */
 export function message(...fields: readonly Field[]): Buffer {
-  return encode(fields);
+  return messageOf(fields);
 }
 
-/** Encodes a message with any number of fields, without holding them all at once. */
 export function messageOf(fields: Iterable<Field>): Buffer {
-  const parts: Buffer[] = [];
-  let batch: Field[] = [];
-  for (const field of fields) {
-    if (batch.push(field) < batchFields) continue;
-    parts.push(encode(batch));
-    batch = [];
+  return new MessageWriter().fields(fields).take();
+}
+
+const maxVarintBytes = 10;
+const lengthDelimited = 2;
+
+/** Encodes fields straight into one buffer, because a replay encodes millions of messages. */
+export class MessageWriter {
+  #buffer = Buffer.allocUnsafe(256);
+  #length = 0;
+
+  /** Returns what has been written, and starts again. Later writes overwrite the result. */
+  take(): Buffer {
+    const written = this.#buffer.subarray(0, this.#length);
+    this.#length = 0;
+    return written;
   }
-  return parts.length === 0 ? encode(batch) : Buffer.concat([...parts, encode(batch)]);
-}
 
-function encode(fields: readonly Field[]): Buffer {
-  const target = Buffer.allocUnsafe(sizeOfFields(fields));
-  writeFields(fields, target, 0);
-  return target;
-}
-
-export function sizeOfFields(fields: readonly Field[]): number {
-  let size = 0;
-  for (const field of fields) {
-    const value = field[1];
-    size += sizeOfVarint(field[0] * 8);
-    if (typeof value !== 'object') size += sizeOfVarint(value);
-    else {
-      const length = value instanceof Uint8Array ? value.length : sizeOfFields(value);
-      size += sizeOfVarint(length) + length;
+  fields(fields: Iterable<Field>): this {
+    for (const [field, value] of fields) {
+      if (typeof value !== 'object') this.number(field, value);
+      else if (value instanceof Uint8Array) this.bytes(field, value);
+      else {
+        const start = this.begin(field);
+        this.fields(value).end(start);
+      }
     }
+    return this;
   }
-  return size;
-}
 
-/** `target` must have space for `sizeOfFields`. Returns the offset after the last field. */
-export function writeFields(fields: readonly Field[], target: Uint8Array, offset: number): number {
-  let at = offset;
-  for (const field of fields) {
-    const value = field[1];
-    at = writeVarint(field[0] * 8 + (typeof value === 'object' ? 2 : 0), target, at);
-    if (typeof value !== 'object') at = writeVarint(value, target, at);
-    else if (value instanceof Uint8Array) {
-      at = writeVarint(value.length, target, at);
-      target.set(value, at);
-      at += value.length;
-    } else at = writeFields(value, target, writeVarint(sizeOfFields(value), target, at));
+  number(field: number, value: number | bigint): this {
+    this.#reserve(2 * maxVarintBytes);
+    this.#length = writeVarint(value, this.#buffer, this.#writeTag(field, 0));
+    return this;
   }
-  return at;
-}
 
-const scratch = new Uint8Array(10);
+  bytes(field: number, value: Uint8Array): this {
+    this.#reserve(2 * maxVarintBytes);
+    this.#length = writeVarint(value.length, this.#buffer, this.#writeTag(field, lengthDelimited));
+    return this.encoded(value);
+  }
 
-function sizeOfVarint(value: number | bigint): number {
-  return typeof value === 'number' && value >= 0 && value < 128
-    ? 1
-    : writeVarint(value, scratch, 0);
+  /** Appends fields that are already encoded. */
+  encoded(fields: Uint8Array): this {
+    this.#reserve(fields.length);
+    this.#buffer.set(fields, this.#length);
+    this.#length += fields.length;
+    return this;
+  }
+
+  /** Starts a nested message. Pass the result to `end` after its fields. */
+  begin(field: number): number {
+    this.#reserve(2 * maxVarintBytes);
+    this.#length = this.#writeTag(field, lengthDelimited) + 1;
+    return this.#length;
+  }
+
+  /** `begin` left one byte for the length. A longer message has to move. */
+  end(start: number): this {
+    const length = this.#length - start;
+    let extraBytes = 0;
+    for (let rest = length; rest >= 128; rest >>>= 7) extraBytes += 1;
+    if (extraBytes > 0) {
+      this.#reserve(extraBytes);
+      this.#buffer.copyWithin(start + extraBytes, start, this.#length);
+      this.#length += extraBytes;
+    }
+    writeVarint(length, this.#buffer, start - 1);
+    return this;
+  }
+
+  #writeTag(field: number, wireType: number): number {
+    return writeVarint(field * 8 + wireType, this.#buffer, this.#length);
+  }
+
+  #reserve(bytes: number): void {
+    const needed = this.#length + bytes;
+    if (needed <= this.#buffer.length) return;
+    const larger = Buffer.allocUnsafe(Math.ceil(1.5 * needed));
+    this.#buffer.copy(larger, 0, 0, this.#length);
+    this.#buffer = larger;
+  }
 }
 
 /** A negative number is written as its two's complement in 64 bits. */

@@ -210,8 +210,16 @@ export class BackupReader {
   /** Yields the revisions of these ranges in order. */
   async *changes(
     ranges: readonly ChangeRange[],
-    { onDigest, filter, isOriginalsOnly }: ChangesOptions = {},
+    options: ChangesOptions = {},
   ): AsyncGenerator<StoredRevision> {
+    for await (const run of this.runsOfChanges(ranges, options)) yield* run;
+  }
+
+  /** Like `changes`, and faster. */
+  async *runsOfChanges(
+    ranges: readonly ChangeRange[],
+    { onDigest, filter, isOriginalsOnly }: ChangesOptions = {},
+  ): AsyncGenerator<readonly StoredRevision[]> {
     for (const range of ranges) {
       const log = this.#everListed.get(range.snapshotId);
       const from = range.chain.segments.find(({ last }) => last >= range.first);
@@ -224,9 +232,9 @@ export class BackupReader {
       const endDigest = range.chain.segments.find(({ last }) => last >= range.last)?.after ?? '';
       const readOptions = { signal: this.#signal, from, to: range.last, ...(hash && { hash }) };
       const chain = { ...log, ...range.chain, merged: isOriginalsOnly ? [] : log.merged };
-      for await (const change of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
+      for await (const run of readChangeLog(this.#objects, chain, { ...readOptions, filter })) {
         onDigest?.(range, hash?.digest ?? endDigest);
-        if (change.revision >= range.first) yield change;
+        yield run.filter(({ revision }) => revision >= range.first);
       }
     }
   }

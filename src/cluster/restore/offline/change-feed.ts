@@ -3,16 +3,18 @@ import { BrokenChangeLogError } from '../../backup/change-log/segments/change-lo
 
 /** Hands out the changes that the database lacks, in order, and tracks how far the replay got. */
 export class ChangeFeed {
-  readonly #changes: AsyncIterator<StoredRevision>;
-  #putBack: StoredRevision | null = null;
+  readonly #changes: AsyncIterator<readonly StoredRevision[]>;
+  #run: readonly StoredRevision[] = [];
+  #position = 0;
   /** The revision of the last change that was handed out, or else of the snapshot. */
   revision = 0;
   /** The newest revision that is expected to restore if the replay fails now. */
   lastGoodRevision = 0;
   hasStarted = false;
   isDone = false;
+  hasPutBack = false;
 
-  constructor(changes: AsyncIterable<StoredRevision>) {
+  constructor(changes: AsyncIterable<readonly StoredRevision[]>) {
     this.#changes = changes[Symbol.asyncIterator]();
   }
 
@@ -24,35 +26,43 @@ export class ChangeFeed {
 
   /** Returns the next change, or null after the last. */
   async next(): Promise<StoredRevision | null> {
-    this.hasStarted = true;
     const before = this.lastGoodRevision;
-    this.lastGoodRevision = this.revision;
     for (;;) {
-      const next: IteratorResult<StoredRevision> =
-        this.#putBack === null ? await this.#changes.next() : { value: this.#putBack };
-      this.#putBack = null;
-      if (next.done === true) break;
-      const { revision } = next.value;
-      if (revision <= this.revision) continue;
-      if (revision !== this.revision + 1) {
-        throw replayFailedError(`revision ${revision} follows ${this.revision}`, this.revision);
-      }
-      this.revision = revision;
-      return next.value;
+      const change = this.nextWithoutWaiting();
+      if (change !== null) return change;
+      const run = await this.#changes.next();
+      if (run.done === true) break;
+      [this.#run, this.#position] = [run.value, 0];
     }
     this.isDone = true;
     this.lastGoodRevision = before;
     return null;
   }
 
-  /** Undoes the last `next`, which returned this change. */
-  putBack(change: StoredRevision): void {
-    this.#putBack = change;
-    this.revision = change.revision - 1;
+  /** Like `next`, but returns null if the next change has not been read yet. */
+  nextWithoutWaiting(): StoredRevision | null {
+    this.hasStarted = true;
+    this.hasPutBack = false;
+    this.lastGoodRevision = this.revision;
+    for (;;) {
+      const change = this.#run[this.#position];
+      if (change === undefined) return null;
+      this.#position += 1;
+      const { revision } = change;
+      if (revision <= this.revision) continue;
+      if (revision !== this.revision + 1) {
+        throw replayFailedError(`revision ${revision} follows ${this.revision}`, this.revision);
+      }
+      this.revision = revision;
+      return change;
+    }
   }
 
-  get hasPutBack(): boolean {
-    return this.#putBack !== null;
+  /** Undoes the call that returned the last change. */
+  putBack(): void {
+    this.#position -= 1;
+    this.revision -= 1;
+    this.hasPutBack = true;
   }
 
   async close(): Promise<void> {

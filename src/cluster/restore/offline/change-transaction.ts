@@ -1,5 +1,5 @@
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
-import { type Field, message, messageOf } from '../../../adapters/etcd/data-dir/protobuf.ts';
+import { MessageWriter, message } from '../../../adapters/etcd/data-dir/protobuf.ts';
 
 /** The fields of `TxnRequest`, `RequestOp` and `Compare` in etcd's public API. */
 const transactionFields = { compare: 1, success: 2, failure: 3 };
@@ -14,33 +14,34 @@ const openRangeEnd = Buffer.of(0);
  */
 export const mismatchKey = Buffer.from('00ff65326421c7915ab3e48d06f2', 'hex');
 
-const noMismatchYet = versionIs(mismatchKey, 0);
-const markMismatch: Field = [
+const noMismatchYet = requireVersion(new MessageWriter(), mismatchKey, 0).take();
+const markMismatch = message([
   transactionFields.failure,
-  message([operationFields.put, message([1, mismatchKey])]),
-];
+  [[operationFields.put, [[1, mismatchKey]]]],
+]);
 
 /**
- * Encodes the `TxnRequest` that repeats one revision. It always creates exactly one revision.
+ * Writes the `TxnRequest` that repeats one revision. It always creates exactly one revision.
  * `forApi` adapts it to the checks of etcd's API, which an entry in the WAL does not go through.
  */
-export function transactionOf(events: readonly StoredEvent[], { forApi = false } = {}): Buffer {
-  return messageOf(fieldsOf(events, forApi));
-}
-
-function* fieldsOf(events: readonly StoredEvent[], forApi: boolean): Generator<Field> {
+export function writeTransaction(
+  out: MessageWriter,
+  events: readonly StoredEvent[],
+  { forApi = false } = {},
+): MessageWriter {
   const { hasOverlap, recreatedAt } = overlapsIn(events);
-  yield noMismatchYet;
-  yield* conditionsOf(events, recreatedAt);
-  const operations =
-    forApi && hasOverlap ? overlappingOperations(events, recreatedAt) : plainOperations(events);
-  for (const operation of operations) yield [transactionFields.success, operation];
-  yield markMismatch;
+  out.encoded(noMismatchYet);
+  writeConditions(out, events, recreatedAt);
+  if (forApi && hasOverlap) writeOverlapping(out, events, recreatedAt);
+  else for (const event of events) writeOperation(out, event);
+  return out.encoded(markMismatch);
 }
 
 /** Encodes a write that changes nothing, and that succeeds if all transactions have matched. */
 export function emptyTransaction(): Buffer {
-  return message(noMismatchYet, [transactionFields.success, deletionOf(mismatchKey)]);
+  const out = new MessageWriter().encoded(noMismatchYet);
+  writeOperation(out, { kind: 'delete', key: mismatchKey });
+  return out.take();
 }
 
 /** Tells whether the API's transaction for these events deletes a range instead of single keys. */
@@ -52,25 +53,23 @@ export function deletesRange(events: readonly StoredEvent[]): boolean {
 type RecreatedKeys = ReadonlyMap<string, number>;
 
 /** Each key must have the version that it had before the original transaction wrote it. */
-function* conditionsOf(
+function writeConditions(
+  out: MessageWriter,
   events: readonly StoredEvent[],
   recreatedAt: RecreatedKeys,
-): Generator<Field> {
+): void {
   const [first] = events;
   if (first?.kind === 'delete') {
     // Deleting only missing keys would create no revision.
     const { result, key, version } = compareFields;
-    yield [transactionFields.compare, message([result, greater], [key, first.key], [version, 0])];
+    const compare = out.begin(transactionFields.compare);
+    out.number(result, greater).bytes(key, first.key).number(version, 0).end(compare);
   }
   for (const event of events) {
     if (event.kind === 'delete') continue;
     if (recreatedAt.size > 0 && recreatedAt.has(nameOf(event))) continue;
-    yield versionIs(event.key, event.version - 1);
+    requireVersion(out, event.key, event.version - 1);
   }
-}
-
-function* plainOperations(events: readonly StoredEvent[]): Generator<Operation> {
-  for (const event of events) yield event.kind === 'put' ? putOf(event) : deletionOf(event.key);
 }
 
 /**
@@ -78,31 +77,33 @@ function* plainOperations(events: readonly StoredEvent[]): Generator<Operation> 
  * may precede the deletion if each is in its own nested transaction. A put may follow a deletion
  * whose range has no end. The caller must check that such a range deleted no additional keys.
  */
-function* overlappingOperations(
+function writeOverlapping(
+  out: MessageWriter,
   events: readonly StoredEvent[],
   recreatedAt: RecreatedKeys,
-): Generator<Operation> {
+): void {
   /** The last key that the current range has deleted, or null outside a range. */
   let covered: Uint8Array | null = null;
   for (const [index, event] of events.entries()) {
     if (event.kind === 'put') {
       covered = null;
-      yield nested(putOf(event));
+      writeNested(out, event, false);
     } else if (covered !== null && Buffer.compare(event.key, covered) > 0) {
       covered = event.key;
     } else {
       covered = index < (recreatedAt.get(nameOf(event)) ?? 0) ? event.key : null;
-      yield nested(deletionOf(event.key, covered !== null));
+      writeNested(out, event, covered !== null);
     }
   }
 }
 
+const noOverlaps = { hasOverlap: false, recreatedAt: new Map<string, number>() };
+
 /** Finds the keys that a revision both puts and deletes. */
 function overlapsIn(events: readonly StoredEvent[]) {
+  if (events.every(({ kind }) => kind === events[0]?.kind)) return noOverlaps;
   const recreatedAt = new Map<string, number>();
   let hasOverlap = false;
-  const hasBoth = events.some(({ kind }) => kind !== events[0]?.kind);
-  if (!hasBoth) return { hasOverlap, recreatedAt };
   const putAt = new Map<string, number>();
   for (const [index, event] of events.entries()) {
     if (event.kind === 'put') putAt.set(nameOf(event), index);
@@ -121,34 +122,32 @@ export function nameOf({ key }: StoredEvent): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }
 
-function versionIs(key: Uint8Array, version: number): Field {
-  const compare: Field[] = [
-    [compareFields.key, key],
-    [compareFields.version, version],
-  ];
-  return [transactionFields.compare, compare];
+function requireVersion(out: MessageWriter, key: Uint8Array, version: number): MessageWriter {
+  const compare = out.begin(transactionFields.compare);
+  return out.bytes(compareFields.key, key).number(compareFields.version, version).end(compare);
 }
 
-/** A `RequestOp`. */
-type Operation = readonly Field[];
-
-/** A `PutRequest` is {key = 1, value = 2, lease = 3}. */
-function putOf({ key, value, leaseId }: StoredEvent & { readonly kind: 'put' }): Operation {
-  const put: Field[] = [
-    [1, key],
-    [2, value],
-  ];
-  if (leaseId !== undefined) put.push([3, BigInt(leaseId)]);
-  return [[operationFields.put, put]];
+/**
+ * Writes a `RequestOp`. A `PutRequest` is {key = 1, value = 2, lease = 3}, and a
+ * `DeleteRangeRequest` is {key = 1, range_end = 2}.
+ */
+function writeOperation(out: MessageWriter, event: StoredEvent, isOpenRange = false): void {
+  const operation = out.begin(transactionFields.success);
+  const request = out.begin(
+    event.kind === 'put' ? operationFields.put : operationFields.deleteRange,
+  );
+  out.bytes(1, event.key);
+  if (event.kind === 'put') {
+    out.bytes(2, event.value);
+    if (event.leaseId !== undefined) out.number(3, BigInt(event.leaseId));
+  } else if (isOpenRange) out.bytes(2, openRangeEnd);
+  out.end(request).end(operation);
 }
 
-/** A `DeleteRangeRequest` is {key = 1, range_end = 2}. */
-function deletionOf(key: Uint8Array, isOpenRange = false): Operation {
-  const range: Field[] = [[1, key]];
-  if (isOpenRange) range.push([2, openRangeEnd]);
-  return [[operationFields.deleteRange, range]];
-}
-
-function nested(operation: Operation): Operation {
-  return [[operationFields.transaction, [[transactionFields.success, operation]]]];
+/** Writes an operation inside a transaction of its own. */
+function writeNested(out: MessageWriter, event: StoredEvent, isOpenRange: boolean): void {
+  const operation = out.begin(transactionFields.success);
+  const transaction = out.begin(operationFields.transaction);
+  writeOperation(out, event, isOpenRange);
+  out.end(transaction).end(operation);
 }

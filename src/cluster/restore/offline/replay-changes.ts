@@ -10,7 +10,7 @@ import { makeScratchDirectory } from './scratch-directory.ts';
 import { isCorruptSnapshot } from './tool-failure.ts';
 import { canWriteWal } from './wal-versions.ts';
 
-const defaultBatchBytes = 128 * 1024 * 1024;
+export const defaultBatchBytes = 128 * 1024 * 1024;
 
 /**
  * Applies the changes after a snapshot in a scratch etcd, so that every key gets its original

@@ -2,9 +2,10 @@ import { rename, rm } from 'node:fs/promises';
 import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
 import { EtcdError } from '../../../adapters/etcd/client/etcd-error.ts';
 import { loadEtcd3 } from '../../../adapters/etcd/client/load-etcd3.ts';
+import { MessageWriter } from '../../../adapters/etcd/data-dir/protobuf.ts';
 import { BrokenChangeLogError } from '../../backup/change-log/segments/change-log-errors.ts';
 import { mismatchError, replayFailedError } from './change-feed.ts';
-import { deletesRange, emptyTransaction, transactionOf } from './change-transaction.ts';
+import { deletesRange, emptyTransaction, writeTransaction } from './change-transaction.ts';
 import { LeaseRenewer } from './lease-renewer.ts';
 import {
   compactionRevisionOf,
@@ -112,7 +113,9 @@ async function sendBatch({ etcd, renewer, client }: Session, replay: Replay): Pr
     if (change === null) return;
     if (sizeBytes === 0 && compaction > 0) await etcd.compact(compaction);
     for (const lease of leases.add(change).used) await renewer.grantIfMissing(lease);
-    const transaction = transactionOf(change.events, { forApi: true });
+    const transaction = writeTransaction(new MessageWriter(), change.events, {
+      forApi: true,
+    }).take();
     sizeBytes += transaction.length;
     const result = await client.send(transaction).catch(nullIfTimedOut);
     if (result === null) await checkAfterTimeout(change, client, replay);

@@ -13,8 +13,11 @@ export interface ReplayRequest {
    */
   readonly file: string;
   readonly integrity: RestoreRequest['integrity'];
-  /** All changes after the snapshot, in order. The snapshot may already hold the first few. */
-  readonly changes: AsyncIterable<StoredRevision>;
+  /**
+   * All changes after the snapshot, in order, in runs of any length. The snapshot may already hold
+   * the first few.
+   */
+  readonly changes: AsyncIterable<readonly StoredRevision[]>;
   /** An existing directory with space for the resulting database and a WAL. */
   readonly workDir: string;
   readonly binaries: EtcdBinaries;
@@ -22,7 +25,10 @@ export interface ReplayRequest {
   readonly onProgress?: (revision: number) => void;
   /** Called at most once, after a successful replay, if the TTL of any lease is unknown. */
   readonly onWarning?: (message: string) => void;
-  /** The size of the changes that one etcd process applies. It keeps them all in memory. */
+  /**
+   * The size of the changes between two compactions. It is also the most that one etcd process
+   * applies, because etcd keeps them all in memory.
+   */
   readonly batchBytes?: number;
   /** Returns the revision up to which history may be compacted. By default none of it may. */
   readonly forgetBefore?: () => number;

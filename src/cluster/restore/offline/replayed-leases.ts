@@ -1,4 +1,7 @@
-import type { StoredRevision } from '../../../../machines/backup/change-log-segments.ts';
+import type {
+  StoredEvent,
+  StoredRevision,
+} from '../../../../machines/backup/change-log-segments.ts';
 import { nameOf } from './change-transaction.ts';
 
 export interface Lease {
@@ -14,6 +17,12 @@ interface TrackedLease extends Lease {
   keys: number;
 }
 
+interface LeaseUse {
+  readonly used: ReadonlySet<Lease>;
+  readonly added: readonly Lease[];
+}
+
+const noLeases: LeaseUse = { used: new Set(), added: [] };
 const defaultTtlSeconds = 60;
 const maxListedLeases = 5;
 
@@ -34,10 +43,8 @@ export class ReplayedLeases {
   }
 
   /** Records a revision. Returns the leases that its puts use, and those of them that are new. */
-  add({ leases, events }: StoredRevision): {
-    readonly used: ReadonlySet<Lease>;
-    readonly added: readonly Lease[];
-  } {
+  add({ leases, events }: StoredRevision): LeaseUse {
+    if (this.#byKey.size === 0 && !events.some(hasLease)) return noLeases;
     const recorded = new Map<string, number>();
     for (const { id, grantedSeconds } of leases) {
       if (grantedSeconds !== null) recorded.set(id, grantedSeconds);
@@ -88,6 +95,10 @@ export class ReplayedLeases {
     lease.keys -= 1;
     this.#byKey.delete(key);
   }
+}
+
+function hasLease(event: StoredEvent): boolean {
+  return event.kind === 'put' && event.leaseId !== undefined;
 }
 
 function newLease(id: string, recorded: ReadonlyMap<string, number>): TrackedLease {

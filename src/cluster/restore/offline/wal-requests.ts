@@ -1,7 +1,7 @@
 import type { StoredEvent } from '../../../../machines/backup/change-log-segments.ts';
 import type { DatabaseAlarm } from '../../../adapters/etcd/data-dir/database-alarms.ts';
-import { message } from '../../../adapters/etcd/data-dir/protobuf.ts';
-import { transactionOf } from './change-transaction.ts';
+import { type MessageWriter, message } from '../../../adapters/etcd/data-dir/protobuf.ts';
+import { writeTransaction } from './change-transaction.ts';
 import type { Lease } from './replayed-leases.ts';
 
 /** The fields of an `InternalRaftRequest`, which is the content of a WAL entry. */
@@ -18,14 +18,19 @@ const kinds = {
  * The header is {ID = 1, username = 2, auth_revision = 3}. With authentication enabled, etcd checks
  * permissions when it applies an entry, and `root` has them all.
  */
-const header = message([1, 1], [2, Buffer.from('root')], [3, 2n ** 64n - 1n]);
+const header = message([
+  kinds.header,
+  message([1, 1], [2, Buffer.from('root')], [3, 2n ** 64n - 1n]),
+]);
 
 function request(kind: number, content: Uint8Array): Buffer {
-  return message([kind, content], [kinds.header, header]);
+  return Buffer.concat([message([kind, content]), header]);
 }
 
-export function requestToWrite(events: readonly StoredEvent[]): Uint8Array {
-  return request(kinds.transaction, transactionOf(events));
+/** The result is valid until `out` is used again. */
+export function requestToWrite(events: readonly StoredEvent[], out: MessageWriter): Uint8Array {
+  const transaction = out.begin(kinds.transaction);
+  return writeTransaction(out, events).end(transaction).encoded(header).take();
 }
 
 /** A `LeaseGrantRequest` is {TTL = 1, ID = 2}. */
@@ -37,13 +42,13 @@ export function requestToGrant({ id, seconds }: Lease): Uint8Array {
 const markerLeaseId = 0x6532_6420_656e_6421n;
 
 /**
- * Yields requests that write to the database and leave nothing behind. etcd saves the index of the
- * last applied entry only together with a write.
+ * These requests write to the database and leave nothing behind. etcd saves the index of the last
+ * applied entry only together with a write.
  */
-export function* endMarkerRequests(): Generator<Uint8Array> {
-  yield requestToGrant({ id: String(markerLeaseId), seconds: 60 });
-  yield request(kinds.revokeLease, message([1, markerLeaseId]));
-}
+export const endMarkerRequests: readonly Uint8Array[] = [
+  requestToGrant({ id: String(markerLeaseId), seconds: 60 }),
+  request(kinds.revokeLease, message([1, markerLeaseId])),
+];
 
 /** A `CompactionRequest` is {revision = 1}. */
 export function requestToCompact(revision: number): Uint8Array {

@@ -6,6 +6,7 @@ import type {
   StoredRevision,
 } from '../../../../../machines/backup/change-log-segments.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
+import { type CommonLine, parseCommonLine } from './common-lines.ts';
 
 /**
  * A segment is text with one JSON object per line. It has a header, then each revision followed by
@@ -58,10 +59,9 @@ const putSchema = z.object({
 const deleteSchema = z.object({ delete: bytes });
 
 export type SegmentLine =
+  | CommonLine
   | { readonly kind: 'lease'; readonly lease: StoredLease }
   | { readonly kind: 'hash'; readonly liveHash: LiveHash }
-  | ({ readonly kind: 'revision' } & Pick<StoredRevision, 'revision' | 'seen'>)
-  | { readonly kind: 'event'; readonly event: StoredEvent }
   | { readonly kind: 'footer'; readonly footer: SegmentFooter };
 
 /** Keyed by the first field of a line. */
@@ -88,10 +88,9 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
 
 /** Parses a line after the header. Returns null if it is not in e2d's format. */
 export function parseLine(line: Uint8Array): SegmentLine | null {
-  const text = textOf(line);
-  const common = parseCommonLine(text);
+  const common = parseCommonLine(asBuffer(line));
   if (common !== null) return common;
-  const content = jsonOrNull(text);
+  const content = jsonOrNull(textOf(line));
   if (typeof content !== 'object' || content === null) return null;
   const [kind = ''] = Object.keys(content);
   const parsed = Object.hasOwn(lineSchemas, kind) ? lineSchemas[kind]?.safeParse(content) : null;
@@ -105,34 +104,11 @@ export function parseHeader(line: Uint8Array): SegmentHeader | null {
 }
 
 function textOf(line: Uint8Array): string {
-  if (Buffer.isBuffer(line)) return line.toString('latin1');
-  return Buffer.from(line.buffer, line.byteOffset, line.length).toString('latin1');
+  return asBuffer(line).toString('latin1');
 }
 
-const PUT =
-  /^\{"put":"([\w+/=]*)","value":"([\w+/=]*)","create":([1-9]\d{0,14}),"version":([1-9]\d{0,14})(?:,"lease":"(-?\d+)")?\}$/;
-const REVISION = /^\{"revision":([1-9]\d{0,14}),"seenMs":([1-9]\d{0,14})\}$/;
-
-/**
- * Parses puts and revisions exactly as e2d writes them, several times faster than the schemas.
- * Returns null for all other lines.
- */
-function parseCommonLine(text: string): SegmentLine | null {
-  const match = REVISION.exec(text);
-  if (match !== null) {
-    const toMs = Number(match[2]);
-    return { kind: 'revision', revision: Number(match[1]), seen: { fromMs: toMs, toMs } };
-  }
-  const [, key, value = '', create, version, leaseId] = PUT.exec(text) ?? [];
-  if (key === undefined) return null;
-  const event = {
-    kind: 'put',
-    key: Buffer.from(key, 'base64'),
-    value: Buffer.from(value, 'base64'),
-    createRevision: Number(create),
-    version: Number(version),
-  } as const;
-  return { kind: 'event', event: leaseId === undefined ? event : { ...event, leaseId } };
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Serializes an event, without a newline. The format must not change: the running hash uses it. */
@@ -163,5 +139,5 @@ export function jsonLine(value: SegmentHeader | SegmentFooter | object): string 
 }
 
 function base64(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64');
+  return asBuffer(bytes).toString('base64');
 }

@@ -3,7 +3,7 @@
  * segments. The index is JSON, compressed and encrypted like a segment, so it hides key names.
  */
 import { promisify } from 'node:util';
-import { gunzipSync, gzip } from 'node:zlib';
+import { constants, gunzipSync, gzip } from 'node:zlib';
 import { corruptError } from '../../../../base/errors/format-errors.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
 import { ChunkReader } from '../../formats/chunk-reader.ts';
@@ -14,6 +14,7 @@ import { chunksOf } from './fetch-segments.ts';
 import { type KeyIndex, keyIndexSchema } from './key-index.ts';
 
 const lengthBytes = 4;
+const maxChunkBytes = 4 * 1024 * 1024;
 /** The most bytes that an index or a copy may take in memory, packed or unpacked. */
 export const maxUnpackedBytes = 64 * 1024 * 1024;
 
@@ -92,7 +93,10 @@ export async function unpack(packed: Uint8Array, key: SnapshotKey | null): Promi
 
 function decompress(packed: Uint8Array): Buffer {
   try {
-    return gunzipSync(packed, { maxOutputLength: maxUnpackedBytes });
+    // gzip ends with the unpacked size. A buffer of that size saves joining several smaller ones.
+    const size = Buffer.from(packed.subarray(-4)).readUInt32LE();
+    const chunkSize = Math.min(size, maxChunkBytes) + constants.Z_MIN_CHUNK;
+    return gunzipSync(packed, { maxOutputLength: maxUnpackedBytes, chunkSize });
   } catch (error) {
     throw corruptError('its gzip stream cannot be read', error);
   }

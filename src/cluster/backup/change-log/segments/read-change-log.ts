@@ -29,8 +29,8 @@ export interface ReadChangeLogOptions extends Bounds {
 }
 
 /**
- * Yields the changes since a full snapshot in order, without gaps, in bounded memory. The
- * snapshot's database is slightly newer than its record says, so it may already contain the first
+ * Yields the changes since a full snapshot in order, without gaps, in bounded memory. They come in
+ * runs, because passing each through several generators costs as much as parsing it. The snapshot's database is slightly newer than its record says, so it may already contain the first
  * changes. Throws `E2D_CHAIN_BROKEN`, with the newest restorable revision, if a segment is unusable
  * or conflicts with another stored history. Backup store errors are passed through.
  */
@@ -38,7 +38,7 @@ export async function* readChangeLog(
   objects: ObjectStore,
   log: StoredChangeLog,
   { signal, from, to = log.end.revision, filter, ...options }: ReadChangeLogOptions,
-): AsyncGenerator<StoredRevision> {
+): AsyncGenerator<readonly StoredRevision[]> {
   const { start, key } = log;
   const keys = key === null ? [] : [key];
   const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
@@ -61,7 +61,7 @@ export async function* readChangeLog(
     if (copy) {
       signal.throwIfAborted();
       hash = hash?.moveTo(copy.hash) ?? copy.hash;
-      for (const revision of copy.revisions) yield revision;
+      yield copy.revisions;
       continue;
     }
     const damagedError = (what: string, cause?: unknown) =>
@@ -79,7 +79,7 @@ export async function* readChangeLog(
         if (!agrees(hash)) {
           throw damagedError(`revision ${hash.revision} is stored twice with different content`);
         }
-        if (revision.revision <= to) yield revision;
+        if (revision.revision <= to) yield [revision];
       }
       if (!hash.isAtEndOf(segment)) throw corruptError('it contains different revisions');
     } catch (error) {

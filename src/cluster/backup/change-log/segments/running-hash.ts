@@ -10,6 +10,7 @@ const markDigits = 16;
 const digestBytes = 32;
 /** Most revisions are smaller. One call hashes them several times faster than a `Hash` does. */
 const maxBufferedBytes = 4 * 1024;
+const maxRevisionDigits = 16;
 
 /** The base snapshot of a change log. */
 export interface ChangeLogBase {
@@ -30,6 +31,8 @@ export class RunningHash {
   #digest: string;
   /** Accumulates the events of the revision after `#revision`. Null until its first event. */
   #pending: { readonly revision: number; content: Buffer | Hash } | null = null;
+  /** Holds the content of a small pending revision. */
+  #buffer: Buffer | null = null;
 
   constructor(at: { readonly revision: number; readonly digest: string }) {
     this.#revision = at.revision;
@@ -87,12 +90,13 @@ export class RunningHash {
   #start(revision: number, line: Uint8Array): Buffer | Hash {
     const digits = String(revision);
     const isSmall = line.length <= maxBufferedBytes;
-    const start = Buffer.allocUnsafe(digestBytes + digits.length + (isSmall ? line.length : 0));
-    start.write(this.#digest, 'hex');
-    start.write(digits, digestBytes, 'latin1');
-    if (!isSmall) return streamOf(start).update(line);
-    start.set(line, digestBytes + digits.length);
-    return start;
+    this.#buffer ??= Buffer.allocUnsafeSlow(digestBytes + maxRevisionDigits + maxBufferedBytes);
+    const buffer = this.#buffer;
+    let length = buffer.write(this.#digest, 'hex');
+    for (let at = 0; at < digits.length; at += 1) buffer[length++] = digits.charCodeAt(at);
+    if (!isSmall) return streamOf(buffer.subarray(0, length)).update(line);
+    buffer.set(line, length);
+    return buffer.subarray(0, length + line.length);
   }
 }
 

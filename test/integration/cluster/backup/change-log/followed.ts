@@ -80,7 +80,7 @@ export class FollowedEtcd {
     });
     const changeLog = await list();
     const found: StoredRevision[] = [];
-    for await (const one of readChangeLog(this.objects, changeLog, { signal })) found.push(one);
+    for await (const run of readChangeLog(this.objects, changeLog, { signal })) found.push(...run);
     return found;
   }
 

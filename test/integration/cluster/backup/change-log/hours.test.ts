@@ -81,7 +81,7 @@ async function startChangeLog() {
     const { objects } = catalogue.store;
     const changeLog = await listChangeLog(objects, record, { keys: [], signal });
     const stored = [];
-    for await (const change of readChangeLog(objects, changeLog, { signal })) stored.push(change);
+    for await (const run of readChangeLog(objects, changeLog, { signal })) stored.push(...run);
     return { stored, segments: changeLog.segments.length };
   };
   const writeUntil = (

@@ -20,8 +20,8 @@ async function revisionsIn({
   const found = new Map<number, StoredRevision>();
   for (const record of await shelf.snapshots()) {
     const changeLog = await listChangeLog(objects, record, { keys: [], signal });
-    for await (const one of readChangeLog(objects, changeLog, { signal }))
-      found.set(one.revision, one);
+    for await (const run of readChangeLog(objects, changeLog, { signal }))
+      for (const one of run) found.set(one.revision, one);
   }
   return found;
 }

@@ -63,7 +63,7 @@ export async function liveHistory(method: Method, options: LiveOptions) {
   ): Promise<number> {
     await copyFile(snapshot, file);
     async function* changeStream() {
-      yield* changes;
+      for await (const change of changes) yield [change];
     }
     const parts = { file, workDir: directory, binaries: replayBinaries, signal };
     return replayChanges({ ...parts, integrity: 'trailer', changes: changeStream(), ...more });

@@ -172,6 +172,39 @@ describe.each(methods)('replay through the %s', (method) => {
   });
 });
 
+describe('a replay in portions', () => {
+  const megabyteAt = (revision: number, version = revision - 2) =>
+    changeAt(revision, [
+      { ...putOf('large', { version }), value: Buffer.alloc(2 ** 20, revision) },
+    ]);
+  const megabytes = (count: number) => Array.from({ length: count }, (_, at) => megabyteAt(3 + at));
+
+  test('compacts at the same revisions, wherever the portions end', async () => {
+    const { replay, serve } = await liveHistory('WAL', { before: putOne });
+    const reached: number[] = [];
+    async function* afterFirstPortion() {
+      for (const change of megabytes(30)) {
+        if (change.revision === 12)
+          await expect.poll(() => reached, { timeout: 60_000 }).toContain(10);
+        yield change;
+      }
+    }
+    const onProgress = (revision: number) => reached.push(revision);
+    const options = { batchBytes: 12 * 2 ** 20, forgetBefore: () => Infinity, onProgress };
+    expect(await replay(afterFirstPortion(), options)).toBe(32);
+    expect(await serve((etcd) => etcd.hashKv(32))).toMatchObject({ compactRevision: 26 });
+  });
+
+  test('reports a mismatch, although reading a later portion failed first', async () => {
+    const { replay } = await liveHistory('WAL', { before: putOne });
+    async function* failing() {
+      yield* [megabyteAt(3), megabyteAt(4, 7), ...megabytes(9).slice(2)];
+      throw new RangeError('A later revision is broken.');
+    }
+    await expect(replay(failing())).rejects.toMatchObject({ lastGoodRevision: 3 });
+  });
+});
+
 test('a crash of etcd during the replay is not blamed on the snapshot', async () => {
   const { replay, directory } = await liveHistory('WAL', { before: putOne });
   const etcd = join(directory, 'crashing-etcd');

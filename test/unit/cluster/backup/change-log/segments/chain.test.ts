@@ -24,7 +24,7 @@ async function readAll(objects: MemoryStore, key: SnapshotKey | null = null, to?
   const found: StoredRevision[] = [];
   const changeLog = await changeLogIn(objects, key);
   const reading = { signal, ...(to === undefined ? {} : { to }) };
-  for await (const revision of readChangeLog(objects, changeLog, reading)) found.push(revision);
+  for await (const run of readChangeLog(objects, changeLog, reading)) found.push(...run);
   return found;
 }
 
@@ -114,7 +114,7 @@ describe('stored changes', () => {
     objects.put(objects.keys[0] ?? '', Buffer.from('not to be read'));
     const found: StoredRevision[] = [];
     const reading = { signal, from: changeLog.segments[1] };
-    for await (const revision of readChangeLog(objects, changeLog, reading)) found.push(revision);
+    for await (const run of readChangeLog(objects, changeLog, reading)) found.push(...run);
     expect(found).toEqual(range(13, 14));
   });
 

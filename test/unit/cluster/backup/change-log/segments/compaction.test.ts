@@ -79,8 +79,8 @@ class Backup {
     const log = await listChangeLog(this.objects, this.record, { keys, signal });
     const from = this.objects.calls.length;
     const changes: StoredRevision[] = [];
-    for await (const one of readChangeLog(this.objects, log, { signal, ...options })) {
-      changes.push(one);
+    for await (const run of readChangeLog(this.objects, log, { signal, ...options })) {
+      changes.push(...run);
     }
     return { changes, reads: this.objects.calls.slice(from) };
   }

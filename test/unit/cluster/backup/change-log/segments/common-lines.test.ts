@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { parseCommonLine } from '../../../../../../src/cluster/backup/change-log/segments/common-lines.ts';
+import {
+  eventLine,
+  parseLine,
+  revisionLine,
+} from '../../../../../../src/cluster/backup/change-log/segments/event-lines.ts';
+
+const putLine = (valueBytes: number, more = {}) =>
+  eventLine({
+    kind: 'put',
+    key: Buffer.from('key'),
+    value: Buffer.alloc(valueBytes, 0xfb),
+    createRevision: 10,
+    version: 2,
+    ...more,
+  });
+
+const lines = [
+  revisionLine({ revision: 20, seen: { fromMs: 305, toMs: 305 } }).trim(),
+  ...[0, 1, 2, 3, 4].map((valueBytes) => putLine(valueBytes)),
+  putLine(5, { leaseId: '-17' }),
+];
+
+/** The leading space keeps the line from the fast parser. */
+const bySchema = (line: string) => parseLine(Buffer.from(` ${line}`, 'latin1'));
+
+test.each(lines)('%s is parsed as the schemas parse it', (line) => {
+  expect(parseCommonLine(Buffer.from(line))).not.toBeNull();
+  expect(parseCommonLine(Buffer.from(line))).toEqual(bySchema(line));
+});
+
+test.each(lines)('after any small damage, %s is still parsed as the schemas parse it', (line) => {
+  const damaged = [...line].flatMap((_, at) =>
+    ['', ...'0"=\\},-A \x00\xff'].flatMap((text) => [
+      line.slice(0, at) + text + line.slice(at + 1),
+      line.slice(0, at + 1) + text + line.slice(at + 1),
+      line.slice(0, at) + text,
+    ]),
+  );
+  const parsed = damaged.map((one) => parseLine(Buffer.from(one, 'latin1')));
+  expect(parsed).toEqual(damaged.map(bySchema));
+});
