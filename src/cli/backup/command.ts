@@ -43,5 +43,5 @@ export const backupCommand: Command = {
     },
   ],
   onlyReads: 'any-cluster',
-  load: () => import('./backup.ts'),
+  load: () => import('./small-heap.ts'),
 };

@@ -82,8 +82,17 @@ export interface Responses {
     Record<'createRevision' | 'modRevision' | 'version' | 'lease', Int64>;
 }
 
+const types = new Map<string, protobuf.Type>();
+
+/** Looking a type up takes longer than decoding a small message. */
+function typeOf(name: string): protobuf.Type {
+  const type = types.get(name) ?? root.lookupType(name);
+  types.set(name, type);
+  return type;
+}
+
 export function encodeMessage<Name extends keyof Requests>(name: Name, fields: Requests[Name]) {
-  return Buffer.from(root.lookupType(name).encode(fields).finish());
+  return Buffer.from(typeOf(name).encode(fields).finish());
 }
 
 /** Bytes in the result are not copied. Throws `unexpected-answer` for a malformed message. */
@@ -94,7 +103,7 @@ export function decodeMessage<Name extends keyof Responses>(
 ): Responses[Name] {
   try {
     // With a length, the decoder also rejects a number that runs past the end.
-    return root.lookupType(name).decode(bytes, bytes.length) as unknown as Responses[Name];
+    return typeOf(name).decode(bytes, bytes.length) as unknown as Responses[Name];
   } catch (cause) {
     throw new EtcdError('unexpected-answer', errorMessage, cause);
   }

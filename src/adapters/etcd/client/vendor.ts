@@ -4,5 +4,6 @@ export { noop as noRetries } from 'cockatiel';
 export { createClient } from '../../../e2db/create-client.ts';
 export { createChannel, watchConnection } from './create-channel.ts';
 export { decodeMessage, encodeMessage } from './messages.ts';
+export { inBatches } from './watch-batches.ts';
 export { encodeWatch, eventOf } from './watch-messages.ts';
 export { answersIn } from './watch-responses.ts';

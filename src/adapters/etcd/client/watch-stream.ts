@@ -49,7 +49,7 @@ async function* watchResponses(
   { tls, token: currentToken, from, prefix, signal, dial = dialHttp2 }: WatchCall,
   inFragments: boolean,
 ): AsyncGenerator<WatchResponse> {
-  const { answersIn, encodeWatch } = await loadEtcd3();
+  const { answersIn, encodeWatch, inBatches } = await loadEtcd3();
   const token = (await currentToken?.()) ?? null;
   const watchError = (text: string, cause?: unknown) =>
     new EtcdError(signal.aborted ? 'aborted' : 'unavailable', `${url}: ${text}`, cause);
@@ -75,7 +75,7 @@ async function* watchResponses(
       outcome ??= errorOfGrpcStatus(headers);
     };
     request.once('response', recordStatus).once('trailers', recordStatus);
-    yield* answersIn(request);
+    yield* answersIn(inBatches(request));
     throw outcome ?? watchError('the watch ended.');
   } catch (error) {
     if (signal.aborted) throw watchError('the request was cancelled.', error);
