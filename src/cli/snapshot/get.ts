@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { appendFile, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import type { RestorePlan } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
-import { parseRestorePointName } from '../../../machines/backup/snapshot-id.ts';
+import { parseRestorePointName, utcSeconds } from '../../../machines/backup/snapshot-id.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
@@ -13,11 +14,11 @@ import { findEntry } from '../../cluster/backup/listing/find.ts';
 import { restoreTargetFor } from '../../cluster/backup/listing/restorable-points.ts';
 import { type FetchRequest, fetchSnapshot } from '../../cluster/backup/snapshots/fetch-snapshot.ts';
 import { fetchStored } from '../../cluster/backup/snapshots/fetch-stored.ts';
-import { laterChangesWarnings } from '../../cluster/recovery/restore-point.ts';
+import { laterChangesWarnings, previewPlan } from '../../cluster/recovery/restore-point.ts';
 import { contentBytesOf, requireSpaceForFile } from '../../cluster/restore/disk-space.ts';
 import { fetchPlan, type RestoreProgressCallbacks } from '../../cluster/restore/fetch-plan.ts';
 import type { Invocation } from '../command.ts';
-import { formatSize } from '../output/amounts.ts';
+import { formatAge, formatSize } from '../output/amounts.ts';
 import { byteProgress } from '../output/byte-progress.ts';
 import { commandFlag, isOn, usageError } from '../own-flags.ts';
 import { requestOf } from '../restore/restore-point.ts';
@@ -52,14 +53,14 @@ export async function run(invocation: Invocation): Promise<number> {
       requestFor,
     };
     const get = isOn('as-stored', invocation) ? getStored : getPlanned;
-    const { id, ...written } = await get(context).finally(() => progress.end());
+    const { id, point, ...written } = await get(context).finally(() => progress.end());
     if (isOn('json', invocation)) {
       terminal.out(`${JSON.stringify({ id, path, ...written }, null, 2)}\n`);
       return 0;
     }
     terminal.out(
-      `Saved snapshot ${id} to ${path}\n  ${formatSize(written.sizeBytes)}, SHA-256 ` +
-        `${written.sha256}\n` +
+      `Saved snapshot ${id} to ${path}\n  ${point}\n` +
+        `  ${formatSize(written.sizeBytes)}, SHA-256 ${written.sha256}\n` +
         nextStep(path, written),
     );
     return 0;
@@ -69,6 +70,8 @@ export async function run(invocation: Invocation): Promise<number> {
 interface Written {
   /** The snapshot's id, or `ID@REVISION`. */
   readonly id: string;
+  /** The revision and the age of the data. */
+  readonly point: string;
   readonly sizeBytes: number;
   readonly sha256: string;
   /** Null if the bytes are in their stored form. */
@@ -83,6 +86,19 @@ function nextStep(path: string, { hasTrailer }: Pick<Written, 'hasTrailer'>): st
   if (hasTrailer === null) return '';
   const skip = hasTrailer ? '' : ' --skip-hash-check';
   return `  to restore it: etcdutl snapshot restore ${shellQuote(path)}${skip} --data-dir DIR\n`;
+}
+
+/** S24: `latest` is old if the backup has stopped, so the age is always shown. */
+function describePoint(entry: SnapshotEntry, changedAtMs?: number): string {
+  const revision = entry.kind === 'e2d' ? `revision ${entry.record.revision}, ` : '';
+  const atMs = changedAtMs ?? Date.parse(entry.takenAt);
+  const event = changedAtMs === undefined ? 'taken' : 'last write';
+  return `${revision}${event} ${formatAge(Date.now() - atMs)} ago (${utcSeconds(atMs)})`;
+}
+
+async function describePlan(plan: RestorePlan, backup: BackupReader): Promise<string> {
+  const { shown, changedAtMs } = await previewPlan(plan, backup);
+  return describePoint(shown, changedAtMs);
 }
 
 interface GetContext extends StoreSession {
@@ -113,7 +129,8 @@ async function getStored({
   const request = requestFor(entry);
   await requireSpaceForFile(request.to, entry.storedBytes);
   const { storedBytes, storedSha256 } = await fetchStored(entry, snapshots, request);
-  return { id: entry.id, sizeBytes: storedBytes, sha256: storedSha256, hasTrailer: null };
+  const point = describePoint(entry);
+  return { id: entry.id, point, sizeBytes: storedBytes, sha256: storedSha256, hasTrailer: null };
 }
 
 async function getPlanned({
@@ -135,13 +152,14 @@ async function getPlanned({
     const request = requestFor(plan.entry);
     await requireSpaceForFile(request.to, contentBytesOf(plan.entry));
     const id = nameOfPlan(plan);
+    const point = await describePlan(plan, backup);
     printWarnings(plan.warnings, invocation);
     printWarnings(await laterChangesWarnings(plan, backup), invocation);
     const bumpRevision = commandFlag('bump-revision', invocation) as number | undefined;
     if (id === plan.entry.id && bumpRevision === undefined) {
       const fetched = await fetchSnapshot(plan.entry, snapshots, request);
       const { contentBytes: sizeBytes, contentSha256: sha256, hasTrailer } = fetched;
-      return { id, sizeBytes, sha256, hasTrailer };
+      return { id, point, sizeBytes, sha256, hasTrailer };
     }
     const binaries = () => locateEtcdFor(invocation, request.signal);
     // Build the file in a temporary directory, so that it appears only when it is complete.
@@ -177,7 +195,7 @@ async function getPlanned({
             });
       const written = await seal(file, signal);
       await rename(file.path, request.to);
-      return { id, ...written };
+      return { id, point, ...written };
     } finally {
       await rm(workDir, { recursive: true, force: true });
     }
@@ -213,7 +231,7 @@ async function bumped(
 async function seal(
   { path, hasTrailer }: DatabaseFile,
   signal: AbortSignal,
-): Promise<Omit<Written, 'id'>> {
+): Promise<Omit<Written, 'id' | 'point'>> {
   const hash = createHash('sha256');
   for await (const chunk of createReadStream(path)) {
     signal.throwIfAborted();

@@ -116,6 +116,7 @@ test('diff, log and get-key work from the backup store alone', async () => {
     join(cluster.directory, 'latest.db'),
   );
   expect(got).toContain(`Saved snapshot ${record.id}@${last?.revision} to`);
+  expect(got).toMatch(new RegExp(`revision ${last?.revision}, last write \\w+ ago \\(\\S+Z\\)`));
   expect(await snapshotCommand('show', record.id)).toContain(
     `any point up to revision ${last?.revision},`,
   );
