@@ -30,7 +30,14 @@ export async function inSession(
   };
   const request = { help: helpOf(command), flags, isOfNode: !namesExternalEtcd({ flags }) };
   const values = await loadValues({ ...request, onTolerated }, environment);
-  return untilStopped(command, (signal) => work({ values, environment, signal }));
+  return untilStopped(command, async (signal) => {
+    try {
+      return await work({ values, environment, signal });
+    } catch (error) {
+      if (request.isOfNode || !(error instanceof EtcdError)) throw error;
+      throw (await import('./backup/external-failure.ts')).externalEtcdFailedError(error);
+    }
+  });
 }
 
 /** Runs `work` with an abort signal that fires when the process is asked to stop. */

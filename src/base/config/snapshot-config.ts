@@ -27,7 +27,8 @@ export function snapshotConfigOf(
   if (config !== null) return config;
   throw new E2dError('No backup store is configured.', {
     code: 'E2D_BAD_CONFIG',
-    remedy: 'Set --snapshot-backup-url or E2D_SNAPSHOT_BACKUP_URL to the URL that the nodes use.',
+    remedy:
+      'Set --snapshot-backup-url or E2D_SNAPSHOT_BACKUP_URL to the URL that the nodes or e2d backup use.',
   });
 }
 

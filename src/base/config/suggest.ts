@@ -5,10 +5,14 @@ const maxWordLength = 100;
 export function nearest(word: string, known: Iterable<string>): string | undefined {
   if (word.length > maxWordLength) return undefined;
   const wanted = normalize(word);
+  const candidates = [...known];
+  // etcdctl's `--endpoints` and `--user` are `--etcd-endpoints` and `--etcd-user`.
+  const prefixed = candidates.find((candidate) => normalize(candidate) === `etcd${wanted}`);
+  if (prefixed !== undefined) return prefixed;
   let best: string | undefined;
   const maxDistance = Math.min(Math.max(1, Math.floor(wanted.length / 3)), wanted.length - 1);
   let bestDistance = maxDistance + 1;
-  for (const candidate of known) {
+  for (const candidate of candidates) {
     const distance = editDistance(wanted, normalize(candidate));
     if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
   }

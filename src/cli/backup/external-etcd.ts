@@ -1,10 +1,16 @@
 import { resolve } from 'node:path';
-import type { ConnectionOptions, EndpointTls } from '../../adapters/etcd/client/connection.ts';
+import { createSecureContext } from 'node:tls';
+import {
+  type ConnectionOptions,
+  type EndpointTls,
+  socketTls,
+} from '../../adapters/etcd/client/connection.ts';
 import { readTlsFile } from '../../adapters/x509/read-tls-file.ts';
 import { throwOnConfigProblems } from '../../base/config/bad-config.ts';
 import { decideLogin } from '../../base/config/etcd-login.ts';
 import type { EtcdLogin } from '../../base/config/node-config.ts';
 import { createFindings } from '../../base/config/raw-values.ts';
+import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, helpOf, usageError } from '../own-flags.ts';
 import type { Session } from '../session.ts';
@@ -46,12 +52,30 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
       ...(certificate && { certificate: await readTlsFile(certificate) }),
       ...(key && { key: await readTlsFile(key) }),
     };
+    if (certificate && key) checkKeyPair(tls, { certificate, key });
     return { tls, login, timeoutMs: callTimeoutMs };
   };
   return { urls, credentials };
 }
 
 const callTimeoutMs = 5_000;
+
+/** Every connection would otherwise fail with an OpenSSL error that names no file. */
+function checkKeyPair(tls: EndpointTls, paths: Readonly<Record<'certificate' | 'key', string>>) {
+  try {
+    createSecureContext(socketTls(tls));
+  } catch (cause) {
+    const reason = textOf(cause).split(':').at(-1);
+    const files = `the certificate ${paths.certificate} with the key ${paths.key}`;
+    throw new E2dError(`Cannot use ${files}: ${reason}.`, {
+      code: 'E2D_TLS_FILE',
+      remedy:
+        'Set --client-cert (ETCDCTL_CERT) to a PEM certificate, and --client-key (ETCDCTL_KEY) ' +
+        'to its private key.',
+      cause,
+    });
+  }
+}
 
 /** As in etcdctl, an address without a scheme uses TLS if there are certificates. */
 function urlsIn(
@@ -89,6 +113,10 @@ function loginOf(
       passwordFile: separate ? '$ETCDCTL_PASSWORD' : '$ETCDCTL_USER',
       password: () => password,
     };
+  }
+  if (values['etcd-password-file'] === undefined && user) {
+    const problem = `The etcd user "${user}" needs --etcd-password-file or ETCDCTL_PASSWORD.`;
+    if (!isOfOtherUser) throw usageError(problem, invocation);
   }
   const findings = createFindings();
   const given = { ...values, 'etcd-user': user };

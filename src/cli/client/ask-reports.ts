@@ -5,6 +5,7 @@ import type { RestoreDisk } from '../../../machines/preflight/restore.ts';
 import { isTransientAfterStart } from '../../../machines/restore-requests/transient-refusals.ts';
 import type { StatusReport } from '../../../machines/status-report.ts';
 import { controlSocketOf } from '../../base/config/paths.ts';
+import { backupOnlyError } from '../../base/errors/backup-only.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import type { MemberComparison, MemberView } from '../../cluster/local-member/compare-members.ts';
 import type { RestoreReceipt } from '../../cluster/restore/receipt.ts';
@@ -22,6 +23,13 @@ export async function askStatus(node: NodeAddress, options: AskOptions): Promise
   const report = await askNode(controlAddressOf(node), { method: 'status' }, options);
   if (isStatusReport(report)) return report;
   throw versionMismatchError(node);
+}
+
+/** Like `askStatus`, for a command that `e2d backup` cannot carry out. */
+export async function askNodeStatus(node: NodeAddress, options: AskOptions): Promise<StatusReport> {
+  const report = await askStatus(node, options);
+  if (report.backupOnly !== undefined) throw backupOnlyError(formatNodeAddress(node));
+  return report;
 }
 
 /** A missing e2d fails immediately, so the timeout can be long enough for a busy machine. */

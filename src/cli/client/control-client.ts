@@ -53,7 +53,10 @@ export async function askNode(
   const target = formatNodeAddress(node);
   const { order } = request;
   const wireRequest = order === undefined ? request : { ...request, order: toWireRequest(order) };
-  const line = typeof node === 'string' ? await askLocal(node) : await askRemote(node);
+  const line =
+    typeof node === 'string'
+      ? await askLocal(node).catch((problem) => explainForBackup(node, problem))
+      : await askRemote(node);
   const answer = parse(line, target);
   if ('error' in answer) throw refusedError(answer.error);
   if ('result' in answer) return answer.result;
@@ -86,6 +89,15 @@ export async function askNode(
     );
   }
 }
+
+async function explainForBackup(socketPath: string, problem: unknown): Promise<never> {
+  if (!(problem instanceof NoSocketError)) throw problem;
+  const { backupNotRunningError } = await import('../backup/not-running.ts');
+  throw (await backupNotRunningError(dirname(socketPath), problem.cause)) ?? problem;
+}
+
+/** No process listens on the control socket, and nothing says why. */
+class NoSocketError extends E2dError {}
 
 interface Transport {
   /** The socket path or `host:port`, for error messages. */
@@ -191,7 +203,7 @@ async function exitedError(
 function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError {
   switch (cause.code) {
     case 'ENOENT':
-      return new E2dError(
+      return new NoSocketError(
         'e2d is not running, or uses another state directory: the control socket ' +
           `${socketPath} does not exist.`,
         {
@@ -203,7 +215,7 @@ function socketError(socketPath: string, cause: NodeJS.ErrnoException): E2dError
         },
       );
     case 'ECONNREFUSED':
-      return new E2dError(`The e2d that created ${socketPath} is no longer running.`, {
+      return new NoSocketError(`The e2d that created ${socketPath} is no longer running.`, {
         code: 'E2D_NOT_RUNNING',
         remedy:
           `Start it again with ${howToStart}. etcd may still be running. If you already ` +

@@ -18,6 +18,7 @@ import type { NodeConfig } from '../../base/config/node-config.ts';
 import { createFindings } from '../../base/config/raw-values.ts';
 import { snapshotOptionNames } from '../../base/config/snapshot-options.ts';
 import type { TlsUse } from '../../base/config/tls-files.ts';
+import { backupOnlyError } from '../../base/errors/backup-only.ts';
 import { explainDiskError } from '../../base/errors/disk-errors.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
 import { isTaken } from '../../base/files/exists.ts';
@@ -72,6 +73,7 @@ async function findLocalNode(
   const isAddressGiven = hasFlag(flags, 'host', 'client-addr');
   const asked = askLocalStatus(stateDir);
   const answer = await (isAddressGiven ? asked.catch(() => null) : asked);
+  // S22: a command must not reach another manager's cluster only because e2d backs it up.
   if (answer?.backupOnly && !isAddressGiven) throw backupOnlyError(stateDir);
   const report = answer?.backupOnly ? null : answer;
   // etcd outlives e2d (S16), and then only the pid file knows its address.
@@ -322,17 +324,9 @@ function noNodeError(stateDir: string, url: string): E2dError {
       code: 'E2D_ETCD_FAILED',
       remedy:
         "Nothing was changed. Pass the node's data directory with --data-dir, or the address " +
-        'of the intended etcd with --client-addr.',
+        'of the intended etcd with --client-addr. To restore keys from e2d backup, pass --etcd-endpoints.',
     },
   );
-}
-
-/** S22: a command must not reach another manager's cluster only because e2d backs it up. */
-function backupOnlyError(stateDir: string): E2dError {
-  return new E2dError(`${stateDir} belongs to e2d backup, which manages no cluster.`, {
-    code: 'E2D_BAD_CONFIG',
-    remedy: 'To write keys to that cluster, pass --etcd-endpoints. For a node, pass --data-dir.',
-  });
 }
 
 function observeModeError(): E2dError {

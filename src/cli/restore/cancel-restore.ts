@@ -1,4 +1,4 @@
-import { askStatus, controlAddressOf } from '../client/ask-reports.ts';
+import { askNodeStatus, controlAddressOf } from '../client/ask-reports.ts';
 import { askNode } from '../client/control-client.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
@@ -14,7 +14,7 @@ import { confirmLineage, nodeOf, throwIfNodeWouldRefuse } from './submit-request
 export async function callOff(invocation: Invocation, session: Session): Promise<number> {
   const address = await nodeOf(invocation, session);
   const bounds = { timeoutMs: Number(commandFlag('timeout', invocation)), signal: session.signal };
-  const { cluster, node } = await askStatus(address, bounds);
+  const { cluster, node } = await askNodeStatus(address, bounds);
   const { lineage } = cluster;
   const request = { kind: 'callOff', snapshotId: null, lineage } as const;
   await throwIfNodeWouldRefuse(request, invocation, session);

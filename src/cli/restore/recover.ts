@@ -17,7 +17,7 @@ import {
 } from '../../cluster/recovery/plan-recovery.ts';
 import { recoverableLineage } from '../../cluster/recovery/refusals.ts';
 import { withLocalDataCheck } from '../../cluster/recovery/survivors.ts';
-import { askStatus } from '../client/ask-reports.ts';
+import { askNodeStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandLineWith } from '../output/command-line.ts';
 import { commandFlag, helpOf, isOn } from '../own-flags.ts';
@@ -33,7 +33,7 @@ export async function run(invocation: Invocation): Promise<number> {
   return inSession(invocation, async (session) => {
     const { dataDir, stateDir } = resolvePaths(session.values, session.environment);
     const timeoutMs = Number(commandFlag('timeout', invocation));
-    const ask = () => askStatus(stateDir, { timeoutMs, signal: session.signal });
+    const ask = () => askNodeStatus(stateDir, { timeoutMs, signal: session.signal });
     const daemonReport = await settledReport(ask, {
       signal: session.signal,
       onWaiting: (message) => invocation.terminal.err(`${message}\n`),

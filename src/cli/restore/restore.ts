@@ -4,7 +4,7 @@ import {
   planRestoreRequest,
 } from '../../cluster/recovery/plan-restore.ts';
 import { restoreModeOf } from '../../cluster/recovery/refusals.ts';
-import { askHoldsKubernetes, askLogPosition, askStatus } from '../client/ask-reports.ts';
+import { askHoldsKubernetes, askLogPosition, askNodeStatus } from '../client/ask-reports.ts';
 import type { Invocation } from '../command.ts';
 import { commandFlag, isOn } from '../own-flags.ts';
 import { inSession, type Session } from '../session.ts';
@@ -47,7 +47,7 @@ async function findTarget(invocation: Invocation, session: Session) {
   const node = await nodeOf(invocation, session);
   const { signal } = session;
   const timeoutMs = Number(commandFlag('timeout', invocation));
-  const report = await askStatus(node, { timeoutMs, signal });
+  const report = await askNodeStatus(node, { timeoutMs, signal });
   const mode = restoreModeOf(report);
   const askPosition = () => askLogPosition(node, { timeoutMs, signal });
   const findIn = async (opened: StoreSession) => {

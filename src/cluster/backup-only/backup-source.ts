@@ -142,13 +142,17 @@ export class BackupSource {
       const status = await this.#storeLastWrites(current, signal);
       current.endpoint.close();
       await this.#uploadReceived(signal);
-      await handOver(await backup.open(), evidenceOf({ ...current, status }), { signal });
+      const evidence = evidenceOf({ ...current, status });
+      if (await handOver(await backup.open(), evidence, { signal })) {
+        log.info(`Stopped. The next start can continue lineage ${current.lineage}.`);
+      } else {
+        log.warn(`Stopped before the first snapshot of lineage ${current.lineage} was stored.`);
+      }
     } catch (cause) {
       const message = `Cannot upload the last writes to the backup store: ${textOf(cause)}`;
       const remedy = 'They are still in etcd. e2d takes a snapshot when it starts again.';
       throw new E2dError(message, { code: 'E2D_STORE_FAILED', remedy, cause });
     }
-    log.info(`Stopped. The next start can continue lineage ${current.lineage}.`);
   }
 
   close(): void {

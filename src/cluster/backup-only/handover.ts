@@ -30,17 +30,18 @@ export interface Handover {
   readonly claim: () => Promise<boolean>;
 }
 
-/** The caller must not write to the lineage afterwards. */
+/** The caller must not write to the lineage afterwards. Returns false if it has no snapshot. */
 export async function handOver(
   { catalogue }: StoreView,
   evidence: LineageEvidence,
   bounds: Bounds,
-): Promise<void> {
+): Promise<boolean> {
   const { entries } = await catalogue.list(bounds);
   const own = externalLineages(entries).find(({ name }) => name === evidence.lineage);
-  if (own === undefined) return;
+  if (own === undefined) return false;
   const key = `${own.newest.id}/e2d.handover-${randomBytes(8).toString('hex')}.json`;
   await catalogue.store.objects.create(key, jsonBody(evidence), bounds);
+  return true;
 }
 
 /** Returns the unclaimed handover of the lineage that started last, or why there is none. */

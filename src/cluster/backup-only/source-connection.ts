@@ -3,11 +3,14 @@ import type { ClusterId, MemberStatus } from '../../../machines/facts.ts';
 import { EtcdError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import type { Timers } from '../../base/clock/clock.ts';
+import { connectionHints } from './connection-hints.ts';
 
 /** A check that succeeded. */
 export interface SourceCheck {
   readonly status: MemberStatus;
   readonly reading: SourceReading;
+  /** Why etcd rejects the credentials, or null if it accepts them. */
+  readonly denial: EtcdError | null;
 }
 
 export interface OpenSource extends SourceCheck {
@@ -26,12 +29,13 @@ export async function checkSource(
   clock: SourceAccess['clock'],
   signal: AbortSignal,
 ): Promise<SourceCheck> {
-  await endpoint.linearizableRead({ signal });
+  const denial = await endpoint.checkAccess({ signal });
   const { alarms: _, ...status } = await endpoint.status({ signal });
   const { members } = await endpoint.memberList({ signal, linearizable: false });
-  const probe = { status, linearizable: 'ok', serializable: 'ok', alarms: [] } as const;
+  const access = denial === null ? {} : ({ pauseIsHidden: true } as const);
+  const probe = { status, linearizable: 'ok', serializable: 'ok', alarms: [], ...access } as const;
   const observation = { members, statuses: { [status.memberId]: status }, progress: null };
-  return { status, reading: { atMs: clock.nowMs(), probe, observation } };
+  return { status, denial, reading: { atMs: clock.nowMs(), probe, observation } };
 }
 
 interface KnownEndpoints {
@@ -41,7 +45,7 @@ interface KnownEndpoints {
   readonly foreign: ReadonlyMap<string, ClusterId>;
 }
 
-/** Connects to the first member that has quorum. */
+/** Connects to the first member that has quorum and accepts the credentials. */
 export async function openSource(
   { urls, clock, dial }: SourceAccess,
   { failedUrl, foreign }: KnownEndpoints,
@@ -53,6 +57,8 @@ export async function openSource(
     const endpoint = await dial(url);
     try {
       const check = await checkSource(endpoint, clock, signal);
+      // Nothing could be compared or backed up, so a new lineage would only end the old one.
+      if (check.denial !== null) throw check.denial;
       const { clusterId } = check.status;
       if (foreign.get(url) !== clusterId) return { endpoint, ...check };
       throw new EtcdError('unavailable', `${url} belongs to another cluster (${clusterId}).`);
@@ -63,5 +69,6 @@ export async function openSource(
     }
   }
   const message = errors.map((error) => error.message).join(' ');
-  throw new EtcdError(errors[0]?.code ?? 'unavailable', message);
+  const explained = [message, ...connectionHints(message)].join(' ');
+  throw new EtcdError(errors[0]?.code ?? 'unavailable', explained);
 }

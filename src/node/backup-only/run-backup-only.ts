@@ -35,6 +35,7 @@ import { Inspection } from '../reports/inspect.ts';
 import { logSteps } from '../reports/log-lines.ts';
 import type { StopSignals } from '../run.ts';
 import { eventLogWarnings, randomStartValues, whenAborted } from '../run-deps.ts';
+import { markBackupStateDir } from './state-dir.ts';
 import { backupOnlyStatus } from './status.ts';
 
 export interface BackupOnlyConfig {
@@ -65,6 +66,7 @@ export async function runBackupOnly(config: BackupOnlyConfig, deps: BackupOnlyDe
     });
   }
   await deps.control.lockStateDir(stateDir);
+  await markBackupStateDir(stateDir);
   await clearRestoreTestDir(stateDir);
   const owned = new ResourceStack();
   await runChart(config, deps, owned).finally(() => owned.release());
@@ -106,6 +108,12 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
     });
   const methods = {
     status,
+    members: () => {
+      throw new E2dError('only a node compares the members, and this is e2d backup', {
+        code: 'E2D_CONTROL_REFUSED',
+        remedy: 'Use "etcdctl endpoint status --cluster".',
+      });
+    },
     store: (_, caller) => storeReportOf(config.snapshots, process.env, caller.kind),
     inspect: ({ since }) =>
       inspection.report({

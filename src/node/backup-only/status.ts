@@ -38,6 +38,7 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
       state: isUnknown(etcd) ? 'unhealthy' : 'healthy',
       clientUrl: inputs.clientUrl,
       alarms: null,
+      ...(failed?.cause === 'permission' && { accessDenied: true }),
     },
     quorum: { ...report.quorum, state: quorum.state },
     members: report.members.filter(({ id }) => id === ownStatus(context)?.memberId),

@@ -64,7 +64,7 @@ export function logSteps(
       const error = event['error'];
       const isDiskError = snapshot.matches('awaitingDisk') && context.fault !== null;
       const what = isDiskError ? `will retry: ${context.fault.message}` : messageOf(error);
-      const message = `Operation ${event.type.split('.').at(-1)} failed. ${format(what)}`;
+      const message = `${failureOf(event.type.split('.').at(-1))} ${format(what)}`;
       log[isNew ? 'warn' : 'debug']({ effect: event['actorId'], fault: error }, message);
     }
     if (event.type === 'xstate.done.actor.keepRecord') {
@@ -86,6 +86,12 @@ export function logSteps(
     );
     lastCapMessage = isCapped ? outcomeMessage : '';
   };
+}
+
+function failureOf(effect: string | undefined): string {
+  return effect === 'connectSource'
+    ? 'Cannot connect to etcd, so nothing is backed up. e2d keeps retrying.'
+    : `Operation ${effect} failed.`;
 }
 
 function logEffects(

@@ -4,7 +4,13 @@ import { Connection, type ConnectionOptions, currentEndpointTls } from './connec
 import { createEtcdEndpoint } from './create-endpoint.ts';
 import { idFromWire } from './decode.ts';
 import type { CallOptions, EtcdEndpoint, StatusResponse } from './endpoint.ts';
-import { EtcdError, errorAtEndpoint, ignoreAuthError, isEtcdAuthError } from './etcd-error.ts';
+import {
+  EtcdError,
+  errorAtEndpoint,
+  ignoreAuthError,
+  isEtcdAuthError,
+  toEtcdError,
+} from './etcd-error.ts';
 import { dialHttp2, grpcRequest, grpcResponse } from './grpc-over-http2.ts';
 import { readHashKv } from './hash-kv.ts';
 import { loadEtcd3 } from './load-etcd3.ts';
@@ -24,6 +30,8 @@ const maxResponseBytes = 64 * 1024;
 export interface PinnedEndpoint extends EtcdEndpoint {
   /** Aborts, with an `EtcdError`, when the connection ends. */
   readonly lost: AbortSignal;
+  /** Does a `linearizableRead`, and returns the error that it ignores if etcd denies the read. */
+  checkAccess(call?: CallOptions): Promise<EtcdError | null>;
 }
 
 export function createPinnedEndpoint(url: string, given: ConnectionOptions): PinnedEndpoint {
@@ -32,8 +40,20 @@ export function createPinnedEndpoint(url: string, given: ConnectionOptions): Pin
   const connection = new PinnedConnection(url, options);
   // Member lists, lease TTLs and users say nothing about the history of the keys.
   const other = readOnlyEndpoint(createEtcdEndpoint(url, options));
+  const checkAccess = async (call?: CallOptions) => {
+    const { encodeMessage } = await loadEtcd3();
+    const request = { key: Buffer.from('/_e2d/probe'), keysOnly: true };
+    return connection.call('KV/Range', encodeMessage('RangeRequest', request), call).then(
+      () => null,
+      (error: unknown) => {
+        ignoreAuthError(error);
+        return toEtcdError(error);
+      },
+    );
+  };
   return {
     ...other,
+    checkAccess,
     lost: connection.lost,
     async status(call) {
       const { decodeMessage } = await loadEtcd3();
@@ -41,10 +61,7 @@ export function createPinnedEndpoint(url: string, given: ConnectionOptions): Pin
       return statusOf(decodeMessage('StatusResponse', bytes));
     },
     async linearizableRead(call) {
-      const { encodeMessage } = await loadEtcd3();
-      const request = { key: Buffer.from('/_e2d/probe'), keysOnly: true };
-      const read = connection.call('KV/Range', encodeMessage('RangeRequest', request), call);
-      await read.catch(ignoreAuthError);
+      await checkAccess(call);
     },
     hashKv: async (revision, call = {}) =>
       readHashKv(url, undefined, { ...call, ...(await connection.access(call)), revision }),
@@ -71,7 +88,7 @@ class PinnedConnection {
     this.#url = url;
     this.#logins = new Connection(url, options);
     this.#session = dialHttp2(url, currentEndpointTls(options));
-    this.#session.on('error', (error) => this.close(textOf(error)));
+    this.#session.on('error', (error) => this.close(reasonOf(error)));
     this.#session.on('close', () => this.close('etcd closed the connection'));
     // etcd announces a graceful stop, and then waits for open watches.
     this.#session.on('goaway', () => this.close('etcd is stopping'));
@@ -119,12 +136,18 @@ class PinnedConnection {
       this.lost.throwIfAborted();
       const [code, reason] = hasExpired(limit)
         ? (['deadline', `no answer within ${timeoutMs} ms`] as const)
-        : ([signal?.aborted ? 'aborted' : 'unavailable', textOf(error)] as const);
+        : ([signal?.aborted ? 'aborted' : 'unavailable', reasonOf(error)] as const);
       throw new EtcdError(code, `${this.#url}: ${reason}.`, error);
     } finally {
       limit.removeEventListener('abort', cancel);
     }
   }
+}
+
+/** The message of an OpenSSL error also has addresses and source lines. */
+function reasonOf(error: unknown): string {
+  const text = textOf(error);
+  return /:SSL routines:\w*:([^:]+):/.exec(text)?.[1] ?? text;
 }
 
 /** It has no alarms, because a backup does not act on them. */

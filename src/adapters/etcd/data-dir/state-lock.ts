@@ -146,7 +146,8 @@ async function readOrNull(path: string): Promise<string | null> {
 function alreadyRunning(stateDir: string, holder: string): E2dError {
   return new E2dError(`The state directory ${stateDir} is in use by another e2d: ${holder}.`, {
     code: 'E2D_ALREADY_RUNNING',
-    remedy: 'Stop the other e2d, or give this one its own --data-dir (and --state-dir).',
+    remedy:
+      'Stop the other e2d, or give this one its own --state-dir. A node also needs its own --data-dir.',
   });
 }
 

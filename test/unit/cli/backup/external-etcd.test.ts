@@ -31,6 +31,23 @@ test.each([
   expect([login?.user, login?.password?.()]).toEqual(['root', password]);
 });
 
+test('a user without a password is told about both ways to give one', () => {
+  expect(() => etcdFor({ ETCDCTL_ENDPOINTS: 'a', ETCDCTL_USER: 'root' })).toThrow(
+    '--etcd-password-file or ETCDCTL_PASSWORD',
+  );
+});
+
+test('a file that is no certificate is named before any connection', async () => {
+  const file = import.meta.filename;
+  const etcd = etcdFor({ ETCDCTL_ENDPOINTS: 'a', ETCDCTL_CERT: file, ETCDCTL_KEY: file });
+  await expect(etcd.credentials()).rejects.toThrow(`Cannot use the certificate ${file}`);
+});
+
+test("etcdctl's name for a flag suggests e2d's", () => {
+  const { problems } = parseInvocation(backupCommand, ['--endpoints', 'a']).flags;
+  expect(problems.join()).toContain('Did you mean --etcd-endpoints?');
+});
+
 test('no other code reads these variables, so they redirect no other command', () => {
   const readers = readFiles(/^src\/.*\.ts$/).filter(({ text }) => /env\[.ETCDCTL_/.test(text));
   expect(readers.map(({ path }) => path)).toEqual(['src/cli/backup/external-etcd.ts']);

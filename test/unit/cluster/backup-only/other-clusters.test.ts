@@ -11,7 +11,7 @@ async function connectedTo(clusters: Map<string, string>) {
     ({
       url,
       lost: signal,
-      linearizableRead: async () => undefined,
+      checkAccess: async () => null,
       memberList: async () => ({ members: [] }),
       status: async () => ({ clusterId: clusters.get(url) ?? expect.unreachable('refused') }),
       close: () => undefined,

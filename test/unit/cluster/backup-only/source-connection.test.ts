@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { EtcdError } from '../../../../src/adapters/etcd/client/etcd-error.ts';
+import type { PinnedEndpoint } from '../../../../src/adapters/etcd/client/pinned-endpoint.ts';
+import { checkSource, openSource } from '../../../../src/cluster/backup-only/source-connection.ts';
+import { isAccessDenied } from '../../../../src/node/reports/causes.ts';
+
+const { signal } = new AbortController();
+const clock = { nowMs: () => 0 };
+
+function endpointWith(checkAccess: PinnedEndpoint['checkAccess']): PinnedEndpoint {
+  return {
+    checkAccess,
+    memberList: async () => ({ members: [] }),
+    status: async () => ({ clusterId: 'c1' }),
+    close: () => undefined,
+  } as unknown as PinnedEndpoint;
+}
+
+function open(endpoint: PinnedEndpoint) {
+  const known = { failedUrl: undefined, foreign: new Map() };
+  return openSource({ urls: ['a'], clock, dial: async () => endpoint }, known, signal);
+}
+
+test('rejected credentials prevent a connection, but are only reported for an open one', async () => {
+  const endpoint = endpointWith(async () => new EtcdError('wrong-password', 'wrong password'));
+  await expect(open(endpoint)).rejects.toMatchObject({ code: 'wrong-password' });
+  expect(isAccessDenied((await checkSource(endpoint, clock, signal)).reading)).toBe(true);
+});
+
+test.each([
+  ['https://a:1: unable to verify the first certificate.', 'Set --ca-cert'],
+  ['https://a:1: tlsv13 alert certificate required.', 'Check --client-cert'],
+  ['https://a:1: tlsv1 alert unknown ca.', 'Check --client-cert'],
+  ["https://a:1: Hostname/IP does not match certificate's altnames.", 'Use an address'],
+  ['https://a:1: socket disconnected before secure TLS connection was established.', 'http://.'],
+  ['http://a:1: etcd closed the connection.', 'start its URL with https://'],
+  ['https://a:1: etcd closed the connection.', /connection\.$/],
+])('says what to correct after "%s"', async (message, hint) => {
+  const endpoint = endpointWith(() => Promise.reject(new EtcdError('unavailable', message)));
+  await expect(open(endpoint)).rejects.toThrow(hint);
+});
