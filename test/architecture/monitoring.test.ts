@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { hasPromtool } from '../support/alerts.ts';
 
 const directory = 'docs/deploy/monitoring';
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
 
 test.each(['alerts.yaml', 'dashboard.json'])('%s uses only metrics that exist', (file) => {
   const usedMetrics = readFileSync(`${directory}/${file}`, 'utf8').match(/\be2d_\w+/g) ?? [];

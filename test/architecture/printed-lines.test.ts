@@ -2,23 +2,16 @@ import { expect, test } from 'vitest';
 import { docsShellBlocks } from '../support/printed-blocks.ts';
 import { readProjectFile } from './project-files.ts';
 
-const likeBackupModel = 'test/integration/cluster/restore/backup-only-model.test.ts does the same';
 const likePlainEtcd = 'test/integration/kubernetes/plain-etcd.test.ts does the same';
 
 /** The code blocks that no test runs verbatim, and why. */
 const exempt: Readonly<Record<string, string>> = {
   'CONTRIBUTING.md: Get started': 'installs packages and runs the tests',
   'README.md: Quick start': 'installs packages and runs the tests',
-  'README.md: Try it on the etcd you already have': likeBackupModel,
   'README.md: Try it on the etcd you already have, 2': likePlainEtcd,
-  'docs/backup/any-etcd.md: Back up an etcd that e2d does not manage': likeBackupModel,
-  'docs/backup/any-etcd.md: Get data back': likeBackupModel,
-  'docs/backup/any-etcd.md: Get data back, 2': likeBackupModel,
   'docs/backup/kubeadm-and-k3s.md: Restore a deleted namespace': likePlainEtcd,
-  'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster': likeBackupModel,
   'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 2': 'needs kubeadm',
   'docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster, 3': 'needs k3s',
-  'docs/backup/kubeadm-and-k3s.md: Start the backup': likePlainEtcd,
   'docs/backup/stores.md: Hidden backups': 'needs the AWS CLI',
   'docs/backup/stores.md: Hidden backups, 2': 'needs the AWS CLI',
   'docs/debugging/README.md: The web page':

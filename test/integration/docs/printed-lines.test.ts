@@ -5,6 +5,7 @@ import { dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { partitionBlocker } from '../../../src/tools/playground/network.ts';
+import { expectAlerts } from '../../support/alerts.ts';
 import { printed } from '../../support/printed-blocks.ts';
 import { childEnvironment, testedRuntime } from '../../support/test-node.ts';
 
@@ -94,6 +95,69 @@ client-cert: /var/lib/client.crt
 client-key: /var/lib/client.key
 `;
 
+/** Runs lines that end with `e2d backup`, then the lines `meanwhile`, and then stops it. */
+function whileBackingUp(block: string, ...meanwhile: readonly string[]): string {
+  const lines = block.replace(/^e2d backup/m, 'exec node "$main" backup');
+  const started = `(${lines}\n) 2>> "$folder/backup.log" & backup=$!`;
+  return [started, ...meanwhile, 'kill $backup; wait $backup || true'].join('\n');
+}
+
+/** Waits until the metrics match, and prints them for `section`. */
+function printMetrics(name: string, pattern: string, flags = ''): string {
+  const matches = `e2d metrics ${flags} > metrics; grep -q '${pattern}' metrics`;
+  return `until ${matches}; do sleep 0.5; done; echo '<${name}>'; cat metrics; echo '</${name}>'`;
+}
+
+function section(output: string, name: string): string {
+  return new RegExp(`<${name}>(.*)</${name}>`, 's').exec(output)?.[1] ?? '';
+}
+
+/** Follows the pages of `e2d backup`. To it, the local node is an etcd like any other. */
+function backupPages(): string {
+  const service = '--state-dir /var/lib/e2d-backup';
+  const atPoint = (block: string) =>
+    block
+      .replace('diff 1h 10m', 'diff "$point" now')
+      .replace(/10m|\d{4}-\d\d-\d\dT[\d:]+Z/g, '"$point"')
+      .replace('restore-keys', 'restore-keys --yes');
+  const lines = [
+    'mkdir -p stores/etcd user; cp ca.crt client.* user; cd user',
+    `cp ${projectDir}/docs/deploy/e2d-backup.service .`,
+    'touch empty.yaml; export E2D_CONFIG=$PWD/empty.yaml E2D_BACKUP_DELAY=1s',
+    printed('docs/backup/any-etcd.md: Run it as a service').replace(
+      'systemctl',
+      'set -a; source /etc/e2d-backup/env; set +a; systemctl',
+    ),
+    'ask() { ETCDCTL_ENDPOINTS=https://10.0.0.4:2379 "$E2D_ETCD_BIN_DIR/etcdctl" "$@"; }',
+    // Recorded times are accurate to one second.
+    'ask put /app/settings kept; sleep 2; point=$(date -u +%FT%T.%3NZ); sleep 2',
+    'revision=$(ask del /app/settings -w fields | sed -n \'s/"Revision" : //p\')',
+    printMetrics('healthy', "^e2d_changes_stored_revision.* '$revision'$", service),
+    `{ e2d restore latest --dry-run ${service} || true; } 2>&1 | grep 'manages no cluster'`,
+    `{ e2d status --cluster ${service} || true; } 2>&1 | grep 'etcdctl endpoint status'`,
+    atPoint(printed('docs/backup/any-etcd.md: Get data back')),
+    atPoint(printed('docs/backup/any-etcd.md: Get data back, 2')),
+    atPoint(printed('docs/backup/kubeadm-and-k3s.md: Roll back the whole cluster')),
+    'ask get /app/settings; systemctl stop e2d-backup',
+    ...[
+      printed('README.md: Try it on the etcd you already have'),
+      printed('docs/backup/any-etcd.md: Back up an etcd that e2d does not manage'),
+      printed('docs/backup/kubeadm-and-k3s.md: Start the backup'),
+    ].map((block) => whileBackingUp(block, 'e2d status --wait')),
+    "{ e2d status || true; } 2>&1 | grep 'systemctl start e2d-backup'",
+    whileBackingUp(
+      'unset ETCDCTL_CERT ETCDCTL_KEY\ne2d backup',
+      printMetrics('no-certificate', '^e2d_needs_operator 1'),
+      'e2d status',
+    ),
+    whileBackingUp(
+      'e2d backup --snapshot-backup-url file:///var/lib/missing',
+      printMetrics('no-store', '^e2d_snapshot_failures.* [3-9]$'),
+    ),
+  ];
+  return `(${lines.join('\n').replaceAll('s3://BUCKET/', 'file:///var/lib/stores/')}\n)`;
+}
+
 /** Three machines as CKE sets them up: three CAs, and etcd in a container. */
 const ckeMachines = `cd /var/lib
 for of in server peer client; do
@@ -168,7 +232,7 @@ describe.skipIf(partitionBlocker() !== null)(
       expect(output).toMatch(/^greeting\ngoodbye\n$/m);
     });
 
-    test('the pages on certificates, the admin API, snapshots and logs work for one node', async () => {
+    test('the pages on certificates, the admin API, backups and logs work for one node', async () => {
       const start = printed('docs/security/tls.md: Enable TLS');
       expect(printed('docs/security/certificates.md: Create a CA and node certificates, 2')).toBe(
         start,
@@ -193,6 +257,7 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/operations/monitoring.md: Monitor a cluster'),
         printed('docs/backup/stores.md: Test the backup store'),
         printed('docs/backup/snapshots.md: Manage snapshots'),
+        backupPages(),
         'mkdir found; cp "$(ls -d snapshots/*Z-* | tail -n 1)/etcd.backup.gz" found; cd found',
         `PATH="$E2D_ETCD_BIN_DIR:$PATH"\n${printed('docs/restore/without-e2d.md: Unencrypted snapshot')}cd ..`,
         printed('docs/runbooks/all-disks-are-lost.md: The encryption key is missing').replace(
@@ -209,6 +274,12 @@ describe.skipIf(partitionBlocker() !== null)(
         printed('docs/security/ca-rotation.md: Steps, 3'),
       ]);
       expect(output).toContain('e2d_up');
+      expect(output).toMatch(/^\/app\/settings\nkept$/m);
+      expect(output).toContain('Check --client-cert');
+      expect(output).not.toContain('SSL routines');
+      expectAlerts(section(output, 'healthy'), []);
+      expectAlerts(section(output, 'no-certificate'), ['E2dNeedsOperator']);
+      expectAlerts(section(output, 'no-store'), ['E2dSnapshotsFail']);
     });
 
     test('the runbooks roll back a cluster, and rebuild it from the only surviving member', async () => {
@@ -402,6 +473,13 @@ describe.skipIf(partitionBlocker() !== null)(
           'ask() { etcdctl --endpoints 10.0.0.5:2379 --command-timeout 30s "$@"; }',
           'ask put key kept; ask user add root:lost; ask auth enable',
           "until e2d status | grep 'lacks valid credentials'; do sleep 1; done",
+          'cd /var/lib; mkdir store; endpoint="--etcd-endpoints 10.0.0.5:2379"',
+          whileBackingUp(
+            'export ETCDCTL_USER=root:wrong\n' +
+              'e2d backup $endpoint --state-dir denied --snapshot-backup-url file:///var/lib/store',
+            printMetrics('denied', '^e2d_etcd_access_denied.* 1$', '--state-dir denied'),
+          ),
+          'echo "<log>"; cat "$folder/backup.log"; echo "</log>"',
           reset,
           'until ask --user root:new auth disable; do sleep 0.5; done',
           'e2d status --wait; ask get key',
@@ -409,6 +487,9 @@ describe.skipIf(partitionBlocker() !== null)(
         join(projectDir, 'docs/deploy'),
       );
       expect(output).toMatch(/^key\nkept$/m);
+      expectAlerts(section(output, 'denied'), ['E2dLacksCredentials', 'E2dNeedsOperator']);
+      expect(section(output, 'log')).toMatch(/nothing is backed up.*wrong user or password/);
+      expect(section(output, 'log')).not.toContain('lineage');
     });
 
     test('the runbooks fix files that belong to another user', async () => {
