@@ -9,6 +9,7 @@ import { createEtcdEndpoint } from '../src/adapters/etcd/client/create-endpoint.
 import { openStore } from '../src/adapters/object-stores/open-store.ts';
 import { snapshotSourceOf } from '../src/cluster/backup/snapshots/member-snapshot-source.ts';
 import { saveSnapshot } from '../src/cluster/backup/snapshots/save-snapshot.ts';
+import { cpuTimer } from '../test/support/cpu-time.ts';
 
 const [etcdUrl = '', storeUrl = '', s3Endpoint = null] = process.argv.slice(2);
 const accessKey = { id: 'bench', secret: 'bench-secret' };
@@ -25,6 +26,7 @@ await store.objects.list('', { signal });
 const before = memoryMb('VmRSS');
 // Reset the kernel's peak memory counter.
 writeFileSync('/proc/self/clear_refs', '5');
+const cpuMs = cpuTimer();
 const startedAtMs = performance.now();
 const record = await saveSnapshot({
   source: snapshotSourceOf(endpoint),
@@ -47,7 +49,7 @@ const record = await saveSnapshot({
 });
 const tookMs = performance.now() - startedAtMs;
 const extraMb = memoryMb('VmHWM') - before;
-console.log(JSON.stringify({ tookMs, extraMb, bytes: record.content.sizeBytes }));
+console.log(JSON.stringify({ tookMs, cpuMs: cpuMs(), extraMb, bytes: record.content.sizeBytes }));
 store.objects.close();
 endpoint.close();
 

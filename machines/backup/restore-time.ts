@@ -1,22 +1,31 @@
 import type { RestoreTimeReport } from '../status-report.ts';
 import type { BackupView } from './context.ts';
-import type { SnapshotRestoreTest } from './snapshot-facts.ts';
+import type { FollowedChanges, SnapshotRestoreTest } from './snapshot-facts.ts';
 import type { RestoreWork } from './snapshot-record.ts';
 
 const mebibyte = 2 ** 20;
 
-/**
- * The default model, which is roughly that of a slow two-core machine. A restore test corrects each
- * of the two phases separately, because they depend on different resources.
- */
-function snapshotModelMs({ snapshotBytes }: RestoreWork): number {
-  return 1_000 + (20 * snapshotBytes) / mebibyte;
-}
+/** Default costs in milliseconds: per revision, and per MiB of the other amounts. */
+const costs = {
+  /** Roughly those of a two-core machine. */
+  unpacked: { snapshot: 10, copy: 8, changes: 20, revision: 0.035 },
+  /**
+   * For restore tests and event logs of earlier versions, which have only stored sizes. Do not
+   * change these, because a replay of such an event log must make the same decisions.
+   */
+  stored: { snapshot: 20, copy: 10, changes: 100, revision: 0.1 },
+};
 
-/** Even one change needs a scratch etcd with its own copy of the database. */
-function replayModelMs({ snapshotBytes, revisions, changeBytes }: RestoreWork): number {
-  if (revisions === 0) return 0;
-  return 1_000 + revisions / 10 + (10 * snapshotBytes + 100 * changeBytes) / mebibyte;
+/** Returns the default time of both phases of a restore. */
+function modelOf(work: RestoreWork, unit: keyof typeof costs) {
+  const { snapshotBytes, changeBytes } = (unit === 'unpacked' && work.unpacked) || work;
+  const { snapshot, copy, changes, revision } = costs[unit];
+  // Even one change needs a scratch etcd with its own copy of the database.
+  const bytesMs = (copy * snapshotBytes + changes * changeBytes) / mebibyte;
+  return {
+    snapshotMs: 1_000 + (snapshot * snapshotBytes) / mebibyte,
+    replayMs: work.revisions === 0 ? 0 : 1_000 + revision * work.revisions + bytesMs,
+  };
 }
 
 /** A restore test that is much shorter than this says little about the speed of a long restore. */
@@ -29,13 +38,16 @@ function calibrate(modelMs: number, testedModelMs: number, measuredMs: number): 
   return measuredMs + (modelMs - testedModelMs) * factor;
 }
 
+/** A restore test corrects each phase separately, because they depend on different resources. */
 export function restoreDurationMs(work: RestoreWork, test: SnapshotRestoreTest | null): number {
-  if (!test?.measured || test.rtoMs === null) return snapshotModelMs(work) + replayModelMs(work);
+  const unit = work.unpacked && (test?.measured ?? work).unpacked ? 'unpacked' : 'stored';
+  const model = modelOf(work, unit);
+  if (!test?.measured || test.rtoMs === null) return model.snapshotMs + model.replayMs;
   const { measured, rtoMs } = test;
-  const snapshotMs = Math.max(0, rtoMs - measured.replayMs);
+  const tested = modelOf(measured, unit);
   return (
-    calibrate(snapshotModelMs(work), snapshotModelMs(measured), snapshotMs) +
-    calibrate(replayModelMs(work), replayModelMs(measured), measured.replayMs)
+    calibrate(model.snapshotMs, tested.snapshotMs, Math.max(0, rtoMs - measured.replayMs)) +
+    calibrate(model.replayMs, tested.replayMs, measured.replayMs)
   );
 }
 
@@ -50,12 +62,16 @@ export function estimateRestoreTime(
   if (last === null) return null;
   const followed = hasChangeLog ? changes?.followed : undefined;
   if (hasChangeLog && (followed?.snapshotId !== last.id || followed.revision === 0)) return null;
-  const work = {
+  const workWith = (revisions: number, log?: FollowedChanges): RestoreWork => ({
     snapshotBytes: last.storedBytes,
-    revisions: Math.max(0, (followed?.revision ?? 0) - last.revision),
-    changeBytes: followed?.storedBytes ?? 0,
-  };
-  const shortest = { ...work, revisions: Math.min(1, work.revisions), changeBytes: 0 };
+    revisions,
+    changeBytes: log?.storedBytes ?? 0,
+    ...(last.unpackedBytes !== undefined && {
+      unpacked: { snapshotBytes: last.unpackedBytes, changeBytes: log?.unpackedBytes ?? 0 },
+    }),
+  });
+  const work = workWith(Math.max(0, (followed?.revision ?? 0) - last.revision), followed);
+  const shortest = workWith(Math.min(1, work.revisions));
   return {
     estimateMs: Math.round(restoreDurationMs(work, proof)),
     minimumMs: Math.round(restoreDurationMs(shortest, proof)),

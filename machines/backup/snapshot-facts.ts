@@ -84,6 +84,8 @@ export interface TakenSnapshot {
    */
   readonly electorate?: string;
   readonly storedBytes: number;
+  /** The size of its database. Absent in event logs of earlier versions. */
+  readonly unpackedBytes?: number;
   /** On the monotonic clock of the node that took it. */
   readonly atMs: number;
   /** Set if the backup store has clearly more snapshots of the lineage than retention allows. */
@@ -97,6 +99,8 @@ export interface FollowedChanges {
   readonly revision: number;
   /** The total size of these changes. Absent in event logs of earlier versions. */
   readonly storedBytes?: number;
+  /** Their size without compression, partly estimated. Absent in earlier event logs too. */
+  readonly unpackedBytes?: number;
   /** True if changes are waiting for upload. */
   readonly waits: boolean;
   /** True while changes cannot be read or buffered, which may be temporary. */

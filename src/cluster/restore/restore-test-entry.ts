@@ -5,7 +5,11 @@ import { defectOf, needsNewerEtcd } from '../../../machines/backup/defects.ts';
 import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
 import type { SnapshotEntry } from '../../../machines/backup/snapshot-entry.ts';
 import { utcSeconds } from '../../../machines/backup/snapshot-id.ts';
-import type { RestoreTestRecord, RestoreWork } from '../../../machines/backup/snapshot-record.ts';
+import type {
+  RestoreTestRecord,
+  RestoreWork,
+  SnapshotRecord,
+} from '../../../machines/backup/snapshot-record.ts';
 import type { EtcdBinaries } from '../../adapters/etcd/binaries/etcd-binaries.ts';
 import { jsonBody } from '../../adapters/object-stores/source.ts';
 import { isAlreadyExistsError } from '../../adapters/object-stores/store-error.ts';
@@ -13,6 +17,7 @@ import type { Clock } from '../../base/clock/clock.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { isEnvironmentError } from '../../base/errors/environment-error.ts';
 import { BrokenChangeLogError } from '../backup/change-log/segments/change-log-errors.ts';
+import { estimateUnpackedBytes } from '../backup/change-log/unpacked-size.ts';
 import { BackupReader } from '../backup/listing/backup-reader.ts';
 import { restoreTestKey } from '../backup/listing/layout.ts';
 import { toStoredRestoreTest } from '../backup/listing/snapshot-record.ts';
@@ -230,7 +235,7 @@ async function fetchForRestoreTest(
       hasTrailer,
       hashKv: liveHash ?? recordedHashOf(entry),
       problem,
-      measured: { ...workOf(entry.record.stored.sizeBytes, replayed), replayMs },
+      measured: { ...(await workOf(entry.record, replayed, request)), replayMs },
       checkMs: clock.nowMs() - endMs,
     };
   } catch (error) {
@@ -241,13 +246,20 @@ async function fetchForRestoreTest(
   }
 }
 
-function workOf(snapshotBytes: number, ranges: readonly ChangeRange[]): RestoreWork {
+async function workOf(
+  { stored, content }: SnapshotRecord,
+  ranges: readonly ChangeRange[],
+  { snapshots: { catalogue, keys }, signal }: RestoreTestFetchRequest,
+): Promise<RestoreWork> {
   const segments = ranges.flatMap(({ chain, first, last }) =>
     chain.segments.filter((segment) => segment.last >= first && segment.first <= last),
   );
+  const source = { objects: catalogue.store.objects, keys, signal };
+  const unpackedBytes = await estimateUnpackedBytes(segments, source);
   return {
-    snapshotBytes,
+    snapshotBytes: stored.sizeBytes,
     revisions: ranges.reduce((sum, { first, last }) => sum + last - first + 1, 0),
     changeBytes: segments.reduce((sum, { storedBytes }) => sum + storedBytes, 0),
+    unpacked: { snapshotBytes: content.sizeBytes, changeBytes: unpackedBytes },
   };
 }

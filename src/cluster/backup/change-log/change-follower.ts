@@ -32,9 +32,9 @@ export interface FollowerDeps {
   readonly delayMs: number;
   /**
    * Called when a watch starts and when a segment is ready for upload. Receives the last revision
-   * of all completed segments, and the size of the new segment.
+   * of all completed segments, and the stored and unpacked size of the new segment.
    */
-  readonly onProgress: (revision: number, sizeBytes: number) => void;
+  readonly onProgress: (revision: number, sizeBytes: number, unpackedBytes: number) => void;
 }
 
 /** The segment that is being written. */
@@ -171,7 +171,7 @@ export class ChangeFollower {
       const detail = `etcd is at revision ${revision}, but the backup store has ${after.revision}`;
       throw new ChangeLogDivergedError(`the cluster was rolled back: ${detail}`);
     }
-    this.#deps.onProgress(after.revision, 0);
+    this.#deps.onProgress(after.revision, 0, 0);
   }
 
   async #handleResponse(
@@ -289,7 +289,7 @@ export class ChangeFollower {
     this.#anchor = { before, after: this.#hash.point, seenMs };
     spool.put({ ...closed, start, key });
     this.#hashes.ask(last, signal);
-    onProgress(last, closed.sizeBytes);
+    onProgress(last, closed.sizeBytes, writer.bytes);
   }
 
   /**

@@ -168,7 +168,7 @@ export class ChangeLog {
     const log =
       this.#deps.start ?? (await findLogStart(view, snapshotId, { files: spool.files, signal }));
     this.storedRevision = Math.max(this.storedRevision, log.anchor.after.revision);
-    let { storedBytes } = log;
+    let { storedBytes, unpackedBytes } = log;
     const storedRevision = () => (spool.isHeld(snapshotId) ? null : this.storedRevision);
     const { catalogue, keys } = view;
     const watched = { catalogue, keys, snapshotId, storedRevision, listedMs: clock.nowMs() };
@@ -183,9 +183,11 @@ export class ChangeLog {
             coverage.watch(watchSignal),
             watchChangeLog(watched, { clock, signal: watchSignal }),
           ]),
-        onProgress: (revision, sizeBytes) => {
+        onProgress: (revision, sizeBytes, textBytes) => {
           storedBytes += sizeBytes;
-          this.#update({ revision, storedBytes, ...(log.users.haveChanged && usersChanged) });
+          unpackedBytes += textBytes;
+          const sizes = { storedBytes, unpackedBytes };
+          this.#update({ revision, ...sizes, ...(log.users.haveChanged && usersChanged) });
         },
       },
       log,

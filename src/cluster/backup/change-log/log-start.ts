@@ -42,6 +42,7 @@ export interface LogStart extends Omit<StartedSnapshot, 'takenAtMs'> {
    */
   readonly users: { readonly sameAt: ChainPoint; readonly haveChanged: boolean };
   readonly storedBytes: number;
+  readonly unpackedBytes: number;
 }
 
 export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): LogStart {
@@ -52,6 +53,7 @@ export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): Lo
     coveredMs: takenAtMs,
     users: { sameAt: point, haveChanged: false },
     storedBytes: 0,
+    unpackedBytes: 0,
   };
 }
 
@@ -59,7 +61,7 @@ export function startOfEmptyLog({ takenAtMs, ...snapshot }: StartedSnapshot): Lo
 export async function findLogStart(
   { catalogue, keys }: StoreView,
   snapshotId: string,
-  { files, signal }: Bounds & { readonly files: Pick<SegmentFiles, 'pointBefore'> },
+  { files, signal }: Bounds & { readonly files: SegmentFiles },
 ): Promise<LogStart> {
   const { objects } = catalogue.store;
   const listing = await catalogue.list({ signal });
@@ -92,7 +94,8 @@ export async function findLogStart(
     haveChanged: coverage.some(({ kind }) => kind === 'users'),
   };
   const coveredMs = Math.max(anchor.seenMs, idle?.atMs ?? 0);
-  return { ...empty, anchor, coveredMs, users, storedBytes };
+  const unpackedBytes = await files.unpackedBytes(log.segments, { objects, keys, signal });
+  return { ...empty, anchor, coveredMs, users, storedBytes, unpackedBytes };
 }
 
 async function hasNewerLog(

@@ -4,11 +4,11 @@ import type { Segment } from '../../../../machines/backup/change-log-segments.ts
 import { neededFreeBytes } from '../../../../machines/defrag/disk-space.ts';
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import { freeBytesIn } from '../../../base/preflight/free-space.ts';
-import type { SnapshotKey } from '../formats/snapshot-key.ts';
 import { hashBefore } from './segments/read-segment.ts';
 import type { ChangeLogBase, RunningHash } from './segments/running-hash.ts';
 import { SegmentWriter } from './segments/segment-writer.ts';
 import { storeSegment, type WrittenSegment } from './segments/store-segment.ts';
+import { estimateUnpackedBytes, type SegmentSource } from './unpacked-size.ts';
 
 /** A segment file that is being written. */
 export type OpenFile = Pick<SegmentWriter, 'bytes' | 'add' | 'close' | 'discard'>;
@@ -24,10 +24,9 @@ export interface SegmentFiles {
   /** Tells whether disk space was low when the latest segment began. */
   isDiskLow?(): boolean;
   /** Returns the running hash before a stored segment. */
-  pointBefore(
-    segment: Segment,
-    from: Bounds & { readonly objects: ObjectStore; readonly keys: readonly SnapshotKey[] },
-  ): ReturnType<typeof hashBefore>;
+  pointBefore(segment: Segment, from: SegmentSource): ReturnType<typeof hashBefore>;
+  /** Estimates the size of stored segments without compression. */
+  unpackedBytes(segments: readonly Segment[], from: SegmentSource): Promise<number>;
 }
 
 export function segmentFilesIn(stateDir: string): SegmentFiles {
@@ -51,5 +50,6 @@ export function segmentFilesIn(stateDir: string): SegmentFiles {
     remove: (path) => rm(path, { force: true }),
     pointBefore: async (segment, { objects, keys, signal }) =>
       hashBefore(segment, await objects.read(segment.key, { signal }), keys),
+    unpackedBytes: estimateUnpackedBytes,
   };
 }

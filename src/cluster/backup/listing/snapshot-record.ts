@@ -74,7 +74,13 @@ const storedRestoreTestSchema = z.object({
   revision: count.nullable(),
   rtoMs: count.nullable(),
   measured: z
-    .object({ snapshotBytes: count, revisions: count, changeBytes: count, replayMs: count })
+    .object({
+      snapshotBytes: count,
+      revisions: count,
+      changeBytes: count,
+      unpacked: z.object({ snapshotBytes: count, changeBytes: count }).exactOptional(),
+      replayMs: count,
+    })
     .exactOptional(),
   etcdVersion: z.string(),
   withoutChanges: z.string().exactOptional(),

@@ -99,13 +99,14 @@ export class SnapshotTaker {
     return { kind: 'taken', ...this.#summaryOf(record), ...tooMany };
   }
 
-  #summaryOf({ id, revision, raftIndex, members, stored }: SnapshotRecord) {
+  #summaryOf({ id, revision, raftIndex, members, stored, content }: SnapshotRecord) {
     return {
       id,
       revision,
       raftIndex,
       electorate: votersKeyOf(members),
       storedBytes: stored.sizeBytes,
+      unpackedBytes: content.sizeBytes,
       atMs: this.#deps.clock.nowMs(),
     };
   }

@@ -69,6 +69,10 @@ export class SimulatedSegments implements SegmentFiles {
   }
 
   /** The header of a truncated segment is still readable. */
+  async unpackedBytes(segments: readonly Segment[]): Promise<number> {
+    return segments.reduce((sum, { storedBytes }) => sum + storedBytes, 0);
+  }
+
   async pointBefore({ key, first }: Segment, bounds: Bounds) {
     const body = await this.#access.read(key, bounds);
     if (body.kind !== 'segment') throw new Error(`${key} is not a segment`);

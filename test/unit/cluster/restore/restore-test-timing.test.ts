@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { EtcdBinaries } from '../../../../src/adapters/etcd/binaries/etcd-binaries.ts';
 import { systemClock } from '../../../../src/base/clock/clock.ts';
@@ -91,6 +92,14 @@ test('a restore test times a replay from merged objects, but not its check of th
       changeBytes: segments.reduce((sum, [, bytes]) => sum + bytes.length, 0),
       replayMs: 2 * 100,
     },
+  });
+});
+
+test('a restore test records the unpacked sizes', async () => {
+  const { objects, segments } = await backupWith(5);
+  expect((await restoreTest(objects))?.measured?.unpacked).toEqual({
+    snapshotBytes: record.content.sizeBytes,
+    changeBytes: segments.reduce((sum, [, bytes]) => sum + gunzipSync(bytes).length, 0),
   });
 });
 

@@ -32,10 +32,17 @@ interface Cluster {
   readonly test?: SnapshotRestoreTest | null;
   readonly targetMs?: number;
   readonly snapshotBytes?: number;
+  /** Absent in event logs of earlier versions. */
+  readonly unpackedBytes?: number;
 }
 
 /** A leader that has just taken a snapshot, and read the last restore test. */
-function leader({ test = longTest, targetMs, snapshotBytes = 100 * mebibyte }: Cluster = {}) {
+function leader({
+  test = longTest,
+  targetMs,
+  snapshotBytes = 100 * mebibyte,
+  ...size
+}: Cluster = {}) {
   const snapshots = {
     intervalMs: minuteMs,
     verifyIntervalMs: 86_400_000,
@@ -44,7 +51,7 @@ function leader({ test = longTest, targetMs, snapshotBytes = 100 * mebibyte }: C
     fullIntervalMs: 86_400_000,
     ...(targetMs && { restoreTimeTargetMs: targetMs }),
   };
-  const taken = { id: 's1', revision: base, storedBytes: snapshotBytes, atMs: 0 };
+  const taken = { id: 's1', revision: base, storedBytes: snapshotBytes, ...size, atMs: 0 };
   return settledVoter(settings('a', { snapshots }))
     .elapse('snapshotPause')
     .done('takeSnapshot', { kind: 'taken', ...taken })
@@ -53,8 +60,14 @@ function leader({ test = longTest, targetMs, snapshotBytes = 100 * mebibyte }: C
     .done('readProofs', { latest: test, ageMs: 0, newestId: 's1' });
 }
 
-function write(run: ChartRun, revisions: number, storedBytes = 0): ChartRun {
-  const changes = { snapshotId: 's1', revision: base + revisions, storedBytes, waits: false };
+function write(
+  run: ChartRun,
+  revisions: number,
+  storedBytes = 0,
+  unpackedBytes?: number,
+): ChartRun {
+  const sizes = { storedBytes, ...(unpackedBytes && { unpackedBytes }) };
+  const changes = { snapshotId: 's1', revision: base + revisions, ...sizes, waits: false };
   return run.send({ type: 'changes.followed', atMs: 0, changes });
 }
 
@@ -97,6 +110,34 @@ describe('the estimated restore time', () => {
     const run = write(leader({ test: { ...longTest, rtoMs: 10_000, measured } }), 480_000);
     expect(estimateOf(run)).toBeGreaterThan(53_000);
     expect(estimateOf(run)).toBeLessThan(2 * 53_000);
+  });
+
+  test('follows the unpacked sizes, however well the values compress', () => {
+    const unpackedBytes = 100 * mebibyte;
+    for (const storedBytes of [unpackedBytes, mebibyte]) {
+      const run = leader({ test: null, snapshotBytes: storedBytes, unpackedBytes });
+      expect(
+        reportOf(write(run, 100_000, storedBytes, 3 * unpackedBytes))?.restoreTime,
+      ).toMatchObject({
+        estimateMs: 13_300,
+        minimumMs: 3_800,
+      });
+    }
+  });
+
+  test('compares sizes of the same kind with those of the restore test', () => {
+    const unpacked = { snapshotBytes: 900 * mebibyte, changeBytes: 500 * mebibyte };
+    const unpackedBytes = unpacked.snapshotBytes;
+    const estimateAfter = (test: SnapshotRestoreTest, storedBytes: number) =>
+      estimateOf(
+        write(leader({ test, unpackedBytes }), 480_000, storedBytes, unpacked.changeBytes),
+      );
+    const measured = { snapshotBytes: 1, revisions: 480_000, changeBytes: 1, replayMs: 100_000 };
+    expect(estimateAfter({ ...longTest, measured: { ...measured, unpacked } }, mebibyte)).toBe(
+      120_000,
+    );
+    // An earlier version recorded only the stored sizes.
+    expect(estimateAfter(longTest, 0)).toBe(120_000);
   });
 
   test('S24: is unknown before the change log is followed, and on other nodes', () => {

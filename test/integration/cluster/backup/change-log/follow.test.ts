@@ -8,7 +8,7 @@ import type { ObjectStore } from '../../../../../src/adapters/object-stores/obje
 import { E2dError } from '../../../../../src/base/errors/e2d-error.ts';
 import { waitUntilEtcdHealthy } from '../../../../support/etcd-launcher.ts';
 import { waitUntil } from '../../../../support/wait-until.ts';
-import { FollowedEtcd } from './followed.ts';
+import { FollowedEtcd, type FollowingNode } from './followed.ts';
 
 let directory: string;
 let etcd: FollowedEtcd;
@@ -73,6 +73,19 @@ test('the change log is complete even if its writer stops in the middle of a seg
   await etcd.node();
   const late = (await expectCompleteLog()).at(-1);
   expect(late?.seen.fromMs).toBeLessThan(late?.seen.toMs ?? 0);
+});
+
+test('the unpacked size of the change log is known to the node that takes over', async () => {
+  const sizeOn = ({ updates }: FollowingNode) => updates.at(-1)?.unpackedBytes ?? 0;
+  etcd.stopNodes();
+  const first = await etcd.node();
+  await etcd.put('/compressible', 'x'.repeat(300_000));
+  await etcd.stored();
+  expect(sizeOn(first)).toBeGreaterThan(400_000);
+  first.stop();
+  const second = await etcd.node();
+  await waitUntil(async () => sizeOn(second) > 0, { what: 'the node follows', withinMs: 30_000 });
+  expect(sizeOn(second)).toBeGreaterThan(4 * (second.updates.at(-1)?.storedBytes ?? Infinity));
 });
 
 test('two concurrent writers produce one consistent change log', async () => {
