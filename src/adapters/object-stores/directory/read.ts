@@ -10,7 +10,9 @@ import { isKeyPart, TEMPORARY_PREFIX } from './paths.ts';
 
 export type FileReadContext = Bounds & Pick<StoreErrorDetails, 'place' | 'doing'>;
 
-const CHUNK_BYTES = 256 * 1024;
+/** Each read has a fixed cost and needs a new buffer, so a large file gets larger chunks. */
+const MIN_CHUNK_BYTES = 64 * 1024;
+const MAX_CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Opens a regular file as a stream. Failures before the file is open reject with the system error.
@@ -24,19 +26,20 @@ export async function readRegularFile(path: string, context: FileReadContext): P
       throw storeError(problem, { ...context, detail: `${path} is not a regular file` });
     }
     context.signal.throwIfAborted();
+    const chunkBytes = Math.min(Math.max(info.size, MIN_CHUNK_BYTES), MAX_CHUNK_BYTES);
+    return streamOf(file, chunkBytes, context);
   } catch (error) {
     await file.close();
     throw error;
   }
-  return streamOf(file, context);
 }
 
-function streamOf(file: OpenFile, context: FileReadContext): Readable {
+function streamOf(file: OpenFile, chunkBytes: number, context: FileReadContext): Readable {
   return new Readable({
-    highWaterMark: CHUNK_BYTES,
+    highWaterMark: chunkBytes,
     signal: context.signal,
     read() {
-      file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES).then(
+      file.read(Buffer.allocUnsafe(chunkBytes), 0, chunkBytes).then(
         ({ bytesRead, buffer }) => {
           this.push(bytesRead === 0 ? null : buffer.subarray(0, bytesRead));
         },

@@ -29,11 +29,14 @@ export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<U
  * output length depends only on the input length. Two buffers alternate, so that a large database
  * creates no garbage. An output chunk is therefore valid only until two more have been requested.
  */
-export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* gzipStored(
+  chunks: AsyncIterable<Uint8Array>,
+  { blocksPerChunk = 4 } = {},
+): AsyncGenerator<Uint8Array> {
   let checksum = 0;
   let total = 0;
-  let blocks = new StoredBlocks();
-  let spareBlocks = new StoredBlocks();
+  let blocks = new StoredBlocks(blocksPerChunk);
+  let spareBlocks = new StoredBlocks(blocksPerChunk);
   yield storedHeader;
   for await (const chunk of chunks) {
     checksum = crc32(chunk, checksum);
@@ -54,10 +57,14 @@ export async function* gzipStored(chunks: AsyncIterable<Uint8Array>): AsyncGener
 
 /** Batches several blocks into one chunk, because a chunk has more overhead than a block. */
 class StoredBlocks {
-  readonly #bytes = Buffer.allocUnsafeSlow(4 * (blockHeaderBytes + blockBytes));
+  readonly #bytes: Buffer;
   /** The start of the block that is being filled, and the number of bytes in it. */
   #start = 0;
   #filled = 0;
+
+  constructor(blockCount: number) {
+    this.#bytes = Buffer.allocUnsafeSlow(blockCount * (blockHeaderBytes + blockBytes));
+  }
 
   get isEmpty(): boolean {
     return this.#start + this.#filled === 0;

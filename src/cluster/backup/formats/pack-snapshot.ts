@@ -5,6 +5,9 @@ import { encrypt } from './encryption.ts';
 import { gzip, gzipStored } from './gzip.ts';
 import type { SnapshotKey } from './snapshot-key.ts';
 
+/** Makes chunks of 1 MiB, because each write to the backup store has a fixed cost. */
+const blocksPerChunk = 16;
+
 export interface PackOptions {
   /** Ignored for an encrypted snapshot, which is never compressed. */
   readonly compression: 'gzip' | 'none';
@@ -60,7 +63,7 @@ export function packSnapshot(
   async function* stored(): AsyncGenerator<Uint8Array> {
     const plain = checked();
     const inner = key === null ? plain : encrypt(plain, { key, plainBytes: options.contentBytes });
-    yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner));
+    yield* counter.of(compression === 'gzip' ? gzip(inner) : gzipStored(inner, { blocksPerChunk }));
     if (contentSummary === null) return;
     const encryptionKeyId = key?.id ?? null;
     const storedBytes = counter.count;
