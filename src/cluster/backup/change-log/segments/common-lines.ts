@@ -11,7 +11,7 @@ const [quote, equals, zero] = [0x22, 0x3d, 0x30];
 const maxDigits = 15;
 
 /**
- * Parses revisions and puts exactly as e2d writes them, several times faster than the schemas.
+ * Parses revisions and events exactly as e2d writes them, several times faster than the schemas.
  * Returns null for all other lines.
  */
 export function parseCommonLine(line: Buffer): CommonLine | null {
@@ -21,6 +21,11 @@ export function parseCommonLine(line: Buffer): CommonLine | null {
     const toMs = text.skip(',"seenMs":') ? text.positive() : 0;
     if (revision === 0 || toMs === 0 || !text.isAtLastBrace()) return null;
     return { kind: 'revision', revision, seen: { fromMs: toMs, toMs } };
+  }
+  if (text.skip('{"delete":"')) {
+    const key = text.base64();
+    if (key === null || !text.skip('"') || !text.isAtLastBrace()) return null;
+    return { kind: 'event', event: { kind: 'delete', key } };
   }
   const key = text.skip('{"put":"') ? text.base64() : null;
   const value = text.skip('","value":"') ? text.base64() : null;

@@ -42,7 +42,9 @@ export async function* readChangeLog(
   const { start, key } = log;
   const keys = key === null ? [] : [key];
   const marks = new Map(log.points.map(({ revision, mark }) => [revision, mark]));
-  // S1: if another node stored the same revisions, the two copies must match.
+  // S1: if another node stored the same revisions, the two copies must match. A segment's own end
+  // is checked anyway, and a lookup in a large map would slow down every revision.
+  for (const { last, after } of log.segments) if (marks.get(last) === after) marks.delete(last);
   const agrees = (hash: RunningHash) =>
     !marks.has(hash.revision) || marks.get(hash.revision) === hash.point.mark;
   let { hash = from === undefined ? RunningHash.from(start, key) : null } = options;

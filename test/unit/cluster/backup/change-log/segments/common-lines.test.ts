@@ -20,6 +20,7 @@ const lines = [
   revisionLine({ revision: 20, seen: { fromMs: 305, toMs: 305 } }).trim(),
   ...[0, 1, 2, 3, 4].map((valueBytes) => putLine(valueBytes)),
   putLine(5, { leaseId: '-17' }),
+  eventLine({ kind: 'delete', key: Buffer.from('gone') }),
 ];
 
 /** The leading space keeps the line from the fast parser. */
