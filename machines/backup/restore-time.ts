@@ -8,7 +8,7 @@ const mebibyte = 2 ** 20;
 /** Default costs in milliseconds: per revision, and per MiB of the other amounts. */
 const costs = {
   /** Roughly those of a two-core machine. */
-  unpacked: { snapshot: 10, copy: 8, changes: 20, revision: 0.035 },
+  unpacked: { snapshot: 10, copy: 8, changes: 15, revision: 0.05 },
   /**
    * For restore tests and event logs of earlier versions, which have only stored sizes. Do not
    * change these, because a replay of such an event log must make the same decisions.
