@@ -1,4 +1,6 @@
 import { defectOf } from './defects.ts';
+import { isExternal } from './external-lineages.ts';
+import { lastActiveMs } from './planner/external.ts';
 import { newestIn, runsOf } from './planner/runs.ts';
 import { boundsAt } from './planner/time.ts';
 import type { ChangeLog, SegmentRange, StoreContents } from './planner/types.ts';
@@ -38,6 +40,12 @@ export function windowNeeds(request: WindowRequest): WindowNeeds {
     for (const entry of latestHistory(entries.slice(inside.length - 1))) {
       const log = logs.get(entry.id);
       if (log !== undefined && continuesAfter(log, start)) withLog.add(entry);
+    }
+    // Copies of `e2d backup` run side by side, so a lineage further down can reach into the window.
+    for (const entry of entries.filter(isExternal)) {
+      const isInReach = lastActiveMs({ newest: entry }, logs) > takenAtMs(start);
+      const isOtherLineage = entry.record.lineage !== start.record.lineage;
+      if (isOtherLineage && isInReach && chained.has(entry.id)) withLog.add(entry);
     }
   }
   const alone = new Set<E2dEntry>();

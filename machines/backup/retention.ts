@@ -1,6 +1,6 @@
 import { formatExactDuration } from '../durations.ts';
 import { defectOf, reportedTestOutcome } from './defects.ts';
-import { externalLineages } from './external-lineages.ts';
+import { type ExternalLineage, externalLineages } from './external-lineages.ts';
 import { currentLineage, endedAncestorsOf } from './lineages.ts';
 import { lastActiveMs } from './planner/external.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
@@ -131,11 +131,14 @@ export function prunedAncestors({
   const own = tested.record.external;
   if (own === undefined) return endedAncestorsOf(entries, lineage);
   // Another copy of `e2d backup` may still be writing, or may back up another cluster.
-  return externalLineages(entries)
-    .filter(
-      ({ clusterId, endpoints }) =>
-        clusterId === own.clusterId || endpoints.some((url) => own.endpoints.includes(url)),
-    )
+  const all = externalLineages(entries);
+  const first = all.findLast(({ clusterId }) => clusterId === own.clusterId)?.oldest ?? tested;
+  // Many clusters have the endpoint 127.0.0.1. One that this cluster replaced stopped before it.
+  const wasReplaced = ({ clusterId, endpoints }: ExternalLineage) =>
+    endpoints.some((url) => own.endpoints.includes(url)) &&
+    all.every((one) => one.clusterId !== clusterId || lastActiveMs(one, logs) < takenAtMs(first));
+  return all
+    .filter((one) => one.clusterId === own.clusterId || wasReplaced(one))
     .filter((one) => one.name !== lineage && lastActiveMs(one, logs) < takenAtMs(tested))
     .sort((a, b) => byTime(a.newest, b.newest))
     .map(({ name }) => name);

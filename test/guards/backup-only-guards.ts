@@ -81,7 +81,7 @@ export const backupOnlyGuards: readonly Guard[] = [
     guard: 'e2d backup prunes only lineages with its own cluster ID or endpoints',
     prevents: 'The backups of another cluster in the same backup store are deleted.',
     file: 'machines/backup/retention.ts',
-    find: 'clusterId === own.clusterId ||',
+    find: 'one.clusterId === own.clusterId ||',
     without: 'true ||',
     caughtBy: inLineages('spares the lineage of another cluster'),
   },

@@ -2,10 +2,10 @@ import { largest } from '../../largest.ts';
 import { type ExternalLineage, externalLineages } from '../external-lineages.ts';
 import { type History, historyOf } from '../histories.ts';
 import { currentLineage } from '../lineages.ts';
-import { isBefore } from '../point-in-time.ts';
+import { describePointInTime, isBefore } from '../point-in-time.ts';
 import { byTime, takenAtMs } from '../snapshot-order.ts';
 import { type Point, planPoint } from './point.ts';
-import { ambiguous } from './refusals.ts';
+import { ambiguous, refusePoint } from './refusals.ts';
 import { newestIn } from './runs.ts';
 import type { ChangeLog, Outcome, Refusal, Requester, StoreContents, Unread } from './types.ts';
 
@@ -18,7 +18,7 @@ const toleranceMs = 30_000;
 
 /** Returns the last time at which a lineage of `e2d backup` stored anything. */
 export function lastActiveMs(
-  { newest }: ExternalLineage,
+  { newest }: Pick<ExternalLineage, 'newest'>,
   logs: ReadonlyMap<string, ChangeLog>,
 ): number {
   const { listed = [], coverage = [] } = logs.get(newest.id) ?? {};
@@ -40,21 +40,34 @@ export function activeExternalLineage(
   if (last === undefined || all.length === 1 || known.length > 0 || lastSeen) return null;
   const current = currentLineage(entries, null);
   if (current.kind !== 'one' || current.lineage !== last.name) return null;
-  const recent = all.slice(1).toSorted((a, b) => byTime(a.newest, b.newest));
-  const compared = [last, ...recent.slice(0, maxCompared)];
-  const unlisted = compared.map(({ newest }) => newest).filter(({ id }) => !logs.has(id));
-  if (unlisted.length > 0) return { kind: 'unread', logsOf: unlisted };
+  const compared = [last, ...mostRecent(all.slice(1))];
+  const unread = unreadLogs(compared, logs);
+  if (unread !== null) return unread;
   const overlapping = compared.filter(
     (one) => one === last || lastActiveMs(one, logs) >= takenAtMs(last.oldest) + secondMs,
   );
   const endMs = largest(overlapping.map((one) => lastActiveMs(one, logs)));
-  const isOtherCluster = (one: ExternalLineage) =>
-    one.clusterId !== last.clusterId || overlapping.some((other) => isAhead(one, other, logs));
-  if (overlapping.some(isOtherCluster)) return ambiguous(overlapping.map(({ name }) => name));
+  if (areOfSeveralClusters(overlapping, logs))
+    return ambiguous(overlapping.map(({ name }) => name));
   const [active = last] = overlapping
     .filter((one) => lastActiveMs(one, logs) >= endMs - secondMs)
     .sort((a, b) => lastRevision(b, logs) - lastRevision(a, logs));
   return active.name;
+}
+
+function mostRecent(lineages: readonly ExternalLineage[]): readonly ExternalLineage[] {
+  return lineages.toSorted((a, b) => byTime(a.newest, b.newest)).slice(0, maxCompared);
+}
+
+function unreadLogs(lineages: readonly ExternalLineage[], logs: StoreContents['logs']) {
+  const logsOf = lineages.map(({ newest }) => newest).filter(({ id }) => !logs.has(id));
+  return logsOf.length > 0 ? ({ kind: 'unread', logsOf } satisfies Unread) : null;
+}
+
+function areOfSeveralClusters(lineages: readonly ExternalLineage[], logs: StoreContents['logs']) {
+  return lineages.some((one) =>
+    lineages.some((other) => one.clusterId !== other.clusterId || isAhead(one, other, logs)),
+  );
 }
 
 function lastRevision({ newest }: ExternalLineage, logs: StoreContents['logs']): number {
@@ -79,24 +92,34 @@ function isAhead(one: ExternalLineage, other: ExternalLineage, logs: StoreConten
 }
 
 /**
- * Plans a time that `refused` does not cover from a copy that ran alongside it. A lineage records
- * only what it saw, so any that covers the time is right. Returns null if none does.
+ * S26: plans a time in `history` or in a copy that ran alongside it. It refuses if they backed up
+ * different clusters. A clone that ran briefly cannot be recognized, so the copy that ran longest
+ * comes first. Returns null if only `history` can answer, or no copy covers the time.
  */
-export function planInOtherCopy(
+export function planAmongCopies(
   point: Point,
-  refused: History,
+  history: History,
   contents: StoreContents,
   requester: Requester,
 ): Outcome | null {
-  const all = externalLineages(contents.entries);
-  const clusterId = all.find(({ name }) => name === refused.lineage)?.clusterId;
-  if (point.kind !== 'time' || clusterId === undefined) return null;
-  const others = all.filter(
-    (one) =>
-      one.name !== refused.lineage && one.clusterId === clusterId && isBefore(one.oldest, point),
-  );
-  for (const { newest } of others.slice(0, maxCompared)) {
-    const outcome = planPoint(point, historyOf(newest, contents.entries), contents, requester);
+  const { entries, logs } = contents;
+  const all = externalLineages(entries);
+  const chosen = all.find(({ name }) => name === history.lineage);
+  if (point.kind !== 'time' || chosen === undefined) return null;
+  const begun = mostRecent(all.filter((one) => one !== chosen && isBefore(one.oldest, point)));
+  if (begun.length === 0) return null;
+  const unread = unreadLogs([chosen, ...begun], logs);
+  if (unread !== null) return unread;
+  const running = begun.filter((one) => lastActiveMs(one, logs) + secondMs >= point.timeMs);
+  const copies = [chosen, ...running];
+  if (areOfSeveralClusters(copies, logs)) {
+    const names = copies.map(({ name }) => name).join(', ');
+    const why = `different clusters wrote to the backup store then, as the lineages ${names}.`;
+    return refusePoint('ambiguous', { point: describePointInTime(point), why });
+  }
+  for (const one of copies.sort((a, b) => lastActiveMs(b, logs) - lastActiveMs(a, logs))) {
+    const own = one === chosen ? history : historyOf(one.newest, entries);
+    const outcome = planPoint(point, own, contents, requester);
     if (outcome.kind !== 'refusal') return outcome;
   }
   return null;

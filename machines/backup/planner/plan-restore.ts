@@ -10,7 +10,7 @@ import { currentLineage } from '../lineages.ts';
 import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
-import { activeExternalLineage, planInOtherCopy } from './external.ts';
+import { activeExternalLineage, planAmongCopies } from './external.ts';
 import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusal, refusePoint } from './refusals.ts';
@@ -34,9 +34,10 @@ export function planRestore(
     if (request.kind === 'snapshot' || request.kind === 'latest') return planLatest(contents, own);
     const history = historyAt(request, contents, own);
     if ('kind' in history) return history;
-    const outcome = planPoint(request, history, contents, own);
-    if (outcome.kind !== 'refusal') return outcome;
-    return planInOtherCopy(request, history, contents, own) ?? outcome;
+    // An operator who names a lineage may know that the others are of a clone.
+    const isNamed = requester.isLineageCertain && requester.lineages[0] === history.lineage;
+    const amongCopies = isNamed ? null : planAmongCopies(request, history, contents, own);
+    return amongCopies ?? planPoint(request, history, contents, own);
   }
   const entry = contents.entries.find((one) => one.id === id);
   if (entry === undefined) return refusal('noSnapshot', `There is no snapshot "${id}".`);

@@ -180,12 +180,18 @@ const errorsByReason: Readonly<Record<Refusal['reason'], { code: string; remedy:
   },
 };
 
+const ambiguousRead = {
+  ...errorsByReason.ambiguous,
+  remedy: 'Find the right lineage with "e2d snapshot list --ranges", and pass it with --lineage.',
+};
+
 export function refusalToError(
   { reason, message: refused, unreachable, nearest }: Refusal,
   { request, optionFor, isReadOnly }: Partial<Query> = {},
   cause?: E2dError,
 ): E2dError {
-  const { code, remedy } = errorsByReason[reason];
+  const { code, remedy } =
+    isReadOnly && reason === 'ambiguous' ? ambiguousRead : errorsByReason[reason];
   const message =
     isReadOnly && unreachable
       ? `Cannot read the data at ${unreachable.point}: ${unreachable.why}`

@@ -23,8 +23,9 @@ async function storeWith(...ranges: readonly Range[]) {
   return { store, ids };
 }
 
-async function lineageFor(store: BackupFixture, point: PointInTime) {
-  const outcome = await (await store.reader()).plan(point, { lineages: [], etcdVersion: '3.6.14' });
+async function lineageFor(store: BackupFixture, point: PointInTime, ...lineages: string[]) {
+  const requester = { lineages, isLineageCertain: lineages.length > 0, etcdVersion: '3.6.14' };
+  const outcome = await (await store.reader()).plan(point, requester);
   return outcome.kind === 'plan' && outcome.entry.kind === 'e2d'
     ? outcome.entry.record.lineage
     : outcome.kind;
@@ -75,6 +76,26 @@ describe('S26: the planner', () => {
     const { store } = await storeWith([10, 70], [30, 75, otherCluster]);
     expect(await lineageFor(store, { kind: 'latest' })).toBe('refusal');
   });
+
+  test('does not choose between them after one has stopped, either', async () => {
+    const { store } = await storeWith([10, 70], [30, 50, otherCluster], [80, 90]);
+    expect(await lineageFor(store, at(40))).toBe('refusal');
+    expect(await lineageFor(store, at(40), 'l3')).toBe('refusal');
+    expect(await lineageFor(store, at(40), 'l1')).toBe('l1');
+    expect(await lineageFor(store, at(20))).toBe('l1');
+  });
+
+  test('prefers the original to a clone that ran briefly', async () => {
+    const { store } = await storeWith([10, 70], [30, 45], [80, 90]);
+    expect(await lineageFor(store, at(40))).toBe('l1');
+    expect(await lineageFor(store, at(60))).toBe('l1');
+  });
+
+  test('never answers for a named lineage from one that ran alongside it', async () => {
+    const { store } = await storeWith([10, 70], [30, 45]);
+    expect(await lineageFor(store, at(40), 'l2')).toBe('l2');
+    expect(await lineageFor(store, at(60), 'l2')).toBe('refusal');
+  });
 });
 
 describe('retention', () => {
@@ -108,6 +129,15 @@ describe('retention', () => {
 
   test('S6: spares the lineage of another cluster', async () => {
     expect(await prunedBy({}, [1, 10, otherCluster], ...later)).toEqual([]);
+  });
+
+  test('S6: spares a cluster with the same endpoint that ran at the same time', async () => {
+    const pruned = await prunedBy({}, [1, 5], [10, 20, { clusterId: 'c2' }], ...later);
+    expect(pruned).toEqual(['l1']);
+  });
+
+  test('S30: keeps a copy that started before the window and ran into it', async () => {
+    expect(await prunedBy({}, [1, 95], [15, 20], ...later)).toEqual(['l2']);
   });
 
   test('S6: spares a copy that still runs', async () => {
