@@ -1,4 +1,3 @@
-import { isExternal } from '../../../machines/backup/external-lineages.ts';
 import {
   type History,
   historiesOfLineage,
@@ -53,15 +52,30 @@ export async function readKeySource(
   requireRestorable(found, selector);
   const latest = history.lived[0]?.snapshots ?? [];
   const isOfLatestHistory = latest.some(({ id }) => id === found.plan.entry.id);
-  if (at === null && !isOfLatestHistory) {
-    history.warn(
-      latest.some(isExternal)
-        ? 'This deletion is from an earlier lineage. The backup may lack a later one.'
-        : 'This deletion is from before the cluster was restored or rolled back.',
-    );
-  }
   const pinFlags = isOfLatestHistory ? [`--at ${found.revision}`] : pinOlder(found, history);
+  if (at === null && !isOfLatestHistory) {
+    requireNoLaterGap(found, history, pinFlags);
+    history.warn('This deletion is from before the cluster was restored or rolled back.');
+  }
   return { ...found, pinFlags };
+}
+
+/** S26: between two lineages of `e2d backup`, the keys may have been written and deleted again. */
+function requireNoLaterGap(
+  { plan }: StoredValues,
+  { lived }: KeyContext,
+  pinFlags: readonly string[],
+): void {
+  const history = lived.find(({ snapshots }) => snapshots.some(({ id }) => id === plan.entry.id));
+  if (history?.heir?.record.external === undefined) return;
+  throw new E2dError(
+    `Cannot determine the most recent deletion. The last one in the backup is in the earlier ` +
+      `lineage ${history.lineage}, and the writes between two lineages are not backed up.`,
+    {
+      code: 'E2D_DELETION_UNKNOWN',
+      remedy: `To restore the keys from before that deletion, pass ${pinFlags.join(' ') || '--at'}.`,
+    },
+  );
 }
 
 /** After a rollback, a later history can have a revision with the same number. */

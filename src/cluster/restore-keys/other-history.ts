@@ -1,12 +1,14 @@
 import type { StoredEvent } from '../../../machines/backup/change-log-segments.ts';
 import type { ChangeRange } from '../../../machines/backup/planner/types.ts';
 import type { ExternalOrigin } from '../../../machines/backup/snapshot-record.ts';
+import type { KeyspaceHash } from '../../adapters/etcd/client/endpoint.ts';
 import { EtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import { anySignal, deadline } from '../../base/clock/deadline.ts';
 import { eventLine } from '../backup/change-log/segments/event-lines.ts';
 import type { RestoreContext, RestoreRequest } from './request.ts';
 
 const watchTimeoutMs = 5_000;
+const hashTimeoutMs = 60_000;
 /** How many of the last stored revisions to compare. Fewer are tried if etcd has compacted them. */
 const windows = [100, 10, 1];
 
@@ -20,7 +22,7 @@ export async function whyOtherHistory(
   context: RestoreContext,
 ): Promise<string | null> {
   const { etcd, backup, seeker, signal } = context;
-  const { clusterId: running } = await etcd.status({ signal });
+  const { clusterId: running, raftTerm } = await etcd.status({ signal });
   if (running !== clusterId)
     return `The backup is of cluster ${clusterId}, but this is ${running}.`;
   // A point in time may well be in a history that the cluster has left.
@@ -30,15 +32,32 @@ export async function whyOtherHistory(
   const last = Number((await etcd.transact({ conditions: [], success: [] }, { signal })).revision);
   const replaced = 'The cluster was restored or replaced after its last backup';
   if (stored > last) return `${replaced}: it is at revision ${last}, and the backup at ${stored}.`;
+  // Restoring a snapshot resets the term, and compaction does not hide that.
+  const records = context.lived[0]?.snapshots.map(({ record }) => record) ?? [];
+  if (records.some((record) => record.raftTerm > raftTerm))
+    return `${replaced}: its Raft term is lower than that of the backup.`;
   const range = plan.kind === 'plan' ? plan.ranges.at(-1) : undefined;
-  if (range === undefined) return null;
   for (const size of windows) {
+    if (range === undefined) break;
     const first = Math.max(range.first, range.last - size + 1);
     const isSame = await hasSameChanges({ ...range, first }, context);
     if (isSame === false) return `${replaced}: it has different changes up to revision ${stored}.`;
-    if (isSame) break;
+    if (isSame) return null;
   }
-  return null;
+  const known = records.find(({ hashKv }) => hashKv)?.hashKv;
+  if (!known || !(await hasOtherHash(known, context))) return null;
+  return `${replaced}: it has different keys at revision ${known.revision}.`;
+}
+
+/** False if etcd cannot tell: it may have compacted since, or this user may not ask for a hash. */
+async function hasOtherHash(known: KeyspaceHash, { etcd, signal }: RestoreContext) {
+  try {
+    const live = await etcd.hashKv(known.revision, { signal, timeoutMs: hashTimeoutMs });
+    return live.compactRevision === known.compactRevision && live.hash !== known.hash;
+  } catch (error) {
+    if (signal.aborted || !(error instanceof EtcdError)) throw error;
+    return false;
+  }
 }
 
 /** Null if etcd cannot tell: the history may be compacted, or this user may not watch all keys. */

@@ -32,24 +32,31 @@ test('S26: the last value of a key is not read before its last write is backed u
 
 describe('S26: a backup that e2d backup took', () => {
   const stored = [revisionOf(12, [putOf('/a', 'old')]), revisionOf(13)];
-  const same = { clusterId: 'c1', changes: stored, compacted: 0, isNamed: false };
+  const hashKv = { revision: 1, compactRevision: 0, hash: 7 };
+  const record = { external: { clusterId: 'c1' }, raftTerm: 3, hashKv };
+  const live = { clusterId: 'c1', raftTerm: 3, changes: stored, compacted: 0, hash: 7 };
+  const same = { ...live, isNamed: false, ranges: [{ first: 2, last: 13 }] };
 
   async function outcomeOf(differences: Partial<typeof same>, at: PointInTime | null = null) {
-    const { clusterId, changes, compacted, isNamed } = { ...same, ...differences };
+    const { clusterId, raftTerm, changes, compacted, hash, isNamed, ranges } = {
+      ...same,
+      ...differences,
+    };
     const since = (first: number, all: typeof stored) => all.filter((one) => one.revision >= first);
     let outcome = 'accepted';
     const context = {
       signal: new AbortController().signal,
-      lived: [{ lineage: 'oak', snapshots: [{ record: { external: { clusterId: 'c1' } } }] }],
+      lived: [{ lineage: 'oak', snapshots: [{ record }] }],
       seeker: { isLineageCertain: isNamed },
       backup: {
-        plan: async () => ({ kind: 'plan', revision: 13, ranges: [{ first: 2, last: 13 }] }),
+        plan: async () => ({ kind: 'plan', revision: 13, ranges }),
         changes: ([{ first }]: [{ first: number }]) => since(first, stored),
         histories: async () => [],
       },
       etcd: {
         get: async () => null,
-        status: async () => ({ clusterId }),
+        status: async () => ({ clusterId, raftTerm }),
+        hashKv: async () => ({ ...hashKv, compactRevision: compacted, hash }),
         transact: async () => ({ revision: String(changes.at(-1)?.revision) }),
         async watch({ from }: { from: number }) {
           if (from < compacted) throw new EtcdError('compacted', 'compacted');
@@ -77,6 +84,13 @@ describe('S26: a backup that e2d backup took', () => {
     expect(await outcomeOf({ changes: stored.slice(0, 1) })).toBe('E2D_OTHER_CLUSTER');
     expect(await outcomeOf({ changes: replaced })).toBe('E2D_OTHER_CLUSTER');
     expect(await outcomeOf({ changes: replaced, compacted: 3 })).toBe('E2D_OTHER_CLUSTER');
+  });
+
+  test('is refused for a replaced cluster, even if no changes can be compared', async () => {
+    expect(await outcomeOf({ ranges: [], hash: 8 })).toBe('E2D_OTHER_CLUSTER');
+    expect(await outcomeOf({ compacted: 13, raftTerm: 2 })).toBe('E2D_OTHER_CLUSTER');
+    expect(await outcomeOf({ compacted: 13, hash: 8 })).toBe('accepted');
+    expect(await outcomeOf({ ranges: [] })).toBe('accepted');
   });
 
   test('is accepted for its own cluster, or if the operator chooses it', async () => {
