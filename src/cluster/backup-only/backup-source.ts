@@ -1,4 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import {
+  type ExternalLineage,
+  externalLineages,
+} from '../../../machines/backup/external-lineages.ts';
 import type { TakenSnapshot } from '../../../machines/backup/snapshot-facts.ts';
 import type { ConnectedSource, SourceReading } from '../../../machines/backup-only/facts.ts';
 import type { NodeEffects } from '../../../machines/effects.ts';
@@ -19,6 +23,7 @@ import { OtherClusters } from './other-clusters.ts';
 import { type LineageEvidence, positionOf } from './prove-continuity.ts';
 import {
   checkSource,
+  type KnownCluster,
   type OpenSource,
   openSource,
   type SourceAccess,
@@ -49,6 +54,8 @@ export class BackupSource {
   readonly #others: OtherClusters;
   /** The latest connection. It stays here after it is lost, as the evidence for the next. */
   #current: Current | null = null;
+  /** Read once, because e2d may wait a long time for its first connection. */
+  #storedAtStart: readonly ExternalLineage[] | undefined;
   /** Settles once the latest snapshot is either stored or removed again. */
   #taking: Promise<unknown> = Promise.resolve();
 
@@ -70,12 +77,15 @@ export class BackupSource {
     const previous = this.#current;
     previous?.endpoint.close();
     // The cluster may be gone, so the changes that were received come first.
-    const uploadError = await this.#uploadReceived(signal).then(() => null, textOf);
-    const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found };
+    await this.#uploadReceived(signal).catch(() => undefined);
+    const cluster = await this.#knownCluster(signal);
+    const known = { failedUrl: previous?.endpoint.url, foreign: this.#others.found, cluster };
     const source = await openSource(this.#deps, known, signal);
     const { endpoint, status, reading } = source;
     try {
-      const continued = uploadError ?? (await this.#findLineage(source, signal).catch(textOf));
+      // S1: an outage of the backup store ends no lineage. etcd keeps the changes meanwhile.
+      await this.#listStore(signal);
+      const continued = await this.#findLineage(source, signal).catch(textOf);
       // A comparison that was cut off shows nothing, so the next connection repeats it (S1).
       if (typeof continued === 'string') endpoint.lost.throwIfAborted();
       signal.throwIfAborted();
@@ -186,7 +196,22 @@ export class BackupSource {
     await this.#deps.backup.storeReceived(deadline(uploadTimeoutMs, signal));
   }
 
+  async #listStore(signal: AbortSignal) {
+    return (await this.#deps.backup.open()).catalogue.list({ signal });
+  }
+
+  async #knownCluster(signal: AbortSignal): Promise<KnownCluster | null> {
+    if (this.#current !== null) {
+      const { status, reading } = this.#current;
+      return { clusterId: status.clusterId, members: reading.observation?.members ?? [] };
+    }
+    this.#storedAtStart ??= externalLineages((await this.#listStore(signal)).entries);
+    const [last] = this.#storedAtStart;
+    return last ? { clusterId: last.clusterId, members: last.newest.record.members } : null;
+  }
+
   async #findLineage({ endpoint, status }: OpenSource, signal: AbortSignal) {
+    await this.#uploadReceived(signal);
     const store = await this.#deps.backup.open();
     const own = this.#current && evidenceOf(this.#current);
     return lineageToContinue(own, { endpoint, status, store, signal });

@@ -1,5 +1,5 @@
 import type { SourceReading } from '../../../machines/backup-only/facts.ts';
-import type { ClusterId, MemberStatus } from '../../../machines/facts.ts';
+import type { ClusterId, Member, MemberStatus } from '../../../machines/facts.ts';
 import { EtcdError, toEtcdError } from '../../adapters/etcd/client/etcd-error.ts';
 import type { PinnedEndpoint } from '../../adapters/etcd/client/pinned-endpoint.ts';
 import type { Timers } from '../../base/clock/clock.ts';
@@ -38,37 +38,83 @@ export async function checkSource(
   return { status, denial, reading: { atMs: clock.nowMs(), probe, observation } };
 }
 
+/** The cluster that was backed up last. */
+export interface KnownCluster {
+  readonly clusterId: ClusterId;
+  readonly members: readonly Pick<Member, 'peerUrls'>[];
+}
+
 interface KnownEndpoints {
   /** It is tried last. */
   readonly failedUrl: string | undefined;
   /** The cluster ID of each endpoint that has answered for another cluster. */
   readonly foreign: ReadonlyMap<string, ClusterId>;
+  readonly cluster: KnownCluster | null;
 }
 
-/** Connects to the first member that has quorum and accepts the credentials. */
+/**
+ * Connects to the first member that has quorum and accepts the credentials, in the known cluster or
+ * else in its successor.
+ */
 export async function openSource(
   { urls, clock, dial }: SourceAccess,
-  { failedUrl, foreign }: KnownEndpoints,
+  { failedUrl, foreign, cluster }: KnownEndpoints,
   signal: AbortSignal,
 ): Promise<OpenSource> {
   const next = urls.indexOf(failedUrl ?? '') + 1;
   const errors: EtcdError[] = [];
-  for (const url of [...urls.slice(next), ...urls.slice(0, next)]) {
-    const endpoint = await dial(url);
-    try {
-      const check = await checkSource(endpoint, clock, signal);
-      // Nothing could be compared or backed up, so a new lineage would only end the old one.
-      if (check.denial !== null) throw check.denial;
-      const { clusterId } = check.status;
-      if (foreign.get(url) !== clusterId) return { endpoint, ...check };
-      throw new EtcdError('unavailable', `${url} belongs to another cluster (${clusterId}).`);
-    } catch (error) {
-      endpoint.close();
-      signal.throwIfAborted();
-      errors.push(toEtcdError(error));
+  const dialed: PinnedEndpoint[] = [];
+  const others: OpenSource[] = [];
+  let chosen: OpenSource | undefined;
+  try {
+    for (const url of [...urls.slice(next), ...urls.slice(0, next)]) {
+      const endpoint = await dial(url);
+      dialed.push(endpoint);
+      try {
+        const source = { endpoint, ...(await checkSource(endpoint, clock, signal)) };
+        // Nothing could be compared or backed up, so a new lineage would only end the old one.
+        if (source.denial !== null) throw source.denial;
+        const { clusterId } = source.status;
+        if (cluster === null || clusterId === cluster.clusterId) {
+          chosen = source;
+          return chosen;
+        }
+        if (foreign.get(url) !== clusterId) others.push(source);
+        throw otherClusterError(url, clusterId, cluster);
+      } catch (error) {
+        signal.throwIfAborted();
+        errors.push(toEtcdError(error));
+      }
     }
+    chosen = others.find((one) => replaces(one, cluster, { others, urls }));
+    if (chosen !== undefined) return chosen;
+  } finally {
+    for (const endpoint of dialed) if (endpoint !== chosen?.endpoint) endpoint.close();
   }
   const message = errors.map((error) => error.message).join(' ');
   const explained = [message, ...connectionHints(message)].join(' ');
   throw new EtcdError(errors[0]?.code ?? 'unavailable', explained);
+}
+
+/**
+ * S22: a restore can change the cluster ID, but so does one wrong endpoint while the right ones are
+ * down. The successor has the address of an earlier member, or most of the endpoints.
+ */
+function replaces(
+  { status, reading }: OpenSource,
+  cluster: KnownCluster | null,
+  { others, urls }: { readonly others: readonly OpenSource[]; readonly urls: readonly string[] },
+): boolean {
+  const earlier = cluster?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+  const current = reading.observation?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+  const agreeing = others.filter((one) => one.status.clusterId === status.clusterId);
+  return current.some((url) => earlier.includes(url)) || agreeing.length * 2 > urls.length;
+}
+
+function otherClusterError(url: string, clusterId: ClusterId, known: KnownCluster): EtcdError {
+  return new EtcdError(
+    'unavailable',
+    `${url} belongs to another cluster (${clusterId}) than the backup (${known.clusterId}). If ` +
+      'it has replaced that cluster, list only its members in --etcd-endpoints.',
+  );
 }

@@ -52,6 +52,10 @@ export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInput
 function sourceWait(context: NodeContext): WaitReport | null {
   const failed = context.probe && whyNoStatus(context);
   if (failed === null) return null;
+  if (failed.cause === 'store') {
+    const sentence = 'nothing is backed up, because e2d cannot read the backup store';
+    return { rule: 'S19', sentence, command: `${failed.error}.` };
+  }
   return {
     rule: 'S1',
     sentence: `nothing is backed up, because ${failed.error}`,

@@ -8,6 +8,8 @@ import { isCertificateError } from '../client/etcd-error.ts';
 export function failedCheckOf(failure: ErrorInfo): FailedCheck {
   const { code } = failure;
   const message = failure.message.trim().replace(/\.$/, '');
+  // `e2d backup` needs the backup store to connect to etcd.
+  if (code.startsWith('E2D_STORE_')) return { cause: 'store', error: message };
   if (isCertificateError(failure)) {
     return { cause: 'tls', error: `the TLS handshake with etcd fails: ${message}` };
   }

@@ -5,29 +5,40 @@ import { openSource } from '../../../../src/cluster/backup-only/source-connectio
 
 const { signal } = new AbortController();
 
-/** Backs up the cluster at `a`. An endpoint without an entry in `clusters` is down. */
-async function connectedTo(clusters: Map<string, string>) {
+const membersAt = (url: string) => [{ peerUrls: [`${url}:2380`] }];
+const cluster = { clusterId: 'c1', members: membersAt('a') };
+
+/** An endpoint without an entry in `clusters` is down. */
+function accessTo(clusters: Map<string, string>, urls = ['a', 'b']) {
   const dial = async (url: string) =>
     ({
       url,
       lost: signal,
       checkAccess: async () => null,
-      memberList: async () => ({ members: [] }),
+      memberList: async () => ({ members: membersAt(url) }),
       status: async () => ({ clusterId: clusters.get(url) ?? expect.unreachable('refused') }),
       close: () => undefined,
     }) as unknown as PinnedEndpoint;
-  const access = { urls: ['a', 'b'], clock: { nowMs: () => 0 }, dial };
+  return { urls, clock: { nowMs: () => 0 }, dial };
+}
+
+/** Backs up the cluster at `a`. */
+async function connectedTo(clusters: Map<string, string>, urls?: string[]) {
+  const access = accessTo(clusters, urls);
   const others = new OtherClusters(access);
-  const warnings = await others.refresh(await dial('a'), 'c1');
+  const warnings = await others.refresh(await access.dial('a'), 'c1');
   const reconnect = async () =>
-    (await openSource(access, { failedUrl: 'a', foreign: others.found }, signal)).status.clusterId;
+    (await openSource(access, { failedUrl: 'a', foreign: others.found, cluster }, signal)).status
+      .clusterId;
   return { warnings, reconnect };
 }
 
 test('S22: e2d backup reports an endpoint of another cluster, and never fails over to it', async () => {
-  const clusters = new Map(Object.entries({ a: 'c1', b: 'c2' }));
-  const { warnings, reconnect } = await connectedTo(clusters);
-  expect(warnings).toEqual([expect.stringContaining('b belongs to another cluster (c2)')]);
+  const clusters = new Map(Object.entries({ a: 'c1', b: 'c2', c: 'c2' }));
+  const { warnings, reconnect } = await connectedTo(clusters, ['a', 'b', 'c']);
+  expect(warnings).toEqual(
+    ['b', 'c'].map((url) => expect.stringContaining(`${url} belongs to another cluster (c2)`)),
+  );
   expect(await reconnect()).toBe('c1');
   clusters.delete('a');
   await expect(reconnect()).rejects.toThrow('b belongs to another cluster (c2)');
@@ -38,4 +49,16 @@ test('e2d backup follows a cluster that was restored with a new ID', async () =>
   const { warnings, reconnect } = await connectedTo(clusters);
   clusters.set('a', 'c2').set('b', 'c2');
   expect([warnings, await reconnect()]).toEqual([[], 'c2']);
+});
+
+test('S22: at its start, e2d backup does not take one wrong endpoint for a replaced cluster', async () => {
+  const start = async (clusters: Record<string, string>) => {
+    const access = accessTo(new Map(Object.entries(clusters)), ['c', 'b', 'a']);
+    const known = { failedUrl: undefined, foreign: new Map(), cluster };
+    return (await openSource(access, known, signal)).status.clusterId;
+  };
+  expect(await start({ a: 'c1', c: 'c2' })).toBe('c1');
+  await expect(start({ c: 'c2' })).rejects.toThrow('c belongs to another cluster (c2)');
+  expect(await start({ b: 'c2', c: 'c2' }), 'most endpoints').toBe('c2');
+  expect(await start({ a: 'c2' }), 'the address of an earlier member').toBe('c2');
 });

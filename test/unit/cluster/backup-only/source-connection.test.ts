@@ -17,7 +17,7 @@ function endpointWith(checkAccess: PinnedEndpoint['checkAccess']): PinnedEndpoin
 }
 
 function open(endpoint: PinnedEndpoint) {
-  const known = { failedUrl: undefined, foreign: new Map() };
+  const known = { failedUrl: undefined, foreign: new Map(), cluster: null };
   return openSource({ urls: ['a'], clock, dial: async () => endpoint }, known, signal);
 }
 
