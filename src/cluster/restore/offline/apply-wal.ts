@@ -92,7 +92,7 @@ async function waitUntilApplied(
   throw replayFailedError(reason, portion.lastGoodRevision);
 }
 
-/** A look costs CPU time, so wait while etcd cannot be done. It applies under 100 revisions a ms. */
+/** Polling costs CPU time, and etcd applies fewer than 100 revisions in a millisecond. */
 function pollMsFor(remainingRevisions: number): number {
   return Math.min(500, Math.max(25, remainingRevisions / 100));
 }

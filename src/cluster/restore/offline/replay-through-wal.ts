@@ -44,7 +44,7 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
   await rename(database, file);
 }
 
-/** etcd reads its whole database at each start, so a portion must be large enough to be worth it. */
+/** etcd reads its whole database at each start, so a small portion would waste time. */
 function minPortionBytes(databaseBytes: number): number {
   return Math.max(8 * 1024 * 1024, databaseBytes / 4);
 }

@@ -30,7 +30,8 @@ export interface ReadChangeLogOptions extends Bounds {
 
 /**
  * Yields the changes since a full snapshot in order, without gaps, in bounded memory. They come in
- * runs, because passing each through several generators costs as much as parsing it. The snapshot's database is slightly newer than its record says, so it may already contain the first
+ * runs, because passing each one through several generators costs as much as parsing it. The
+ * snapshot's database is slightly newer than its record says, so it may already contain the first
  * changes. Throws `E2D_CHAIN_BROKEN`, with the newest restorable revision, if a segment is unusable
  * or conflicts with another stored history. Backup store errors are passed through.
  */
