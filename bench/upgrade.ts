@@ -14,7 +14,8 @@ import { e2dTuningFlags } from './tuning.ts';
 /** The last member is not watched, because no other member waits for it. */
 const observationSeconds = (2 * versionTrialMs) / 1_000;
 const versions = ['3.5.16', '3.5.30'] as const;
-const env = { PATH: process.env['PATH'], HOME: process.env['HOME'] };
+const { PATH, HOME, E2D_ETCD_RELEASES_URL } = process.env;
+const env = { PATH, HOME, E2D_ETCD_RELEASES_URL };
 const cacheDir = cacheDirOf({ env: process.env });
 const signal = AbortSignal.timeout(600_000);
 const found = versions.map((version) => locateEtcd({ version, env, cacheDir, signal, onProgress }));
