@@ -53,9 +53,9 @@ export class DiskWatch {
   async #checkWalDisk(): Promise<string | null> {
     const member = join(this.#dataDir, 'member');
     const [wal, snap] = [join(member, 'wal'), join(member, 'snap')];
-    if ((await stat(wal)).dev === (await stat(snap)).dev) return null;
     const [free, needed] = [await freeBytesIn(wal), neededFreeBytes(0)];
     if (free === null || free >= needed) return null;
+    if ((await stat(wal)).dev === (await stat(snap)).dev) return null;
     return `low disk space for the WAL in ${await realpath(wal)}: ${mebibytes(free, 0)} is free, and etcd needs ${mebibytes(needed, 0)}. etcd exits when the disk is full. Enlarge the disk, or delete other files on it`;
   }
 

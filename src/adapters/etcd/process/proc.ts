@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
 
 /** Identifies a process uniquely, even across pid reuse and reboots. */
@@ -32,7 +33,7 @@ export async function readProcessStat(pid: number): Promise<ProcessStat | null> 
 }
 
 export async function readBootId(): Promise<string> {
-  return (await readFile('/proc/sys/kernel/random/boot_id', 'latin1')).trim();
+  return readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
 }
 
 /** Reads systemd's machine id. Undefined if there is none. */
@@ -105,7 +106,7 @@ const readBatchSize = 64;
 
 /** Yields all processes whose arguments can be read. */
 export async function* commandLines(): AsyncGenerator<{ pid: number; args: readonly string[] }> {
-  const pids = await allPids();
+  const pids = (await allPids()).filter(mayHaveArguments);
   for (let at = 0; at < pids.length; at += readBatchSize) {
     const batch = pids.slice(at, at + readBatchSize);
     const lines = await Promise.all(batch.map(readCommandLine));
@@ -113,6 +114,18 @@ export async function* commandLines(): AsyncGenerator<{ pid: number; args: reado
       const args = lines[index];
       if (args) yield { pid, args };
     }
+  }
+}
+
+/**
+ * Kernel threads, which are most of the processes, have no memory and so no arguments. A
+ * synchronous read costs a tenth of the CPU. Unlike `cmdline`, `statm` never waits for a process.
+ */
+function mayHaveArguments(pid: number): boolean {
+  try {
+    return readFileSync(`/proc/${pid}/statm`, 'utf8') !== '0 0 0 0 0 0 0\n';
+  } catch {
+    return true;
   }
 }
 
