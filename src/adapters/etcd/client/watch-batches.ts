@@ -23,6 +23,8 @@ export async function* inBatches(stream: ClientHttp2Stream): AsyncGenerator<Buff
   let chunksLeft = busyChunks;
   for await (const chunk of stream) {
     yield chunk;
+    // Node.js 26 yields the buffered chunks one by one, and earlier versions join them.
+    if (stream.readableLength > 0) continue;
     chunksLeft -= 1;
     const socket = chunksLeft === 0 ? stream.session?.socket : undefined;
     if (socket === undefined) continue;
@@ -43,6 +45,6 @@ async function collect(socket: object): Promise<void> {
   handle?.readStop?.();
   await pause(batchMs);
   handle?.readStart?.();
-  // All the bytes arrive in this turn, and become one chunk.
+  // All the bytes arrive in this turn.
   await nextTurn();
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http2';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { dialHttp2 } from '../../../../../src/adapters/etcd/client/grpc-over-http2.ts';
 import { inBatches } from '../../../../../src/adapters/etcd/client/watch-batches.ts';
@@ -49,4 +50,16 @@ test('a quiet watch is not delayed', async () => {
 
 test('a connection that carries a backlog or a snapshot is not delayed', async () => {
   expect(await countPauses({ gapMs: 1, sizeBytes: 8_000 })).toBe(0);
+});
+
+test('chunks that are buffered already are not delayed, even if they come one by one', async () => {
+  const readStop = vi.fn();
+  const stream = new Readable({ objectMode: true, read() {} });
+  const session = { socket: { bytesRead: 0, _handle: { readStop } } };
+  for (let count = 0; count < 50; count += 1) stream.push(Buffer.of(count));
+  stream.push(null);
+  const chunks = [];
+  for await (const chunk of inBatches(Object.assign(stream, { session }))) chunks.push(chunk);
+  expect(chunks).toHaveLength(50);
+  expect(readStop).not.toHaveBeenCalled();
 });
