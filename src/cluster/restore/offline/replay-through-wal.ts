@@ -23,12 +23,12 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
   // The cluster accepted the later changes, so the snapshot's alarms had been cleared.
   const entries = new ChangeEntries(replay, (await readDatabaseAlarms(file)).map(requestToDisarm));
   await rm(file);
+  await requireSpaceForBatch(database, replay);
   const etcd = new BackgroundApplier(replay);
   while (!feed.isDone && !feed.hasPutBack) {
     const from = feed.revision;
     let index: number;
     try {
-      await requireSpaceForBatch(database, replay);
       const minBytes = minPortionBytes((await stat(database)).size);
       const isEnough = (bytes: number) => etcd.hasFailed || (etcd.isIdle && bytes >= minBytes);
       index = await wal.writeNext((log) => entries.addPortion(log, isEnough));
@@ -38,6 +38,8 @@ export async function replayThroughWal(replay: Replay): Promise<void> {
     }
     if (feed.revision === from) break;
     await wal.useNext();
+    // The size of the database is exact only while etcd is stopped.
+    await requireSpaceForBatch(database, replay);
     etcd.start({ from, target: { index, revision: feed.revision }, lastGoodRevision: from });
   }
   await etcd.finish();
