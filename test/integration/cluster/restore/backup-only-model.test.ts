@@ -261,6 +261,13 @@ async function replaceCluster(run: Run): Promise<void> {
 /** The last hash still matches, because the histories differ only after it. */
 async function rollBackDisks(run: Run): Promise<void> {
   const copyOf = ({ dataDir }: EtcdProcess) => `${dataDir}.copy`;
+  // A clean stop takes a hash. One that is still due could otherwise follow the writes below.
+  // The first start may begin a lineage, which needs another hash.
+  for (let starts = 0; starts < 2; starts += 1) {
+    expect(await run.backup.end(), run.backup.log).toBe(0);
+    run.backup = run.startCopy();
+    run.lineage = await run.follows(run.backup);
+  }
   await run.restartEtcd((member) => cp(member.dataDir, copyOf(member), { recursive: true }));
   const kept = [...run.history];
   await run.writeAndStore();
