@@ -7,17 +7,21 @@ export interface Mounts {
   readonly listed: readonly string[];
 }
 
+/** The last parsed mount table. A start reads the same table more than ten times. */
+let parsed = parseTable('');
+
+function parseTable(mountinfo: string) {
+  return { mountinfo, mounted: parseMountinfo(mountinfo), disks: parseDisks(mountinfo) };
+}
+
 /** `disks` are the mount points that show something other than the directory beneath them. */
 export async function readMounts(): Promise<Mounts & { readonly disks: readonly string[] }> {
   const [mountinfo, fstab] = await Promise.all([
     readFile('/proc/self/mountinfo', 'utf8'),
     readFile('/etc/fstab', 'utf8').catch(() => ''),
   ]);
-  return {
-    mounted: parseMountinfo(mountinfo),
-    listed: parseFstab(fstab),
-    disks: parseDisks(mountinfo),
-  };
+  if (mountinfo !== parsed.mountinfo) parsed = parseTable(mountinfo);
+  return { mounted: parsed.mounted, listed: parseFstab(fstab), disks: parsed.disks };
 }
 
 /** The mount points of `/proc/self/mountinfo`. */

@@ -193,12 +193,9 @@ async function markersByName(
   const paths = namesFor(dataDir, location.peerUrl).flatMap((name) =>
     directories.map((directory) => join(directory, name)),
   );
-  const foundByName: FoundMarker[] = [];
-  for (const path of paths) {
-    if (await exists(path))
-      foundByName.push({ path, mark: parseMarker(await readSmallFile(path)) });
-  }
-  return foundByName;
+  const read = async (path: string) =>
+    (await exists(path)) ? [{ path, mark: parseMarker(await readSmallFile(path)) }] : [];
+  return (await Promise.all(paths.map(read))).flat();
 }
 
 function writeCountOf({ mark }: FoundMarker): number {
