@@ -28,7 +28,7 @@ vi.mock('../../../../src/adapters/etcd/data-dir/database-end.ts', () => ({
 vi.mock('../../../../src/cluster/restore/offline/replay-changes.ts', () => ({
   replayChanges: async ({ changes }: ReplayRequest) => {
     let last = 0;
-    for await (const { revision } of changes) last = revision;
+    for await (const run of changes) last = run.at(-1)?.revision ?? last;
     return last;
   },
 }));
