@@ -151,8 +151,10 @@ function backupPages(): string {
       'e2d status',
     ),
     whileBackingUp(
-      'e2d backup --snapshot-backup-url file:///var/lib/missing',
-      printMetrics('no-store', '^e2d_snapshot_failures.* [3-9]$'),
+      'e2d backup --snapshot-backup-url file:///var/lib/late --snapshot-interval 1s',
+      printMetrics('no-store', '^e2d_needs_operator 1'),
+      'mkdir /var/lib/late; e2d status --wait; mv /var/lib/{late,lost}; ask put /app/next 1',
+      printMetrics('lost-store', '^e2d_snapshot_failures.* [3-9]$'),
     ),
   ];
   return `(${lines.join('\n').replaceAll('s3://BUCKET/', 'file:///var/lib/stores/')}\n)`;
@@ -279,7 +281,8 @@ describe.skipIf(partitionBlocker() !== null)(
       expect(output).not.toContain('SSL routines');
       expectAlerts(section(output, 'healthy'), []);
       expectAlerts(section(output, 'no-certificate'), ['E2dNeedsOperator']);
-      expectAlerts(section(output, 'no-store'), ['E2dSnapshotsFail']);
+      expectAlerts(section(output, 'no-store'), ['E2dNeedsOperator']);
+      expectAlerts(section(output, 'lost-store'), ['E2dSnapshotsFail']);
     });
 
     test('the runbooks roll back a cluster, and rebuild it from the only surviving member', async () => {
