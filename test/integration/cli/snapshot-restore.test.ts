@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { callE2d, callE2dJson } from '../../support/call-e2d.ts';
 import { TestCluster } from '../../support/cluster.ts';
@@ -138,6 +139,8 @@ describe('a manual restore of one node', () => {
     etcdctl(node, 'put', '/app', 'moved aside');
     await node.killBoth();
     const { movedTo } = await callE2dJson('snapshot', 'restore', file, ...flags, '--yes');
+    // A directory that is moved aside is named after the second, and S3 refuses a name twice.
+    await pause(1_000);
     await callE2dJson('snapshot', 'restore', String(movedTo), ...flags, '--yes');
     node.start();
     await cluster.isHealthy();
