@@ -7,7 +7,8 @@ import { fileTestStore } from '../test/support/shelf.ts';
 import { parseRuns, printTable } from './compare.ts';
 import { cpuSeconds, residentMb } from './process-use.ts';
 
-const windowSeconds = 20;
+/** Each window holds one merge, which follows every twelfth segment. */
+const windowSeconds = 60;
 const writesPerSecond = 1_000;
 const writers = 10;
 const value = Buffer.alloc(100, 'v');

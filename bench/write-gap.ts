@@ -1,7 +1,7 @@
 /**
  * Measures the longest gap in acknowledged writes when a follower or the leader is lost. Also
  * compares planned operations with one manual leadership transfer, and a restart of e2d with an
- * undisturbed etcd.
+ * undisturbed etcd, unless `--losses-only` is given.
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
@@ -216,5 +216,7 @@ async function comparePlanned({
 }
 
 const rows = [await compare('follower'), await compare('leader')];
-for (const operation of plannedOperations) rows.push(await comparePlanned(operation));
+if (!process.argv.includes('--losses-only')) {
+  for (const operation of plannedOperations) rows.push(await comparePlanned(operation));
+}
 printTable(rows);
