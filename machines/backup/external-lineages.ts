@@ -1,13 +1,23 @@
+import { largest } from '../largest.ts';
+import type { StoreContents } from './planner/types.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
-import { byTime, type E2dEntry, isE2dEntry, snapshotsByLineage } from './snapshot-order.ts';
+import {
+  byTime,
+  type E2dEntry,
+  isE2dEntry,
+  snapshotsByLineage,
+  takenAtMs,
+} from './snapshot-order.ts';
 import type { ExternalOrigin } from './snapshot-record.ts';
 
 /**
  * A lineage that `e2d backup` wrote. It has no parent, because e2d does not know what happened
  * between two of them. They can overlap in time, because several copies may run at once.
  */
-export interface ExternalLineage extends ExternalOrigin {
+export interface ExternalLineage extends Required<ExternalOrigin> {
   readonly name: string;
+  /** Newest first. */
+  readonly snapshots: readonly E2dEntry[];
   readonly newest: E2dEntry;
   readonly oldest: E2dEntry;
 }
@@ -18,18 +28,63 @@ export function isExternal(entry: SnapshotEntry): entry is E2dEntry {
 
 /** Returns these lineages, the one that started last first. */
 export function externalLineages(entries: readonly SnapshotEntry[]): readonly ExternalLineage[] {
-  return [...snapshotsByLineage(entries.filter(isExternal))]
-    .flatMap(([name, snapshots]) => {
+  const lineages = [...snapshotsByLineage(entries.filter(isExternal))].flatMap(
+    ([name, snapshots]) => {
       const [newest, oldest] = [snapshots[0], snapshots.at(-1)];
       const origin = newest?.record.external;
-      return newest && oldest && origin ? [{ ...origin, name, newest, oldest }] : [];
-    })
+      if (!newest || !oldest || !origin) return [];
+      return [{ sinceMs: takenAtMs(oldest), ...origin, name, snapshots, newest, oldest }];
+    },
+  );
+  const began = new Map<string, number>();
+  for (const { clusterId, sinceMs, clusterSinceMs = sinceMs } of lineages) {
+    began.set(clusterId, Math.min(clusterSinceMs, sinceMs, began.get(clusterId) ?? Infinity));
+  }
+  return lineages
+    .map((one) => ({ ...one, clusterSinceMs: began.get(one.clusterId) ?? one.sinceMs }))
     .sort((a, b) => b.sequence - a.sequence || byTime(a.oldest, b.oldest));
 }
 
-/** Returns the `sequence` for a snapshot of this lineage, which may be its first. */
-export function sequenceOf(entries: readonly SnapshotEntry[], lineage: string): number {
+/** Returns the origin for the next snapshot of this lineage, which may be its first. */
+export function originOf(
+  entries: readonly SnapshotEntry[],
+  lineage: string,
+  source: Pick<ExternalOrigin, 'clusterId' | 'endpoints'>,
+): ExternalOrigin {
   const lineages = externalLineages(entries);
   const own = lineages.find(({ name }) => name === lineage);
-  return own?.sequence ?? (lineages[0]?.sequence ?? 0) + 1;
+  const ofCluster = lineages.find(({ clusterId }) => clusterId === source.clusterId);
+  return {
+    ...source,
+    sequence: own?.sequence ?? (lineages[0]?.sequence ?? 0) + 1,
+    ...(own && { sinceMs: own.sinceMs }),
+    ...(ofCluster && { clusterSinceMs: ofCluster.clusterSinceMs }),
+  };
+}
+
+/** Returns the last time at which a lineage stored anything. */
+export function lastActiveMs(
+  { newest }: Pick<ExternalLineage, 'newest'>,
+  logs: StoreContents['logs'],
+): number {
+  const { listed = [], coverage = [] } = logs.get(newest.id) ?? {};
+  const times = [...listed.map(({ seenMs }) => seenMs), ...coverage.map(({ atMs }) => atMs)];
+  return largest(times, takenAtMs(newest));
+}
+
+/**
+ * S22: returns the lineages of the cluster of `own`, and of the clusters that it replaced. Many
+ * clusters have the endpoint 127.0.0.1, so a replaced one must also have stopped before it began.
+ * Without the change logs, the result can include a cluster that ran after its last snapshot.
+ */
+export function lineagesOfCluster(
+  own: ExternalLineage,
+  all: readonly ExternalLineage[],
+  logs: StoreContents['logs'] = new Map(),
+): readonly ExternalLineage[] {
+  const ranLater = all.filter((one) => lastActiveMs(one, logs) >= own.clusterSinceMs);
+  const laterIds = new Set(ranLater.map(({ clusterId }) => clusterId));
+  const wasReplaced = ({ clusterId, endpoints }: ExternalLineage) =>
+    !laterIds.has(clusterId) && endpoints.some((url) => own.endpoints.includes(url));
+  return all.filter((one) => one.clusterId === own.clusterId || wasReplaced(one));
 }

@@ -1,4 +1,4 @@
-import { externalLineages, isExternal } from './external-lineages.ts';
+import { externalLineages, isExternal, lineagesOfCluster } from './external-lineages.ts';
 import { isBefore, type PointInTime } from './point-in-time.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import { type E2dEntry, latestHistory, snapshotsByLineage } from './snapshot-order.ts';
@@ -22,7 +22,7 @@ export function historiesOfLineage(
 ): readonly History[] {
   const lineages = snapshotsByLineage(entries);
   const histories: History[] = [];
-  const external = externalLineages(entries).map((one) => one.name);
+  let external: readonly string[] = [];
   const visited = new Set<string>();
   let successor: E2dEntry | undefined;
   let name: string | null | undefined = lineage;
@@ -36,6 +36,7 @@ export function historiesOfLineage(
       remaining = remaining.slice(snapshots.length);
     }
     const parent = stored[0]?.record.parent;
+    if (external.length === 0) external = externalAncestry(entries, name);
     const earlier: string | null | undefined = external.includes(name)
       ? external[external.indexOf(name) + 1]
       : null;
@@ -47,6 +48,13 @@ export function historiesOfLineage(
     name = parents.find((one) => typeof one === 'string' && lineages.has(one));
   }
   return histories;
+}
+
+/** Empty unless `e2d backup` wrote the lineage. S26: it leaves out the lineages of other clusters. */
+function externalAncestry(entries: readonly SnapshotEntry[], lineage: string): readonly string[] {
+  const all = externalLineages(entries);
+  const own = all.find(({ name }) => name === lineage);
+  return own === undefined ? [] : lineagesOfCluster(own, all).map(({ name }) => name);
 }
 
 /** A copy of the keys for another etcd version is not a state that its lineage ever had. */

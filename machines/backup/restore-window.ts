@@ -1,6 +1,5 @@
 import { defectOf } from './defects.ts';
-import { isExternal } from './external-lineages.ts';
-import { lastActiveMs } from './planner/external.ts';
+import { isExternal, lastActiveMs } from './external-lineages.ts';
 import { newestIn, runsOf } from './planner/runs.ts';
 import { boundsAt } from './planner/time.ts';
 import type { ChangeLog, SegmentRange, StoreContents } from './planner/types.ts';

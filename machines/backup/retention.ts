@@ -1,8 +1,7 @@
 import { formatExactDuration } from '../durations.ts';
 import { defectOf, reportedTestOutcome } from './defects.ts';
-import { type ExternalLineage, externalLineages } from './external-lineages.ts';
+import { externalLineages, lastActiveMs, lineagesOfCluster } from './external-lineages.ts';
 import { currentLineage, endedAncestorsOf } from './lineages.ts';
-import { lastActiveMs } from './planner/external.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
 import { type WindowNeeds, windowNeeds } from './restore-window.ts';
 import { rollBacksIn } from './rollbacks.ts';
@@ -57,6 +56,8 @@ interface LineageFacts extends Pick<StoreContents, 'logs' | 'times'> {
   readonly agesMs: ReadonlyMap<E2dEntry, number>;
   /** The snapshots that are always kept, each with the reason. */
   readonly always: ReadonlyMap<E2dEntry, string>;
+  /** Of those, the ones that also keep their change log. */
+  readonly parallel: ReadonlySet<E2dEntry>;
   readonly chained: ReadonlySet<string>;
   readonly firstOfHour: ReadonlySet<E2dEntry>;
   readonly firstOfDay: ReadonlySet<E2dEntry>;
@@ -64,6 +65,8 @@ interface LineageFacts extends Pick<StoreContents, 'logs' | 'times'> {
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
+/** Two copies of `e2d backup` may overlap for this long while one replaces the other. */
+const MAX_OVERLAP_MS = 10 * 60_000;
 /** Pruning fewer snapshots than this at once is never refused, whatever share of them it is. */
 const MASS_PRUNE_THRESHOLD = 5;
 
@@ -93,7 +96,8 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
       ({ id, record }) => record.lineage === lineage && facts.chained.has(id),
     );
     const keepsLog = (entry: E2dEntry) =>
-      kept.has(entry) && (entry === growing || window.withLog.has(entry));
+      kept.has(entry) &&
+      (entry === growing || facts.parallel.has(entry) || window.withLog.has(entry));
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
@@ -128,20 +132,32 @@ export function prunedAncestors({
       defectOf(entry) === null,
   );
   if (tested === undefined) return [];
-  const own = tested.record.external;
-  if (own === undefined) return endedAncestorsOf(entries, lineage);
-  // Another copy of `e2d backup` may still be writing, or may back up another cluster.
   const all = externalLineages(entries);
-  const first = all.findLast(({ clusterId }) => clusterId === own.clusterId)?.oldest ?? tested;
-  // Many clusters have the endpoint 127.0.0.1. One that this cluster replaced stopped before it.
-  const wasReplaced = ({ clusterId, endpoints }: ExternalLineage) =>
-    endpoints.some((url) => own.endpoints.includes(url)) &&
-    all.every((one) => one.clusterId !== clusterId || lastActiveMs(one, logs) < takenAtMs(first));
-  return all
-    .filter((one) => one.clusterId === own.clusterId || wasReplaced(one))
+  const own = all.find(({ name }) => name === lineage);
+  if (own === undefined) return endedAncestorsOf(entries, lineage);
+  // Another copy of `e2d backup` may still be writing.
+  return lineagesOfCluster(own, all, logs)
     .filter((one) => one.name !== lineage && lastActiveMs(one, logs) < takenAtMs(tested))
     .sort((a, b) => byTime(a.newest, b.newest))
     .map(({ name }) => name);
+}
+
+/**
+ * S6: returns the last snapshot of each lineage that ran alongside another for long. It may be all
+ * that is left of a cluster, because a clone has the ID of its original.
+ */
+function endsOfParallelLineages(entries: readonly SnapshotEntry[], logs: StoreContents['logs']) {
+  const spans = externalLineages(entries).map((one) => ({
+    ...one,
+    endMs: lastActiveMs(one, logs),
+  }));
+  const parallel = spans.filter((a) =>
+    spans.some((b) => {
+      const overlapMs = Math.min(a.endMs, b.endMs) - Math.max(a.sinceMs, b.sinceMs);
+      return a !== b && a.clusterId === b.clusterId && overlapMs > MAX_OVERLAP_MS;
+    }),
+  );
+  return parallel.map(({ newest }) => newest);
 }
 
 function factsOf(request: RetentionRequest): LineageFacts {
@@ -171,7 +187,12 @@ function factsOf(request: RetentionRequest): LineageFacts {
     keepAlways(abandoned, 'Last snapshot before a rollback.');
     keepAlways(since, 'First snapshot after a rollback.');
   }
+  const parallel = new Set(endsOfParallelLineages(entries, logs));
+  for (const entry of parallel) {
+    keepAlways(entry, 'Last snapshot of a lineage that ran alongside another, perhaps of a clone.');
+  }
   return {
+    parallel,
     entries: all,
     logs,
     times,

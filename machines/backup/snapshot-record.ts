@@ -19,6 +19,10 @@ export interface ExternalOrigin {
   readonly endpoints: readonly string[];
   /** Orders these lineages without a clock. Each is one higher than any that was stored before. */
   readonly sequence: number;
+  /** When the lineage's first snapshot was taken, which retention may remove. Absent in that one. */
+  readonly sinceMs?: number;
+  /** The same for the first snapshot with this cluster ID. */
+  readonly clusterSinceMs?: number;
 }
 
 /** A snapshot's metadata, stored as `e2d.json` alongside its data. It is complete when written. */

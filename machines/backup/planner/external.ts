@@ -1,13 +1,18 @@
 import { largest } from '../../largest.ts';
-import { type ExternalLineage, externalLineages } from '../external-lineages.ts';
+import {
+  type ExternalLineage,
+  externalLineages,
+  lastActiveMs,
+  lineagesOfCluster,
+} from '../external-lineages.ts';
 import { type History, historyOf } from '../histories.ts';
 import { currentLineage } from '../lineages.ts';
 import { describePointInTime, isBefore } from '../point-in-time.ts';
-import { byTime, takenAtMs } from '../snapshot-order.ts';
+import { byTime, type E2dEntry, takenAtMs } from '../snapshot-order.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusePoint } from './refusals.ts';
 import { newestIn } from './runs.ts';
-import type { ChangeLog, Outcome, Refusal, Requester, StoreContents, Unread } from './types.ts';
+import type { Outcome, Refusal, Requester, StoreContents, Unread } from './types.ts';
 
 /** Each lineage costs a listing, and one that still runs is among those with recent snapshots. */
 const maxCompared = 16;
@@ -15,16 +20,6 @@ const maxCompared = 16;
 const secondMs = 1_000;
 /** Two copies that back up one cluster can differ by this much, in their clocks or their lag. */
 const toleranceMs = 30_000;
-
-/** Returns the last time at which a lineage of `e2d backup` stored anything. */
-export function lastActiveMs(
-  { newest }: Pick<ExternalLineage, 'newest'>,
-  logs: ReadonlyMap<string, ChangeLog>,
-): number {
-  const { listed = [], coverage = [] } = logs.get(newest.id) ?? {};
-  const times = [...listed.map(({ seenMs }) => seenMs), ...coverage.map(({ atMs }) => atMs)];
-  return largest(times, takenAtMs(newest));
-}
 
 /**
  * S26: chooses the lineage of `e2d backup` for a request that names none. The one that started last
@@ -41,10 +36,13 @@ export function activeExternalLineage(
   const current = currentLineage(entries, null);
   if (current.kind !== 'one' || current.lineage !== last.name) return null;
   const compared = [last, ...mostRecent(all.slice(1))];
-  const unread = unreadLogs(compared, logs);
+  const unread = unreadLogs(
+    compared.map(({ newest }) => newest),
+    logs,
+  );
   if (unread !== null) return unread;
   const overlapping = compared.filter(
-    (one) => one === last || lastActiveMs(one, logs) >= takenAtMs(last.oldest) + secondMs,
+    (one) => one === last || lastActiveMs(one, logs) >= last.sinceMs + secondMs,
   );
   const endMs = largest(overlapping.map((one) => lastActiveMs(one, logs)));
   if (areOfSeveralClusters(overlapping, logs))
@@ -59,14 +57,16 @@ function mostRecent(lineages: readonly ExternalLineage[]): readonly ExternalLine
   return lineages.toSorted((a, b) => byTime(a.newest, b.newest)).slice(0, maxCompared);
 }
 
-function unreadLogs(lineages: readonly ExternalLineage[], logs: StoreContents['logs']) {
-  const logsOf = lineages.map(({ newest }) => newest).filter(({ id }) => !logs.has(id));
+function unreadLogs(snapshots: readonly E2dEntry[], logs: StoreContents['logs']) {
+  const logsOf = [...new Set(snapshots)].filter(({ id }) => !logs.has(id));
   return logsOf.length > 0 ? ({ kind: 'unread', logsOf } satisfies Unread) : null;
 }
 
 function areOfSeveralClusters(lineages: readonly ExternalLineage[], logs: StoreContents['logs']) {
   return lineages.some((one) =>
-    lineages.some((other) => one.clusterId !== other.clusterId || isAhead(one, other, logs)),
+    lineages.some(
+      (other) => one.clusterId !== other.clusterId || (one !== other && isAhead(one, other, logs)),
+    ),
   );
 }
 
@@ -76,51 +76,94 @@ function lastRevision({ newest }: ExternalLineage, logs: StoreContents['logs']):
 }
 
 /**
- * Tells whether, while both ran, a lineage had a revision that the other never reached. They are
- * then of two clusters, because a clone has the cluster ID of its original.
+ * Tells whether, while both ran, a lineage had a revision that the other still lacked some time
+ * later. They are then of two clusters, because a clone has the cluster ID of its original.
  */
 function isAhead(one: ExternalLineage, other: ExternalLineage, logs: StoreContents['logs']) {
-  const atMs = Math.min(lastActiveMs(one, logs), lastActiveMs(other, logs) - toleranceMs);
-  if (atMs < takenAtMs(other.oldest) + toleranceMs) return false;
-  const snapshots = [one.oldest, one.newest].filter((entry) => takenAtMs(entry) <= atMs);
-  const segments = logs.get(one.newest.id)?.listed.filter(({ seenMs }) => seenMs <= atMs) ?? [];
-  const reached = [
-    ...snapshots.map(({ record }) => record.revision),
-    ...segments.map(({ last }) => last),
-  ];
-  return largest(reached, 0) > lastRevision(other, logs);
+  const fromMs = other.sinceMs + toleranceMs;
+  if (lastActiveMs(one, logs) < fromMs) return false;
+  const others = progressOf(other, logs);
+  const [ownBy, othersBy] = [revisionsOver(progressOf(one, logs)), revisionsOver(others)];
+  // A copy that was disconnected needs a moment to catch up.
+  return others.some(
+    ({ atMs }) =>
+      atMs - toleranceMs >= fromMs && ownBy(atMs - toleranceMs) > othersBy(atMs + toleranceMs),
+  );
+}
+
+interface Progress {
+  readonly atMs: number;
+  readonly revision: number;
+}
+
+/** Returns the revisions that a lineage is known to have had, sorted by time. */
+function progressOf({ snapshots }: ExternalLineage, logs: StoreContents['logs']): Progress[] {
+  const known = snapshots.flatMap((entry) => {
+    const { listed = [], coverage = [] } = logs.get(entry.id) ?? {};
+    return [
+      { atMs: takenAtMs(entry), revision: entry.record.revision },
+      ...listed.map(({ seenMs, last }) => ({ atMs: seenMs, revision: last })),
+      ...coverage.filter(({ kind }) => kind === 'idle'),
+    ];
+  });
+  return known.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Returns a function that gives the highest revision up to a time. The times must not decrease. */
+function revisionsOver(progress: readonly Progress[]): (timeMs: number) => number {
+  let [at, highest] = [0, 0];
+  return (timeMs) => {
+    for (let next = progress[at]; next && next.atMs <= timeMs; next = progress[++at]) {
+      highest = Math.max(highest, next.revision);
+    }
+    return highest;
+  };
 }
 
 /**
  * S26: plans a time in `history` or in a copy that ran alongside it. It refuses if they backed up
- * different clusters. A clone that ran briefly cannot be recognized, so the copy that ran longest
- * comes first. Returns null if only `history` can answer, or no copy covers the time.
+ * different clusters. A clone that ran briefly cannot be recognized, so the copy that stopped last
+ * comes first. Returns null if only `history` can answer, or no copy covers the time. `lived` has
+ * all the histories of the requester's cluster.
  */
 export function planAmongCopies(
   point: Point,
-  history: History,
+  { history, lived }: { readonly history: History; readonly lived: readonly History[] },
   contents: StoreContents,
   requester: Requester,
 ): Outcome | null {
   const { entries, logs } = contents;
   const all = externalLineages(entries);
-  const chosen = all.find(({ name }) => name === history.lineage);
-  if (point.kind !== 'time' || chosen === undefined) return null;
+  const named = ({ lineage }: History) => all.filter(({ name }) => name === lineage);
+  const [[chosen], [own]] = [named(history), lived.flatMap(named)];
+  if (point.kind !== 'time' || chosen === undefined || own === undefined) return null;
   const begun = mostRecent(all.filter((one) => one !== chosen && isBefore(one.oldest, point)));
-  if (begun.length === 0) return null;
-  const unread = unreadLogs([chosen, ...begun], logs);
-  if (unread !== null) return unread;
+  const isReplaced = chosen.clusterId !== own.clusterId;
+  if (begun.length === 0 && !isReplaced) return null;
+  const replaced = all.filter(({ clusterId }) => isReplaced && clusterId === chosen.clusterId);
+  const lastOnes = [chosen, ...begun, ...mostRecent(replaced)].map(({ newest }) => newest);
   const running = begun.filter((one) => lastActiveMs(one, logs) + secondMs >= point.timeMs);
   const copies = [chosen, ...running];
+  const covering = running.length === 0 ? [] : copies.flatMap((one) => lastBefore(point, one));
+  const unread = unreadLogs(lastOnes, logs) ?? unreadLogs(covering, logs);
+  if (unread !== null) return unread;
+  const refuse = (why: string) =>
+    refusePoint('ambiguous', { point: describePointInTime(point), why });
+  if (!lineagesOfCluster(own, all, logs).includes(chosen)) {
+    return refuse(`only lineage ${chosen.name} has that time, and it is of another cluster.`);
+  }
   if (areOfSeveralClusters(copies, logs)) {
     const names = copies.map(({ name }) => name).join(', ');
-    const why = `different clusters wrote to the backup store then, as the lineages ${names}.`;
-    return refusePoint('ambiguous', { point: describePointInTime(point), why });
+    return refuse(`different clusters wrote to the backup store, as the lineages ${names}.`);
   }
   for (const one of copies.sort((a, b) => lastActiveMs(b, logs) - lastActiveMs(a, logs))) {
-    const own = one === chosen ? history : historyOf(one.newest, entries);
-    const outcome = planPoint(point, own, contents, requester);
+    const itsOwn = one === chosen ? history : historyOf(one.newest, entries);
+    const outcome = planPoint(point, itsOwn, contents, requester);
     if (outcome.kind !== 'refusal') return outcome;
   }
   return null;
+}
+
+function lastBefore(point: Point, { snapshots }: ExternalLineage): readonly E2dEntry[] {
+  return snapshots.filter((entry) => isBefore(entry, point)).slice(0, 1);
 }

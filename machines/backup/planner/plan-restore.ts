@@ -32,11 +32,15 @@ export function planRestore(
     const own =
       active === null ? requester : { ...requester, lineages: [active], isLineageCertain: true };
     if (request.kind === 'snapshot' || request.kind === 'latest') return planLatest(contents, own);
+    const lived = historiesOf(contents.entries, own);
+    if ('kind' in lived) return lived;
     const history = historyAt(request, contents, own);
     if ('kind' in history) return history;
     // An operator who names a lineage may know that the others are of a clone.
     const isNamed = requester.isLineageCertain && requester.lineages[0] === history.lineage;
-    const amongCopies = isNamed ? null : planAmongCopies(request, history, contents, own);
+    const amongCopies = isNamed
+      ? null
+      : planAmongCopies(request, { history, lived }, contents, own);
     return amongCopies ?? planPoint(request, history, contents, own);
   }
   const entry = contents.entries.find((one) => one.id === id);

@@ -54,7 +54,7 @@ export interface SnapshotRequest
   readonly trigger: SnapshotRecord['trigger'];
   readonly endpoint: EtcdEndpoint;
   /** Set for a cluster that e2d does not manage, and that therefore records no lineage. */
-  readonly external?: Omit<ExternalOrigin, 'sequence'>;
+  readonly external?: Pick<ExternalOrigin, 'clusterId' | 'endpoints'>;
 }
 
 /** The node's backup. */

@@ -42,7 +42,13 @@ export const snapshotRecordSchema = z.object({
     })
     .nullable(),
   external: z
-    .object({ clusterId: z.string(), endpoints: z.array(z.string()), sequence: count })
+    .object({
+      clusterId: z.string(),
+      endpoints: z.array(z.string()),
+      sequence: count,
+      sinceMs: z.int().exactOptional(),
+      clusterSinceMs: z.int().exactOptional(),
+    })
     .exactOptional(),
   revision: count,
   revisionAtMost: count.exactOptional(),

@@ -1,4 +1,4 @@
-import { sequenceOf } from '../../../../machines/backup/external-lineages.ts';
+import { originOf } from '../../../../machines/backup/external-lineages.ts';
 import { latestHistory, snapshotsByLineage } from '../../../../machines/backup/snapshot-order.ts';
 import type { SnapshotRecord } from '../../../../machines/backup/snapshot-record.ts';
 import {
@@ -63,7 +63,7 @@ export async function takeAndUploadSnapshot(
     describe: {
       lineage,
       parent: cluster.parent ?? null,
-      ...(external && { external: { ...external, sequence: sequenceOf(seen.entries, lineage) } }),
+      ...(external && { external: originOf(seen.entries, lineage, external) }),
       requiredSize: request.requiredSize,
       ...(usersMark === null ? {} : { usersMark }),
       ...(cluster.settings && { settings: { flags: cluster.settings.flags } }),

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { originOf } from '../../../../machines/backup/external-lineages.ts';
 import type { PointInTime } from '../../../../machines/backup/point-in-time.ts';
 import { restoreTestKey } from '../../../../src/cluster/backup/listing/layout.ts';
 import { pruneStore } from '../../../../src/cluster/backup/retention/prune.ts';
@@ -10,13 +11,18 @@ const otherCluster = { clusterId: 'c2', endpoints: ['http://b:2379'] };
 
 type Range = readonly [first: number, last: number, origin?: object];
 
+async function snapshotIn(store: BackupFixture, lineage: string, revision: number, origin = {}) {
+  const source = { clusterId: 'c1', endpoints: ['http://a:2379'], ...origin };
+  const external = originOf((await store.reader()).listing.entries, lineage, source);
+  return store.snapshot(revision, { lineage, parent: null, external });
+}
+
 /** One lineage of `e2d backup` for each range, named `l1`, `l2` and so on. */
 async function storeWith(...ranges: readonly Range[]) {
   const store = new BackupFixture();
   const ids: string[] = [];
   for (const [at, [first, last, origin]] of ranges.entries()) {
-    const external = { clusterId: 'c1', endpoints: ['http://a:2379'], sequence: at + 1, ...origin };
-    const record = store.snapshot(first, { lineage: `l${at + 1}`, parent: null, external });
+    const record = await snapshotIn(store, `l${at + 1}`, first, origin);
     await store.log(record, last);
     ids.push(record.id);
   }
@@ -72,6 +78,37 @@ describe('S26: the planner', () => {
     expect(await lineageFor(store, { kind: 'latest' })).toBe('refusal');
   });
 
+  test('still knows a clone after it has passed the last revision of its original', async () => {
+    const { store } = await storeWith([100, 220]);
+    const external = { clusterId: 'c1', endpoints: ['http://a:2379'], sequence: 2 };
+    const origin = { lineage: 'clone', parent: null, external };
+    const first = store.snapshot(5, { ...origin, takenAtMs: second(110) });
+    store.record(first, { kind: 'idle', atMs: second(200) });
+    const later = store.snapshot(1_000, { ...origin, takenAtMs: second(900) });
+    await store.log(later, 1_005);
+    expect(await lineageFor(store, at(150))).toBe('refusal');
+    expect(await lineageFor(store, at(150), 'l1')).toBe('l1');
+  });
+
+  test('does not answer from another cluster for a time that its own cluster lacks', async () => {
+    const { store } = await storeWith([10, 30], [20, 70, { clusterId: 'c2' }], [80, 90]);
+    expect(await lineageFor(store, at(50))).toBe('refusal');
+    expect(await lineageFor(store, at(50), 'l3')).toBe('refusal');
+    expect(await lineageFor(store, at(50), 'l2')).toBe('l2');
+    const lived = await (await store.reader()).histories({ lineages: [], etcdVersion: '3.6.14' });
+    expect(lived).toMatchObject([{ lineage: 'l3' }, { lineage: 'l1' }]);
+  });
+
+  test('answers from a cluster with another ID only if this one replaced it', async () => {
+    const earlier = (last: number, origin: object) =>
+      storeWith([10, last, origin], [30, 75], [80, 90]).then(({ store }) =>
+        lineageFor(store, at(20)),
+      );
+    expect(await earlier(25, { clusterId: 'c0' })).toBe('l1');
+    expect(await earlier(25, otherCluster)).toBe('refusal');
+    expect(await earlier(70, { clusterId: 'c0' })).toBe('refusal');
+  });
+
   test('does not choose between two clusters that ran at the same time', async () => {
     const { store } = await storeWith([10, 70], [30, 75, otherCluster]);
     expect(await lineageFor(store, { kind: 'latest' })).toBe('refusal');
@@ -83,6 +120,7 @@ describe('S26: the planner', () => {
     expect(await lineageFor(store, at(40), 'l3')).toBe('refusal');
     expect(await lineageFor(store, at(40), 'l1')).toBe('l1');
     expect(await lineageFor(store, at(20))).toBe('l1');
+    expect(await lineageFor(store, at(60))).toBe('l1');
   });
 
   test('prefers the original to a clone that ran briefly', async () => {
@@ -108,12 +146,17 @@ describe('retention', () => {
 
   async function prunedBy({ isTested = true }, ...ranges: readonly Range[]) {
     const { store, ids } = await storeWith(...ranges, [100, 110]);
-    const key = restoreTestKey(ids.at(-1) ?? '', second(105));
+    return prune(store, ids, { isTested, nowMs: second(111) });
+  }
+
+  /** Prunes twice, because the first pass removes snapshots that the second may need to judge. */
+  async function prune(store: BackupFixture, ids: string[], { isTested = true, nowMs = 0 }) {
+    const key = restoreTestKey(ids.at(-1) ?? '', nowMs - 6_000);
     if (isTested) store.objects.put(key, JSON.stringify(buildRestoreTest('proven')));
     const policy = { allMs: 0, hourlyMs: 40_000, dailyMs: 0, count: null, prunesAncestors: true };
-    const request = { lineage: `l${ids.length}`, policy, nowMs: second(111), signal, force: true };
-    const { removed } = await pruneStore(store.view.catalogue, request);
-    return removed.map(({ id }) => `l${ids.indexOf(id) + 1}`);
+    const request = { lineage: `l${ids.length}`, policy, nowMs, signal, force: true };
+    const pass = async () => (await pruneStore(store.view.catalogue, request)).removed;
+    return [...(await pass()), ...(await pass())].map(({ id }) => `l${ids.indexOf(id) + 1}`);
   }
 
   test('prunes earlier lineages, but not inside the window', async () => {
@@ -134,6 +177,21 @@ describe('retention', () => {
   test('S6: spares a cluster with the same endpoint that ran at the same time', async () => {
     const pruned = await prunedBy({}, [1, 5], [10, 20, { clusterId: 'c2' }], ...later);
     expect(pruned).toEqual(['l1']);
+  });
+
+  test.each([
+    ['prunes a lineage that ran briefly', 550, []],
+    ['S6: keeps the end of a lineage that ran for long', 700, ['snapshot', 'log']],
+  ])('%s alongside a possible clone', async (_, lastSecond, kept) => {
+    const store = new BackupFixture();
+    const original = await snapshotIn(store, 'l1', 1);
+    store.record(original, { kind: 'idle', atMs: second(lastSecond) });
+    for (const revision of [10, 2_000, 2_100, 2_200]) await snapshotIn(store, 'l2', revision);
+    const newest = await snapshotIn(store, 'l2', 2_300);
+    await prune(store, [original.id, newest.id], { nowMs: second(2_310) });
+    const has = (part: string) =>
+      store.objects.keys.some((key) => key.includes(`${original.id}/${part}`));
+    expect([has('e2d.json') && 'snapshot', has('0') && 'log'].filter(Boolean)).toEqual(kept);
   });
 
   test('S30: keeps a copy that started before the window and ran into it', async () => {
