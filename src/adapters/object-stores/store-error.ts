@@ -106,5 +106,16 @@ export function isMissingError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.missing.code;
 }
 
+export function isUnreachableError(error: unknown): boolean {
+  return error instanceof E2dError && error.code === problems.unreachable.code;
+}
+
+/** Tells whether an error concerns the backup store as a whole, and may pass. */
+export function isStoreOutage(error: unknown): boolean {
+  const { unreachable, denied, full, failed } = problems;
+  const codes = [unreachable, denied, full, failed].map(({ code }) => code);
+  return error instanceof E2dError && codes.includes(error.code);
+}
+
 /** The backup store cannot be opened, because its account setting is missing or invalid. */
 export class StoreAccountError extends E2dError {}

@@ -9,8 +9,9 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { votersOf } from '../../../machines/quorum.ts';
 import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
+import { isStoreOutage, storeError } from '../../adapters/object-stores/store-error.ts';
 import type { Clock } from '../../base/clock/clock.ts';
-import { anySignal, deadline } from '../../base/clock/deadline.ts';
+import { anySignal, deadline, hasExpired } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
 import { E2dError, textOf } from '../../base/errors/e2d-error.ts';
 import type { Log } from '../../base/log/create-log.ts';
@@ -83,9 +84,12 @@ export class BackupSource {
     const source = await openSource(this.#deps, known, signal);
     const { endpoint, status, reading } = source;
     try {
-      // S1: an outage of the backup store ends no lineage. etcd keeps the changes meanwhile.
       await this.#listStore(signal);
-      const continued = await this.#findLineage(source, signal).catch(textOf);
+      const continued = await this.#findLineage(source, signal).catch((error: unknown) => {
+        // S1: an outage of the backup store ends no lineage. etcd keeps the changes meanwhile.
+        if (isStoreOutage(error)) throw error;
+        return textOf(error);
+      });
       // A comparison that was cut off shows nothing, so the next connection repeats it (S1).
       if (typeof continued === 'string') endpoint.lost.throwIfAborted();
       signal.throwIfAborted();
@@ -193,7 +197,13 @@ export class BackupSource {
   async #uploadReceived(signal: AbortSignal): Promise<void> {
     if (this.#current === null) return;
     await this.#taking;
-    await this.#deps.backup.storeReceived(deadline(uploadTimeoutMs, signal));
+    const { backup } = this.#deps;
+    const { place } = (await backup.open()).catalogue.store.objects;
+    const limit = deadline(uploadTimeoutMs, signal);
+    await backup.storeReceived(limit).catch((error: unknown) => {
+      if (!hasExpired(limit)) throw error;
+      throw storeError('unreachable', { place, doing: 'upload the changes', cause: error });
+    });
   }
 
   async #listStore(signal: AbortSignal) {

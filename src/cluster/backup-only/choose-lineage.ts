@@ -1,3 +1,4 @@
+import { isUnreachableError } from '../../adapters/object-stores/store-error.ts';
 import { textOf } from '../../base/errors/e2d-error.ts';
 import { findHandover } from './handover.ts';
 import { type Comparison, type LineageEvidence, whyUnproved } from './prove-continuity.ts';
@@ -15,9 +16,11 @@ export async function lineageToContinue(
     own === null ? await findHandover(store, { signal }) : { evidence: own, claim: null };
   if (typeof found === 'string') return found;
   const { evidence, claim } = found;
-  const doubt = await whyUnproved(evidence, comparison).catch(
-    (error) => `the comparison failed: ${textOf(error).replace(/\.$/, '')}`,
-  );
+  const doubt = await whyUnproved(evidence, comparison).catch((error: unknown) => {
+    if (isUnreachableError(error)) throw error;
+    // One unreadable object must not stop the backup for good (S28).
+    return `the comparison failed: ${textOf(error).replace(/\.$/, '')}`;
+  });
   if (doubt !== null) return `lineage ${evidence.lineage} cannot be continued: ${doubt}`;
   if (claim === null || (await claim())) return evidence;
   return `another e2d has claimed lineage ${evidence.lineage}, or the backup store has no conditional writes`;

@@ -15,6 +15,7 @@ import type {
   ObjectStore,
   StoredObject,
 } from '../../../adapters/object-stores/object-store.ts';
+import { isUnreachableError } from '../../../adapters/object-stores/store-error.ts';
 import { inParallel } from '../../../base/clock/in-parallel.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { continuityIn } from '../change-log/continuity-watch.ts';
@@ -115,7 +116,7 @@ export async function pruneStore(
       removed.push({ id, reason });
     } catch (error) {
       const code = error instanceof E2dError ? error.code : null;
-      unreachable ||= code === 'E2D_STORE_UNREACHABLE';
+      unreachable ||= isUnreachableError(error);
       const target = code === 'E2D_STORE_LOCKED' ? locked : failed;
       target.push({ id, reason: textOf(error) });
     }

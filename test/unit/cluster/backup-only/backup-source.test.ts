@@ -14,7 +14,7 @@ const external = { clusterId: 'c1', endpoints: ['a', 'b'], sequence: 1 };
 /** Only the endpoint `a` is up. */
 function sourceOf(clusterId: string) {
   const store = new BackupFixture();
-  const outage = { isOn: false };
+  const outage = { isOn: false, isFull: false };
   const open = async () => {
     if (outage.isOn) throw storeError('unreachable', { place: 's3://b', doing: 'list' });
     return store.view;
@@ -29,7 +29,10 @@ function sourceOf(clusterId: string) {
       hashKv: async () => hashKv,
       close: () => undefined,
     }) as unknown as PinnedEndpoint;
-  const backup = { open, storeReceived: open } as unknown as StoreManager;
+  const storeReceived = async () => {
+    if (outage.isFull) throw storeError('full', { place: 's3://b', doing: 'write' });
+  };
+  const backup = { open, storeReceived } as unknown as StoreManager;
   const log = { info: () => undefined, warn: () => undefined };
   const source = new BackupSource({ urls: external.endpoints, clock, dial, backup, log });
   return { store, outage, connect: async () => (await source.connect(signal)).identity.lineage };
@@ -41,7 +44,9 @@ test('S1: a failover during an outage of the backup store keeps the lineage', as
   store.snapshot(10, { lineage, external, hashKv });
   outage.isOn = true;
   await expect(connect()).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
-  outage.isOn = false;
+  Object.assign(outage, { isOn: false, isFull: true });
+  await expect(connect()).rejects.toMatchObject({ code: 'E2D_STORE_FULL' });
+  outage.isFull = false;
   expect(await connect()).toBe(lineage);
 });
 
