@@ -3,6 +3,7 @@ import {
   historiesOfLineage,
   historyIndexAt,
 } from '../../../machines/backup/histories.ts';
+import { takenAtMs } from '../../../machines/backup/snapshot-order.ts';
 import { shellQuote } from '../../../machines/shell-quote.ts';
 import { isMarkedForDeletion } from '../../adapters/kubernetes/object-summary.ts';
 import { isInNamespace, namespaceKey } from '../../adapters/kubernetes/storage-key.ts';
@@ -57,7 +58,20 @@ export async function readKeySource(
     requireNoLaterGap(found, history, pinFlags);
     history.warn('This deletion is from before the cluster was restored or rolled back.');
   }
-  return { ...found, pinFlags };
+  const source = { ...found, pinFlags };
+  if (isOfLatestHistory) warnOfEarlierGap(source, history);
+  return source;
+}
+
+/** The deletion may have begun while no copy of `e2d backup` was connected. */
+function warnOfEarlierGap({ deletion }: KeySource, { lived, warn }: RestoreContext) {
+  const { heir, lineage } = lived[1] ?? {};
+  if (heir?.record.external === undefined || !deletion?.couldStartAt(takenAtMs(heir))) return;
+  warn(
+    `The deletion may have begun before this lineage did, at ${heir.takenAt}. Keys that were ` +
+      `deleted earlier are not restored. To find them, run the command again with "--lineage ` +
+      `${lineage}" and --at.`,
+  );
 }
 
 /** S26: between two lineages of `e2d backup`, the keys may have been written and deleted again. */
