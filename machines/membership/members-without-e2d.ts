@@ -15,12 +15,15 @@ export function membersWithoutE2d({
   readonly members: readonly MemberReport[];
   readonly peers: readonly Pick<PeerReport, 'liveness' | 'peerUrl' | 'clientUrl'>[];
   /** This node's etcd. */
-  readonly etcd: { readonly memberId: MemberId | null };
+  readonly etcd: { readonly memberId: MemberId | null; readonly clientUrl: string };
 }): readonly MemberReport[] {
   const alivePeers = peers.filter(isAliveOrSuspect);
+  // On a first start, the member list can arrive before the local etcd has reported its ID.
+  const isOwn = ({ id, clientUrl }: MemberReport) =>
+    etcd.memberId === null ? clientUrl === etcd.clientUrl : id === etcd.memberId;
   return members.filter(
     (member) =>
-      member.id !== etcd.memberId &&
+      !isOwn(member) &&
       member.health === 'healthy' &&
       !alivePeers.some((peer) => isNodeOfReportedMember(peer, member)),
   );

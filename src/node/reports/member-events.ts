@@ -92,7 +92,7 @@ interface ClassifiedMember {
 function classifyOtherMembers(context: NodeContext, nowMs: number): readonly ClassifiedMember[] {
   const { peers, identity } = context;
   const members = memberReports(context, nowMs);
-  const etcd = { memberId: identity.memberId };
+  const etcd = { memberId: identity.memberId, clientUrl: context.settings.clientUrl };
   const unsupervised = new Set(membersWithoutE2d({ members, peers, etcd }).map(({ id }) => id));
   const alive = peers.filter(({ liveness }) => liveness === 'alive');
   const kindOf = (member: MemberReport): ClassifiedMember['kind'] => {

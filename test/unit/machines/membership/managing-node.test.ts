@@ -86,6 +86,11 @@ describe('members without an e2d', () => {
     ).toEqual(['m2']);
   });
 
+  test('exclude the local member before its ID is known', () => {
+    const etcd = { ...report.etcd, memberId: null, clientUrl: own?.clientUrl };
+    expect(namesWithoutE2d({ peers: [], etcd })).toEqual(['m2']);
+  });
+
   test('exclude those that are only listed under a different host name than their node', () => {
     const peers = report.peers.map((one) => ({
       ...one,
