@@ -1,4 +1,5 @@
-import { readFile, realpath } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { realpath } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
 /** The mount points in use now, and those that `/etc/fstab` lists. */
@@ -16,12 +17,30 @@ function parseTable(mountinfo: string) {
 
 /** `disks` are the mount points that show something other than the directory beneath them. */
 export async function readMounts(): Promise<Mounts & { readonly disks: readonly string[] }> {
-  const [mountinfo, fstab] = await Promise.all([
-    readFile('/proc/self/mountinfo', 'utf8'),
-    readFile('/etc/fstab', 'utf8').catch(() => ''),
-  ]);
+  const [mountinfo, fstab] = [readMountinfo(), readFstab()];
   if (mountinfo !== parsed.mountinfo) parsed = parseTable(mountinfo);
   return { mounted: parsed.mounted, listed: parseFstab(fstab), disks: parsed.disks };
+}
+
+/** Neither table is on a data disk that could hang, and a synchronous read costs far less. */
+function readMountinfo(): string {
+  return readFileSync('/proc/self/mountinfo', 'utf8');
+}
+
+function readFstab(): string {
+  try {
+    return readFileSync('/etc/fstab', 'utf8');
+  } catch {
+    return '';
+  }
+}
+
+/** Tells whether a path is in a mount of a directory, and not of a whole file system. */
+export async function isInBindMount(path: string): Promise<boolean> {
+  const real = await realPathOf(path);
+  return fieldsOf(readMountinfo()).some(
+    ([, , , root, point = '']) => root !== '/' && isAtOrAbove(decodeMountPoint(point), real),
+  );
 }
 
 /** The mount points of `/proc/self/mountinfo`. */

@@ -3,8 +3,11 @@ import { dirname, join } from 'node:path';
 import type { Clock } from '../../base/clock/clock.ts';
 import { startPolling } from '../../base/clock/polling.ts';
 import { E2dError } from '../../base/errors/e2d-error.ts';
+import { isInBindMount } from '../../base/files/mounts.ts';
 
 const checkEveryMs = 2_000;
+/** A bind mount may still appear later. */
+const withoutBindMountMs = 60_000;
 
 /**
  * Reports when `directory` is in a bind mount whose source was deleted, such as a pod's hostPath.
@@ -15,7 +18,10 @@ export function watchForDeletedMount(
   onDeleted: (error: E2dError) => void,
   clock: Clock,
 ): { readonly stop: () => void } {
+  let isBound = false;
   const check = async () => {
+    isBound ||= await isInBindMount(directory).catch(() => true);
+    if (!isBound) return withoutBindMountMs;
     const mount = await findDeletedMount(directory);
     if (mount === null) return checkEveryMs;
     const message = `The directory that is mounted at ${mount} was deleted on the host.`;

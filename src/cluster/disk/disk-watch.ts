@@ -11,6 +11,8 @@ import { throttledLogger } from '../../base/log/throttled-logger.ts';
 import { freeBytesIn } from '../../base/preflight/free-space.ts';
 
 const checkEveryMs = 3_000;
+/** Only a warning depends on the WAL's disk. */
+const checksPerWalCheck = 5;
 
 /** Measures the free space on etcd's disks, and removes what a failed defragmentation left. */
 export class DiskWatch {
@@ -35,6 +37,7 @@ export class DiskWatch {
   start(clock: Clock, log: Pick<Log, 'warn'>): { readonly stop: () => void } {
     const removeLeftovers = leftoverRemover(this.#dataDir);
     const warnOnce = throttledLogger((message) => log.warn(message), clock);
+    let checks = 0;
     const check = async () => {
       try {
         for (const path of await removeLeftovers(clock.wallTime())) {
@@ -44,7 +47,9 @@ export class DiskWatch {
         warnOnce(`Cannot remove the files of a failed defragmentation: ${textOf(error)}.`);
       }
       this.#freeBytes = await this.#measure();
-      this.#walWarning = await this.#checkWalDisk().catch(() => null);
+      if (checks++ % checksPerWalCheck === 0) {
+        this.#walWarning = await this.#checkWalDisk().catch(() => null);
+      }
       return checkEveryMs;
     };
     return startPolling(check, { clock, firstAfterMs: 0 });

@@ -1,4 +1,4 @@
-import {
+import files, {
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -9,7 +9,6 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import files from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,12 +35,12 @@ function makeMember(text: string): void {
 
 /** Makes the kernel's mount table list one directory. */
 function pretendMount(path: string): void {
-  const { readFile } = files;
+  const { readFileSync: read } = files;
   const table = `30 1 8:16 / ${realpathSync(path)} rw - ext4 /dev/sdb rw\n`;
   const spy = vi
-    .spyOn(files, 'readFile')
-    .mockImplementation(async (file, options) =>
-      file === '/proc/self/mountinfo' ? table : readFile(file, options),
+    .spyOn(files, 'readFileSync')
+    .mockImplementation((file, options) =>
+      file === '/proc/self/mountinfo' ? table : read(file, options),
     );
   syncBuiltinESMExports();
   onTestFinished(() => {
