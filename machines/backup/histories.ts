@@ -50,7 +50,7 @@ export function historiesOfLineage(
   return histories;
 }
 
-/** Empty unless `e2d backup` wrote the lineage. S26: it leaves out the lineages of other clusters. */
+/** Empty unless `e2d backup` wrote the lineage. S26: other clusters are left out. */
 function externalAncestry(entries: readonly SnapshotEntry[], lineage: string): readonly string[] {
   const all = externalLineages(entries);
   const own = all.find(({ name }) => name === lineage);

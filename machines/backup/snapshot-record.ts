@@ -19,7 +19,7 @@ export interface ExternalOrigin {
   readonly endpoints: readonly string[];
   /** Orders these lineages without a clock. Each is one higher than any that was stored before. */
   readonly sequence: number;
-  /** When the lineage's first snapshot was taken, which retention may remove. Absent in that one. */
+  /** The time of the lineage's first snapshot, which may be pruned. Absent in that snapshot. */
   readonly sinceMs?: number;
   /** The same for the first snapshot with this cluster ID. */
   readonly clusterSinceMs?: number;
