@@ -6,15 +6,13 @@ export type Field = readonly [
 
 /** Encodes a protobuf message. etcd's log entries contain only numbers and bytes. */
 export function message(...fields: readonly Field[]): Buffer {
-  return messageOf(fields);
-}
-
-export function messageOf(fields: Iterable<Field>): Buffer {
   return new MessageWriter().fields(fields).take();
 }
 
 const maxVarintBytes = 10;
 const lengthDelimited = 2;
+/** For a message of 128 bytes to 16 KiB. */
+const usualLengthBytes = 2;
 
 /** Encodes fields straight into one buffer, because a replay encodes millions of messages. */
 export class MessageWriter {
@@ -63,21 +61,21 @@ export class MessageWriter {
   /** Starts a nested message. Pass the result to `end` after its fields. */
   begin(field: number): number {
     this.#reserve(2 * maxVarintBytes);
-    this.#length = this.#writeTag(field, lengthDelimited) + 1;
+    this.#length = this.#writeTag(field, lengthDelimited) + usualLengthBytes;
     return this.#length;
   }
 
-  /** `begin` left one byte for the length. A longer message has to move. */
+  /** Moves the message if its length does not fill exactly the room that `begin` left. */
   end(start: number): this {
     const length = this.#length - start;
-    let extraBytes = 0;
+    let extraBytes = 1 - usualLengthBytes;
     for (let rest = length; rest >= 128; rest >>>= 7) extraBytes += 1;
-    if (extraBytes > 0) {
+    if (extraBytes !== 0) {
       this.#reserve(extraBytes);
       this.#buffer.copyWithin(start + extraBytes, start, this.#length);
       this.#length += extraBytes;
     }
-    writeVarint(length, this.#buffer, start - 1);
+    writeVarint(length, this.#buffer, start - usualLengthBytes);
     return this;
   }
 

@@ -2,10 +2,8 @@ import type { Segment } from '../../../../machines/backup/change-log-segments.ts
 import type { Bounds, ObjectStore } from '../../../adapters/object-stores/object-store.ts';
 import { untilAborted } from '../../../adapters/object-stores/retry.ts';
 import { deadline } from '../../../base/clock/deadline.ts';
-import { ChunkReader } from '../formats/chunk-reader.ts';
-import { gunzip, gzipMagic } from '../formats/gunzip.ts';
-import { beginsWith, Layers } from '../formats/layers.ts';
 import type { SnapshotKey } from '../formats/snapshot-key.ts';
+import { segmentText } from './segments/read-segment.ts';
 
 const sampleCount = 8;
 /** The backup waits for the sample when it continues a change log. */
@@ -59,17 +57,8 @@ async function unpackedBytesOf(
   { key }: StoredSegment,
   { objects, keys, signal }: SegmentSource,
 ): Promise<number> {
-  const fits = (start: Uint8Array) => gzipMagic.every((byte, at) => start[at] === byte);
-  const stored = new ChunkReader(await objects.read(key, { signal }));
-  const opened = new ChunkReader(new Layers({ keys, fits }).open(stored));
-  try {
-    // An encrypted segment has a second gzip stream inside.
-    const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
-    let sizeBytes = 0;
-    for await (const chunk of text) sizeBytes += chunk.length;
-    return sizeBytes;
-  } finally {
-    await opened.close();
-    await stored.close();
-  }
+  let sizeBytes = 0;
+  const stored = await objects.read(key, { signal });
+  for await (const chunk of segmentText(stored, keys)) sizeBytes += chunk.length;
+  return sizeBytes;
 }

@@ -37,7 +37,7 @@ export async function* encrypt(
 ): AsyncGenerator<Uint8Array> {
   const cipher = createCipheriv('aes-256-ctr', key.bytes, iv);
   const mac = createHmac('sha512-256', key.bytes);
-  yield Buffer.concat([encryptionMagic, encodeVarint(plainBytes), iv]);
+  yield Buffer.concat([headerFor(plainBytes), iv]);
   let doneBytes = 0;
   for await (const chunk of chunks) {
     doneBytes += chunk.length;
@@ -88,12 +88,32 @@ export async function* decrypt(
     }
     if (remainingBytes > 0)
       throw corruptError(`the last ${remainingBytes} bytes of its encrypted data are missing`);
-    const tag = await reader.exactly(tagBytes, 'its authentication code');
-    if (!timingSafeEqual(tag, mac.digest())) throw corruptError('its authentication code is wrong');
+    checkTag(await reader.exactly(tagBytes, 'its authentication code'), mac);
     await reader.finish(trailing, 'its encrypted data');
   } finally {
     await reader.close();
   }
+}
+
+/** Like `decrypt`, and much faster for small data that is already in memory. */
+export function decryptWhole(encrypted: Uint8Array, key: SnapshotKey): Buffer {
+  const ivAt = 1 + encrypted.findIndex((byte, at) => at >= encryptionMagic.length && byte < 0x80);
+  const [start, end] = [ivAt + ivBytes, encrypted.length - tagBytes];
+  if (end < start || !headerFor(end - start).equals(encrypted.subarray(0, ivAt))) {
+    throw corruptError('its encrypted data has no header, or the wrong length');
+  }
+  const cipher = createDecipheriv('aes-256-ctr', key.bytes, encrypted.subarray(ivAt, start));
+  const plain = cipher.update(encrypted.subarray(start, end));
+  checkTag(encrypted.subarray(end), createHmac('sha512-256', key.bytes).update(plain));
+  return plain;
+}
+
+function checkTag(tag: Uint8Array, mac: { digest(): Buffer }): void {
+  if (!timingSafeEqual(tag, mac.digest())) throw corruptError('its authentication code is wrong');
+}
+
+function headerFor(plainBytes: number): Buffer {
+  return Buffer.concat([encryptionMagic, encodeVarint(plainBytes)]);
 }
 
 async function readHeader(reader: ChunkReader, maxPlainBytes: number): Promise<number> {

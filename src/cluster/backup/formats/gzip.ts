@@ -9,6 +9,7 @@ const storedHeader = Buffer.from('1f8b08000000000000ff', 'hex');
 const lastBlock = Buffer.from('010000ffff', 'hex');
 const blockBytes = 0xffff;
 const blockHeaderBytes = 5;
+const trailerBytes = 8;
 
 export async function* gzip(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   const compressor = createGzip({ level, chunkSize });
@@ -49,10 +50,33 @@ export async function* gzipStored(
     }
   }
   if (!blocks.isEmpty) yield blocks.take();
-  const trailer = Buffer.alloc(8);
-  trailer.writeUInt32LE(checksum, 0);
-  trailer.writeUInt32LE(total % 2 ** 32, 4);
-  yield Buffer.concat([lastBlock, trailer]);
+  yield endingFor(checksum, total);
+}
+
+/**
+ * Returns the content of a stream that `gzipStored` wrote as a single block, without the cost of
+ * starting zlib. Returns null for any other stream, including a damaged one.
+ */
+export function singleStoredBlock(packed: Uint8Array): Uint8Array | null {
+  const start = storedHeader.length + blockHeaderBytes;
+  const content = packed.subarray(start, -(lastBlock.length + trailerBytes));
+  if (content.length === 0 || content.length > blockBytes) return null;
+  const before = Buffer.concat([storedHeader, blockHeaderFor(content.length)]);
+  const isIntact =
+    before.equals(packed.subarray(0, start)) &&
+    endingFor(crc32(content), content.length).equals(packed.subarray(start + content.length));
+  return isIntact ? content : null;
+}
+
+function blockHeaderFor(length: number): Uint8Array {
+  return Uint8Array.of(0, length, length >> 8, ~length, ~length >> 8);
+}
+
+function endingFor(checksum: number, totalBytes: number): Buffer {
+  const ending = Buffer.concat([lastBlock], lastBlock.length + trailerBytes);
+  ending.writeUInt32LE(checksum, lastBlock.length);
+  ending.writeUInt32LE(totalBytes % 2 ** 32, lastBlock.length + 4);
+  return ending;
 }
 
 /** Batches several blocks into one chunk, because a chunk has more overhead than a block. */
@@ -91,9 +115,7 @@ class StoredBlocks {
   }
 
   #close(): void {
-    this.#bytes.writeUInt8(0, this.#start);
-    this.#bytes.writeUInt16LE(this.#filled, this.#start + 1);
-    this.#bytes.writeUInt16LE(this.#filled ^ 0xffff, this.#start + 3);
+    this.#bytes.set(blockHeaderFor(this.#filled), this.#start);
     this.#start += blockHeaderBytes + this.#filled;
     this.#filled = 0;
   }

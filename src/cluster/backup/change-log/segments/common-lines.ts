@@ -7,15 +7,15 @@ export type CommonLine =
   | ({ readonly kind: 'revision' } & Pick<StoredRevision, 'revision' | 'seen'>)
   | { readonly kind: 'event'; readonly event: StoredEvent };
 
-const [quote, equals, zero] = [0x22, 0x3d, 0x30];
+const [equals, zero] = [0x3d, 0x30];
 const maxDigits = 15;
 
 /**
  * Parses revisions and events exactly as e2d writes them, several times faster than the schemas.
- * Returns null for all other lines.
+ * Returns null for all other lines. The line must be followed by a newline, or by nothing.
  */
-export function parseCommonLine(line: Buffer): CommonLine | null {
-  const text = new Scanner(line);
+export function parseCommonLine(lines: string, start = 0, end = lines.length): CommonLine | null {
+  const text = new Scanner(lines, start, end);
   if (text.skip('{"revision":')) {
     const revision = text.positive();
     const toMs = text.skip(',"seenMs":') ? text.positive() : 0;
@@ -35,59 +35,66 @@ export function parseCommonLine(line: Buffer): CommonLine | null {
   if (text.isAtLastBrace()) {
     return { kind: 'event', event: { kind: 'put', key, value, createRevision, version } };
   }
-  const [, leaseId] = /^,"lease":"(-?\d+)"\}$/.exec(text.rest()) ?? [];
-  if (leaseId === undefined) return null;
+  const [, digits] = /^,"lease":"(-?\d+)"\}$/.exec(text.rest()) ?? [];
+  if (digits === undefined) return null;
+  // Without a copy, the ID would keep all of `lines` in memory.
+  const leaseId = Buffer.from(digits).toString();
   return { kind: 'event', event: { kind: 'put', key, value, createRevision, version, leaseId } };
 }
 
 class Scanner {
-  readonly #line: Buffer;
-  #at = 0;
+  readonly #text: string;
+  readonly #end: number;
+  #at: number;
 
-  constructor(line: Buffer) {
-    this.#line = line;
+  constructor(text: string, start: number, end: number) {
+    this.#text = text;
+    this.#at = start;
+    this.#end = end;
   }
 
   /** Moves past `expected`, if it comes next. */
   skip(expected: string): boolean {
-    for (let at = 0; at < expected.length; at += 1) {
-      if (this.#line[this.#at + at] !== expected.charCodeAt(at)) return false;
-    }
+    // This is faster than `startsWith`.
+    if (this.#text.slice(this.#at, this.#at + expected.length) !== expected) return false;
     this.#at += expected.length;
     return true;
   }
 
   isAtLastBrace(): boolean {
-    return this.#at === this.#line.length - 1 && this.skip('}');
+    return this.#at === this.#end - 1 && this.skip('}');
   }
 
   rest(): string {
-    return this.#line.toString('latin1', this.#at);
+    return this.#text.slice(this.#at, this.#end);
   }
 
   /** Reads a positive integer in JSON's syntax. Returns 0 for anything else. */
   positive(): number {
+    const text = this.#text;
     const start = this.#at;
     let value = 0;
-    for (; ; this.#at += 1) {
-      const digit = (this.#line[this.#at] ?? 0) - zero;
+    let at = start;
+    for (; at < this.#end; at += 1) {
+      const digit = text.charCodeAt(at) - zero;
       if (digit < 0 || digit > 9) break;
       value = value * 10 + digit;
     }
-    return this.#line[start] === zero || this.#at - start > maxDigits ? 0 : value;
+    this.#at = at;
+    return text.charCodeAt(start) === zero || at - start > maxDigits ? 0 : value;
   }
 
   /** Reads padded base64 up to the next quote. Returns null for anything else. */
   base64(): Buffer | null {
-    const [line, start] = [this.#line, this.#at];
-    const end = line.indexOf(quote, start);
-    if (end < 0 || (end - start) % 4 !== 0) return null;
-    const padding =
-      end > start && line[end - 1] === equals ? (line[end - 2] === equals ? 2 : 1) : 0;
+    const text = this.#text;
+    const start = this.#at;
+    const end = text.indexOf('"', start);
+    if (end < 0 || end > this.#end || (end - start) % 4 !== 0) return null;
+    const isPadded = end > start && text.charCodeAt(end - 1) === equals;
+    const padding = isPadded ? (text.charCodeAt(end - 2) === equals ? 2 : 1) : 0;
     const bytes = Buffer.allocUnsafe(((end - start) / 4) * 3 - padding);
     this.#at = end;
     // Node.js skips invalid characters, so the result would be shorter.
-    const length = bytes.write(line.toString('latin1', start, end), 'base64');
-    return length === bytes.length ? bytes : null;
+    return bytes.write(text.slice(start, end), 'base64') === bytes.length ? bytes : null;
   }
 }

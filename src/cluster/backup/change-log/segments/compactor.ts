@@ -171,8 +171,7 @@ export class Compactor {
     const keys = key === null ? [] : [key];
     const fits = segment.storedBytes <= maxCopyBytes;
     const bytes = fits ? Buffer.concat(await readAllChunks(objects, segment.key, bounds)) : null;
-    const content =
-      bytes && bytes.length <= maxUnpackAtOnceBytes ? await unpack(bytes, key) : bytes;
+    const content = bytes && bytes.length <= maxUnpackAtOnceBytes ? unpack(bytes, key) : bytes;
     const open = async () => (content ? chunksOf([content]) : objects.read(segment.key, bounds));
     const hash = new RunningHash(await hashBefore(segment, await open(), keys));
     const index = await indexSegment(fileNameOf(segment), async (onEvent) => {

@@ -86,11 +86,16 @@ const lineSchemas: Readonly<Record<string, z.ZodType<SegmentLine>>> = {
   last: footerSchema.transform((footer) => ({ kind: 'footer', footer }) as const),
 };
 
-/** Parses a line after the header. Returns null if it is not in e2d's format. */
-export function parseLine(line: Uint8Array): SegmentLine | null {
-  const common = parseCommonLine(asBuffer(line));
-  if (common !== null) return common;
-  const content = jsonOrNull(textOf(line));
+/**
+ * Parses a line after the header, between two offsets of text that was decoded as latin1. Returns
+ * null if it is not in e2d's format.
+ */
+export function parseLine(text: string, start = 0, end = text.length): SegmentLine | null {
+  return parseCommonLine(text, start, end) ?? parseWithSchema(text.slice(start, end));
+}
+
+function parseWithSchema(line: string): SegmentLine | null {
+  const content = jsonOrNull(line);
   if (typeof content !== 'object' || content === null) return null;
   const [kind = ''] = Object.keys(content);
   const parsed = Object.hasOwn(lineSchemas, kind) ? lineSchemas[kind]?.safeParse(content) : null;
@@ -99,12 +104,12 @@ export function parseLine(line: Uint8Array): SegmentLine | null {
 
 /** Parses the first line. Returns null if it is not a header. */
 export function parseHeader(line: Uint8Array): SegmentHeader | null {
-  const parsed = headerSchema.safeParse(jsonOrNull(textOf(line)));
+  const parsed = headerSchema.safeParse(jsonOrNull(decodeLines(line)));
   return parsed.success ? parsed.data : null;
 }
 
-function textOf(line: Uint8Array): string {
-  return asBuffer(line).toString('latin1');
+export function decodeLines(bytes: Uint8Array): string {
+  return asBuffer(bytes).toString('latin1');
 }
 
 function asBuffer(bytes: Uint8Array): Buffer {

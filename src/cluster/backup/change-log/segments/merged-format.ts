@@ -7,8 +7,8 @@ import { constants, gunzipSync, gzip } from 'node:zlib';
 import { corruptError } from '../../../../base/errors/format-errors.ts';
 import { jsonOrNull } from '../../../../base/errors/json-or-null.ts';
 import { ChunkReader } from '../../formats/chunk-reader.ts';
-import { decrypt, encrypt } from '../../formats/encryption.ts';
-import { gzipStored } from '../../formats/gzip.ts';
+import { decryptWhole, encrypt } from '../../formats/encryption.ts';
+import { gzipStored, singleStoredBlock } from '../../formats/gzip.ts';
 import type { SnapshotKey } from '../../formats/snapshot-key.ts';
 import { chunksOf } from './fetch-segments.ts';
 import { type KeyIndex, keyIndexSchema } from './key-index.ts';
@@ -74,7 +74,7 @@ export async function readMerged(
 async function takeIndex(reader: ChunkReader, key: SnapshotKey | null): Promise<KeyIndex> {
   const length = Buffer.from(await reader.exactly(lengthBytes, 'its header')).readUInt32BE();
   if (length > maxUnpackedBytes) throw corruptError('its index is too large');
-  const text = await unpack(await reader.exactly(length, 'its index'), key);
+  const text = unpack(await reader.exactly(length, 'its index'), key);
   const parsed = keyIndexSchema.safeParse(jsonOrNull(text.toString()));
   if (!parsed.success) throw corruptError('its index has an unknown format');
   return parsed.data;
@@ -84,11 +84,9 @@ async function takeIndex(reader: ChunkReader, key: SnapshotKey | null): Promise<
  * Decrypts and decompresses an index or a segment in one step, which is much faster than a stream
  * for small ones. With a key, content that is not encrypted and authenticated with it is rejected.
  */
-export async function unpack(packed: Uint8Array, key: SnapshotKey | null): Promise<Buffer> {
-  const outer = decompress(packed);
-  if (key === null) return outer;
-  const options = { pickKey: () => key, maxPlainBytes: maxUnpackedBytes };
-  return decompress(await concatenate(decrypt(chunksOf([outer]), options)));
+export function unpack(packed: Uint8Array, key: SnapshotKey | null): Buffer {
+  if (key === null) return decompress(packed);
+  return decompress(decryptWhole(singleStoredBlock(packed) ?? decompress(packed), key));
 }
 
 function decompress(packed: Uint8Array): Buffer {

@@ -150,7 +150,7 @@ export class MergedReader {
     if (copy === undefined) return null;
     const { start, key } = this.#log;
     try {
-      const text = await unpack(copy, key);
+      const text = unpack(copy, key);
       const hash = new RunningHash(before ?? (await hashBefore(segment, chunksOf([text]), [])));
       const revisions: StoredRevision[] = [];
       for (const revision of parseSegment(text, { start, hash })) {

@@ -11,7 +11,13 @@ import { ChunkReader } from '../../formats/chunk-reader.ts';
 import { gunzip, gzipMagic } from '../../formats/gunzip.ts';
 import { beginsWith, Layers } from '../../formats/layers.ts';
 import type { SnapshotKey } from '../../formats/snapshot-key.ts';
-import { parseHeader, parseLine, type SegmentFooter, type SegmentHeader } from './event-lines.ts';
+import {
+  decodeLines,
+  parseHeader,
+  parseLine,
+  type SegmentFooter,
+  type SegmentHeader,
+} from './event-lines.ts';
 import type { ChangeLogBase, RunningHash } from './running-hash.ts';
 
 /** A line holds one event, whose request etcd limits to 1.5 MB by default. */
@@ -43,7 +49,7 @@ export async function* readSegment(
   const parser = new SegmentParser(options);
   for await (const lines of linesOf(stored, options.keys)) {
     for (const line of lines) {
-      const revision = parser.add(line);
+      const revision = parser.add({ bytes: line, text: decodeLines(line) }, 0, line.length);
       if (revision !== null) yield revision;
     }
   }
@@ -52,18 +58,25 @@ export async function* readSegment(
 
 /** Like `readSegment`, and faster, for a segment that is already unpacked in memory. */
 export function* parseSegment(
-  text: Buffer,
+  bytes: Buffer,
   options: Omit<SegmentOptions, 'keys'>,
 ): Generator<StoredRevision> {
   const parser = new SegmentParser(options);
-  for (let start = 0; start < text.length; ) {
-    const end = text.indexOf(10, start);
+  const lines = { bytes, text: decodeLines(bytes) };
+  for (let start = 0; start < bytes.length; ) {
+    const end = lines.text.indexOf('\n', start);
     if (end < 0) throw truncatedLineError();
-    const revision = parser.add(text.subarray(start, end));
+    const revision = parser.add(lines, start, end);
     if (revision !== null) yield revision;
     start = end + 1;
   }
   parser.end();
+}
+
+/** The same content twice, because parsing is faster on text and hashing on bytes. */
+interface Lines {
+  readonly bytes: Uint8Array;
+  readonly text: string;
 }
 
 class SegmentParser {
@@ -78,22 +91,23 @@ class SegmentParser {
     this.#options = options;
   }
 
-  /** Returns the revision that this line completes, if any. */
-  add(bytes: Uint8Array): StoredRevision | null {
+  /** Adds the line between two offsets. Returns the revision that it completes, if any. */
+  add({ bytes, text }: Lines, from: number, to: number): StoredRevision | null {
     const { start, hash, onEvent } = this.#options;
     if (this.#header === null) {
-      this.#header = checkHeader(parseHeader(bytes), start, hash);
+      this.#header = checkHeader(parseHeader(bytes.subarray(from, to)), start, hash);
       return null;
     }
-    const [line, pending] = [parseLine(bytes), this.#pending];
+    const [line, pending] = [parseLine(text, from, to), this.#pending];
     if (line === null || this.#footer !== null) throw corruptError('it contains an invalid line');
     if (line.kind === 'event') {
       if (pending === null) throw corruptError('it contains an event without a revision');
       // etcd sends a large revision in fragments, and a lease may first appear in a later one.
-      for (const lease of this.#leases.splice(0)) pending.leases.push(lease);
+      if (this.#leases.length > 0)
+        for (const one of this.#leases.splice(0)) pending.leases.push(one);
       if (onEvent === undefined) pending.events.push(line.event);
       else onEvent(line.event);
-      hash.add(pending.revision, bytes);
+      hash.add(pending.revision, bytes.subarray(from, to));
     } else if (line.kind === 'lease') this.#leases.push(line.lease);
     else if (line.kind === 'hash') this.#liveHash = line.liveHash;
     else {
@@ -170,22 +184,30 @@ function missingHeaderError(): Error {
   return new UnknownFormatError('It has no change log header that this version of e2d knows.');
 }
 
-/** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */
 async function* linesOf(
   stored: AsyncIterable<Uint8Array>,
   keys: readonly SnapshotKey[],
 ): AsyncGenerator<readonly Uint8Array[]> {
-  const layers = new Layers({ keys, fits: hasGzipHeader });
-  const opened = new ChunkReader(layers.open(new ChunkReader(stored)));
   try {
-    const text = (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
-    for await (const lines of splitLines(text, maxLineBytes)) {
+    for await (const lines of splitLines(segmentText(stored, keys), maxLineBytes)) {
       if (lines.some(({ isTerminated }) => !isTerminated)) throw truncatedLineError();
       yield lines.map(({ bytes }) => bytes);
     }
   } catch (error) {
     if (error instanceof LineTooLong) throw corruptError(`line ${error.line} ${error.message}`);
     throw error;
+  }
+}
+
+/** Unwraps all layers: plain gzip, or gzip around encryption around gzip. */
+export async function* segmentText(
+  stored: AsyncIterable<Uint8Array>,
+  keys: readonly SnapshotKey[],
+): AsyncGenerator<Uint8Array> {
+  const layers = new Layers({ keys, fits: hasGzipHeader });
+  const opened = new ChunkReader(layers.open(new ChunkReader(stored)));
+  try {
+    yield* (await beginsWith(opened, gzipMagic)) ? gunzip(opened.rest()) : opened.rest();
   } finally {
     await opened.close();
   }

@@ -28,6 +28,7 @@ export interface ChangeLogBase {
  */
 export class RunningHash {
   #revision: number;
+  /** One character for each byte, because converting hexadecimal would slow every revision. */
   #digest: string;
   /** Accumulates the events of the revision after `#revision`. Null until its first event. */
   #pending: { readonly revision: number; content: Buffer | Hash } | null = null;
@@ -36,7 +37,7 @@ export class RunningHash {
 
   constructor(at: { readonly revision: number; readonly digest: string }) {
     this.#revision = at.revision;
-    this.#digest = at.digest;
+    this.#digest = Buffer.from(at.digest, 'hex').toString('latin1');
   }
 
   static from(
@@ -53,7 +54,7 @@ export class RunningHash {
   }
 
   get digest(): string {
-    return this.#digest;
+    return Buffer.from(this.#digest, 'latin1').toString('hex');
   }
 
   get point(): ChainPoint {
@@ -83,16 +84,19 @@ export class RunningHash {
     if (this.#pending === null) return;
     const { revision, content } = this.#pending;
     this.#revision = revision;
-    this.#digest = Buffer.isBuffer(content) ? hashOf('sha256', content) : content.digest('hex');
+    this.#digest = Buffer.isBuffer(content)
+      ? hashOf('sha256', content, 'binary')
+      : content.digest('binary');
     this.#pending = null;
   }
 
   #start(revision: number, line: Uint8Array): Buffer | Hash {
-    const digits = String(revision);
+    const [digest, digits] = [this.#digest, String(revision)];
     const isSmall = line.length <= maxBufferedBytes;
     this.#buffer ??= Buffer.allocUnsafeSlow(digestBytes + maxRevisionDigits + maxBufferedBytes);
     const buffer = this.#buffer;
-    let length = buffer.write(this.#digest, 'hex');
+    let length = 0;
+    for (let at = 0; at < digest.length; at += 1) buffer[length++] = digest.charCodeAt(at);
     for (let at = 0; at < digits.length; at += 1) buffer[length++] = digits.charCodeAt(at);
     if (!isSmall) return streamOf(buffer.subarray(0, length)).update(line);
     buffer.set(line, length);

@@ -4,8 +4,8 @@ import { answersIn } from '../../../../../src/adapters/etcd/client/watch-respons
 import { watchKeys } from '../../../../../src/adapters/etcd/client/watch-stream.ts';
 import {
   type Field,
+  MessageWriter,
   message,
-  messageOf,
 } from '../../../../../src/adapters/etcd/data-dir/protobuf.ts';
 import { startGrpcServer } from '../../../../support/grpc-snapshot-server.ts';
 
@@ -15,7 +15,9 @@ function response(revision: number, sizes: readonly number[], isFragment = false
     const pair = message([1, Buffer.from('k')], [3, revision], [5, Buffer.alloc(size)]);
     return [11, message([2, pair])];
   });
-  const body = messageOf([[1, message([3, revision])], [7, Number(isFragment)], ...events]);
+  const body = new MessageWriter()
+    .fields([[1, message([3, revision])], [7, Number(isFragment)], ...events])
+    .take();
   const prefix = Buffer.alloc(5);
   prefix.writeUInt32BE(body.length, 1);
   return Buffer.concat([prefix, body]);

@@ -24,11 +24,11 @@ const lines = [
 ];
 
 /** The leading space keeps the line from the fast parser. */
-const bySchema = (line: string) => parseLine(Buffer.from(` ${line}`, 'latin1'));
+const bySchema = (line: string) => parseLine(` ${line}`);
 
 test.each(lines)('%s is parsed as the schemas parse it', (line) => {
-  expect(parseCommonLine(Buffer.from(line))).not.toBeNull();
-  expect(parseCommonLine(Buffer.from(line))).toEqual(bySchema(line));
+  expect(parseCommonLine(line)).not.toBeNull();
+  expect(parseCommonLine(line)).toEqual(bySchema(line));
 });
 
 test.each(lines)('after any small damage, %s is still parsed as the schemas parse it', (line) => {
@@ -39,6 +39,9 @@ test.each(lines)('after any small damage, %s is still parsed as the schemas pars
       line.slice(0, at) + text,
     ]),
   );
-  const parsed = damaged.map((one) => parseLine(Buffer.from(one, 'latin1')));
-  expect(parsed).toEqual(damaged.map(bySchema));
+  const amongOthers = (one: string) =>
+    parseLine(`${line}\n${one}\n${line}\n`, line.length + 1, line.length + 1 + one.length);
+  const expected = damaged.map(bySchema);
+  expect(damaged.map((one) => parseLine(one))).toEqual(expected);
+  expect(damaged.map(amongOthers)).toEqual(expected);
 });
