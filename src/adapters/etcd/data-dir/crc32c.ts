@@ -10,10 +10,10 @@ const table = Int32Array.from({ length: 8 * 256 }, (_, index) => {
   return value;
 });
 
-export function crc32c(bytes: Uint8Array, before: number): number {
+export function crc32c(bytes: Uint8Array, before: number, start = 0, end = bytes.length): number {
   let crc = ~before;
-  let at = 0;
-  for (const last = bytes.length - 8; at <= last; at += 8) {
+  let at = start;
+  for (const last = end - 8; at <= last; at += 8) {
     crc =
       (table[1792 + ((crc ^ (bytes[at] ?? 0)) & 0xff)] ?? 0) ^
       (table[1536 + (((crc >>> 8) ^ (bytes[at + 1] ?? 0)) & 0xff)] ?? 0) ^
@@ -24,7 +24,7 @@ export function crc32c(bytes: Uint8Array, before: number): number {
       (table[256 + (bytes[at + 6] ?? 0)] ?? 0) ^
       (table[bytes[at + 7] ?? 0] ?? 0);
   }
-  for (; at < bytes.length; at += 1) {
+  for (; at < end; at += 1) {
     crc = (crc >>> 8) ^ (table[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0);
   }
   return ~crc >>> 0;

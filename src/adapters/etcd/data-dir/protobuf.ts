@@ -19,6 +19,24 @@ export class MessageWriter {
   #buffer = Buffer.allocUnsafe(256);
   #length = 0;
 
+  get length(): number {
+    return this.#length;
+  }
+
+  /** Holds what has been written. A later write may replace it with a larger one. */
+  get buffer(): Buffer {
+    return this.#buffer;
+  }
+
+  /** Appends zeros, and returns their offset. */
+  zeros(count: number): number {
+    this.#reserve(count);
+    const start = this.#length;
+    for (let at = 0; at < count; at += 1) this.#buffer[start + at] = 0;
+    this.#length += count;
+    return start;
+  }
+
   /** Returns what has been written, and starts again. Later writes overwrite the result. */
   take(): Buffer {
     const written = this.#buffer.subarray(0, this.#length);

@@ -1,13 +1,12 @@
 import { MessageWriter } from '../../../adapters/etcd/data-dir/protobuf.ts';
 import { compactionRevisionOf, type Replay } from './replay.ts';
-import { requestToCompact, requestToGrant, requestToWrite } from './wal-requests.ts';
+import { requestToCompact, requestToGrant, writeRequestFor } from './wal-requests.ts';
 import { largestWalRequest } from './wal-versions.ts';
 import type { WalWriter } from './wal-writer.ts';
 
 /** Turns the changes into WAL entries. */
 export class ChangeEntries {
   readonly #replay: Replay;
-  readonly #out = new MessageWriter();
   /** The requests that must precede the next change. */
   readonly #pending: Uint8Array[];
   #bytesUntilCompaction = 0;
@@ -25,13 +24,14 @@ export class ChangeEntries {
       if (this.#bytesUntilCompaction <= 0) this.#planCompaction();
       const change = feed.nextWithoutWaiting() ?? (await feed.next());
       if (change === null) return;
-      const request = requestToWrite(change.events, this.#out);
-      if (request.length > maxRequestBytes) return feed.putBack();
+      const write = (out: MessageWriter) => writeRequestFor(change.events, out);
+      const hasLimit = maxRequestBytes < Infinity;
+      if (hasLimit && write(new MessageWriter()).length > maxRequestBytes) return feed.putBack();
       for (const lease of leases.add(change).added) this.#pending.push(requestToGrant(lease));
       if (this.#pending.length > 0) for (const one of this.#pending.splice(0)) log.addEntry(one);
-      log.addEntry(request);
-      bytes += request.length;
-      this.#bytesUntilCompaction -= request.length;
+      const requestBytes = log.addEntry(write);
+      bytes += requestBytes;
+      this.#bytesUntilCompaction -= requestBytes;
       if (log.isFull) await log.flush();
     }
   }

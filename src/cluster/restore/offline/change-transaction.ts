@@ -101,7 +101,8 @@ const noOverlaps = { hasOverlap: false, recreatedAt: new Map<string, number>() }
 
 /** Finds the keys that a revision both puts and deletes. */
 function overlapsIn(events: readonly StoredEvent[]) {
-  if (events.every(({ kind }) => kind === events[0]?.kind)) return noOverlaps;
+  if (events.length === 1 || events.every(({ kind }) => kind === events[0]?.kind))
+    return noOverlaps;
   const recreatedAt = new Map<string, number>();
   let hasOverlap = false;
   const putAt = new Map<string, number>();

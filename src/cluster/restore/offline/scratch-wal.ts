@@ -12,23 +12,34 @@ import { type NewWal, readNewWal } from './append-requests.ts';
 import { endMarkerRequests } from './wal-requests.ts';
 import { WalWriter } from './wal-writer.ts';
 
+interface FirstWal extends Omit<NewWal, 'written'> {
+  readonly metadata: Buffer;
+  /** Its snapshot record. */
+  readonly marker: Buffer;
+}
+
 /**
  * Gives a scratch member one WAL after another, so that the next can be written while etcd applies
  * the current one. Each starts at a raft snapshot, as if etcd had dropped the earlier entries.
  */
 export class ScratchWal {
   readonly #memberDir: string;
-  readonly #first: NewWal;
+  readonly #first: FirstWal;
   /** The indexes of the snapshot and of the last entry in the WAL that was written last. */
   #indexes: { readonly snapshot: number; readonly last: number } | null = null;
 
-  private constructor(memberDir: string, first: NewWal) {
+  private constructor(memberDir: string, first: FirstWal) {
     this.#memberDir = memberDir;
     this.#first = first;
   }
 
   static async ofNewMember(memberDir: string): Promise<ScratchWal> {
-    return new ScratchWal(memberDir, await readNewWal(join(memberDir, 'wal')));
+    const { written, ...first } = await readNewWal(join(memberDir, 'wal'));
+    const records = [...recordsIn(written)];
+    const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
+    const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
+    if (metadata === undefined || marker === undefined) throw new Error('its WAL has no header');
+    return new ScratchWal(memberDir, { ...first, metadata, marker });
   }
 
   get #nextPath(): string {
@@ -37,11 +48,7 @@ export class ScratchWal {
 
   /** Writes the next WAL where etcd does not look. Returns the index of its last entry. */
   async writeNext(addEntries: (log: WalWriter) => Promise<void>): Promise<number> {
-    const { written, end } = this.#first;
-    const records = [...recordsIn(written)];
-    const metadata = records.find(({ type }) => type === recordTypes.metadata)?.data;
-    const marker = records.findLast(({ type }) => type === recordTypes.snapshot)?.data;
-    if (metadata === undefined || marker === undefined) throw new Error('its WAL has no header');
+    const { end, metadata, marker } = this.#first;
     // The database must not be behind the snapshot, and it may lack the previous WAL's end marker.
     // This WAL therefore repeats the marker.
     const index = this.#indexes ? this.#indexes.last - endMarkerRequests.length : end.index;

@@ -27,10 +27,9 @@ function request(kind: number, content: Uint8Array): Buffer {
   return Buffer.concat([message([kind, content]), header]);
 }
 
-/** The result is valid until `out` is used again. */
-export function requestToWrite(events: readonly StoredEvent[], out: MessageWriter): Uint8Array {
+export function writeRequestFor(events: readonly StoredEvent[], out: MessageWriter): MessageWriter {
   const transaction = out.begin(kinds.transaction);
-  return writeTransaction(out, events).end(transaction).encoded(header).take();
+  return writeTransaction(out, events).end(transaction).encoded(header);
 }
 
 /** A `LeaseGrantRequest` is {TTL = 1, ID = 2}. */

@@ -5,6 +5,9 @@ import { recordTypes } from '../../../adapters/etcd/data-dir/wal-records.ts';
 
 /** The size of the write buffer. */
 const blockBytes = 1024 * 1024;
+const frameHeaderBytes = 8;
+/** A varint may be longer than it needs to be, so the checksum always takes five bytes. */
+const checksumBytes = 5;
 
 /** Where a WAL ends. */
 export interface WalEnd {
@@ -26,13 +29,10 @@ interface WalFile {
 export class WalWriter {
   readonly #file: FileHandle;
   readonly #term: number;
-  readonly #entry = new MessageWriter();
-  readonly #record = new MessageWriter();
+  readonly #block = new MessageWriter();
   #offset: number;
   #crc: number;
   #index: number;
-  #block = Buffer.alloc(2 * blockBytes);
-  #usedBytes = 0;
 
   private constructor(file: FileHandle, { offset, crc, index, term }: WalEnd) {
     this.#file = file;
@@ -61,40 +61,59 @@ export class WalWriter {
   }
 
   get isFull(): boolean {
-    return this.#usedBytes >= blockBytes;
+    return this.#block.length >= blockBytes;
   }
 
-  /** An entry is {Term = 2, Index = 3, Data = 4}. */
-  addEntry(request: Uint8Array): void {
+  /** Adds an entry, which is {Term = 2, Index = 3, Data = 4}. Returns the size of its request. */
+  addEntry(request: Uint8Array | ((out: MessageWriter) => void)): number {
     this.#index += 1;
-    const entry = this.#entry.number(2, this.#term).number(3, this.#index).bytes(4, request);
-    this.add(recordTypes.entry, entry.take());
+    let sizeBytes = 0;
+    this.add(recordTypes.entry, (out) => {
+      const start = out.number(2, this.#term).number(3, this.#index).begin(4);
+      if (typeof request === 'function') request(out);
+      else out.encoded(request);
+      sizeBytes = out.length - start;
+      out.end(start);
+    });
+    return sizeBytes;
   }
 
-  /** Records are padded to a multiple of eight bytes. The length prefix also has the padding. */
-  add(type: number, data: Buffer): void {
-    this.#crc = crc32c(data, this.#crc);
-    const record = this.#record.number(1, type).number(2, this.#crc).bytes(3, data).take();
-    const start = this.#usedBytes;
-    const padding = -record.length & 7;
-    this.#usedBytes += 8 + record.length + padding;
-    if (this.#usedBytes > this.#block.length) {
-      this.#block = Buffer.concat([this.#block], this.#usedBytes);
+  /**
+   * A record is {type = 1, crc = 2, data = 3}, and is padded to a multiple of eight bytes. The
+   * length before it also has the size of the padding.
+   */
+  add(type: number, data: Uint8Array | ((out: MessageWriter) => void)): void {
+    const out = this.#block;
+    const frameAt = out.zeros(frameHeaderBytes);
+    const checksumAt =
+      out
+        .number(1, type)
+        .number(2, 0)
+        .zeros(checksumBytes - 1) - 1;
+    const start = out.begin(3);
+    if (typeof data === 'function') data(out);
+    else out.encoded(data);
+    const dataBytes = out.length - start;
+    const end = out.end(start).length;
+    const recordBytes = end - frameAt - frameHeaderBytes;
+    const padding = -recordBytes & 7;
+    out.zeros(padding);
+    const { buffer } = out;
+    const crc = crc32c(buffer, this.#crc, end - dataBytes, end);
+    this.#crc = crc;
+    for (let at = 0; at < checksumBytes; at += 1) {
+      buffer[checksumAt + at] = ((crc >>> (7 * at)) & 127) | (at < checksumBytes - 1 ? 128 : 0);
     }
-    this.#block.writeUInt32LE(record.length, start);
-    this.#block.writeUInt32LE(padding === 0 ? 0 : (0x80 | padding) * 2 ** 24, start + 4);
-    this.#block.set(record, start + 8);
+    buffer.writeUInt32LE(recordBytes, frameAt);
+    if (padding > 0) buffer[frameAt + frameHeaderBytes - 1] = 0x80 | padding;
   }
 
   async flush(): Promise<void> {
-    const block = this.#block.subarray(0, this.#usedBytes);
+    const block = this.#block.take();
     // On an almost full disk, a write can be partial without an error.
     for (let done = 0; done < block.length; ) {
       done += (await this.#file.write(block, done, null, this.#offset + done)).bytesWritten;
     }
     this.#offset += block.length;
-    this.#usedBytes = 0;
-    // The padding of later records relies on these zeros.
-    block.fill(0);
   }
 }

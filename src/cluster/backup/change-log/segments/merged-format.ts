@@ -53,14 +53,18 @@ export interface MergedContent {
   readonly copies: readonly Uint8Array[];
 }
 
-/** Reads a whole merged object. Throws if its index is damaged. */
+/**
+ * Reads a whole merged object. Throws if its index is damaged. With `skipsKeys`, the index lists
+ * only the segments.
+ */
 export async function readMerged(
   stored: AsyncIterable<Uint8Array>,
   key: SnapshotKey | null,
+  { skipsKeys = false } = {},
 ): Promise<MergedContent> {
   const reader = new ChunkReader(stored);
   try {
-    const index = await takeIndex(reader, key);
+    const index = await takeIndex(reader, key, skipsKeys);
     const copies: Uint8Array[] = [];
     for (const { bytes } of index.segments) copies.push(await reader.take(bytes));
     // Reading to the end lets the connection be used again.
@@ -71,11 +75,18 @@ export async function readMerged(
   }
 }
 
-async function takeIndex(reader: ChunkReader, key: SnapshotKey | null): Promise<KeyIndex> {
+async function takeIndex(
+  reader: ChunkReader,
+  key: SnapshotKey | null,
+  skipsKeys = false,
+): Promise<KeyIndex> {
   const length = Buffer.from(await reader.exactly(lengthBytes, 'its header')).readUInt32BE();
   if (length > maxUnpackedBytes) throw corruptError('its index is too large');
   const text = unpack(await reader.exactly(length, 'its index'), key);
-  const parsed = keyIndexSchema.safeParse(jsonOrNull(text.toString()));
+  // e2d writes the keys last, and they are nearly all of an index.
+  const keysAt = skipsKeys ? text.indexOf(',"puts":') : -1;
+  const json = keysAt < 0 ? text.toString() : `${text.subarray(0, keysAt)},"puts":[],"deletes":[]}`;
+  const parsed = keyIndexSchema.safeParse(jsonOrNull(json));
   if (!parsed.success) throw corruptError('its index has an unknown format');
   return parsed.data;
 }

@@ -126,7 +126,7 @@ export class MergedReader {
   async #copiesIn(open: OpenContent): Promise<ReadonlyMap<string, Uint8Array>> {
     const found = new Map<string, Uint8Array>();
     try {
-      const { index, copies } = await readMerged(await open(), this.#log.key);
+      const { index, copies } = await readMerged(await open(), this.#log.key, { skipsKeys: true });
       for (const [at, { name, bytes }] of index.segments.entries()) {
         const copy = copies[at];
         if (bytes > 0 && copy?.length === bytes) found.set(name, copy);

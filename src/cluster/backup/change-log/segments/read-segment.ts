@@ -98,7 +98,8 @@ class SegmentParser {
       this.#header = checkHeader(parseHeader(bytes.subarray(from, to)), start, hash);
       return null;
     }
-    const [line, pending] = [parseLine(text, from, to), this.#pending];
+    const line = parseLine(text, from, to);
+    const pending = this.#pending;
     if (line === null || this.#footer !== null) throw corruptError('it contains an invalid line');
     if (line.kind === 'event') {
       if (pending === null) throw corruptError('it contains an event without a revision');
