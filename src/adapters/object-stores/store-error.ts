@@ -106,6 +106,10 @@ export function isMissingError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.missing.code;
 }
 
+export function isFullError(error: unknown): boolean {
+  return error instanceof E2dError && error.code === problems.full.code;
+}
+
 export function isUnreachableError(error: unknown): boolean {
   return error instanceof E2dError && error.code === problems.unreachable.code;
 }

@@ -9,7 +9,11 @@ import type { NodeEffects } from '../../../machines/effects.ts';
 import type { ErrorInfo } from '../../../machines/facts.ts';
 import { votersOf } from '../../../machines/quorum.ts';
 import { EtcdError, plainErrorOf } from '../../adapters/etcd/client/etcd-error.ts';
-import { isStoreOutage, storeError } from '../../adapters/object-stores/store-error.ts';
+import {
+  isFullError,
+  isStoreOutage,
+  storeError,
+} from '../../adapters/object-stores/store-error.ts';
 import type { Clock } from '../../base/clock/clock.ts';
 import { anySignal, deadline, hasExpired } from '../../base/clock/deadline.ts';
 import { pause } from '../../base/clock/pause.ts';
@@ -197,10 +201,12 @@ export class BackupSource {
   async #uploadReceived(signal: AbortSignal): Promise<void> {
     if (this.#current === null) return;
     await this.#taking;
-    const { backup } = this.#deps;
+    const [{ backup }, { lineage }] = [this.#deps, this.#current];
     const { place } = (await backup.open()).catalogue.store.objects;
     const limit = deadline(uploadTimeoutMs, signal);
-    await backup.storeReceived(limit).catch((error: unknown) => {
+    await backup.storeReceived(limit).catch(async (error: unknown) => {
+      // S30: the chart prunes only while it is connected, and connecting waits for this upload.
+      if (isFullError(error)) await backup.prune(lineage, limit).catch(() => undefined);
       if (!hasExpired(limit)) throw error;
       throw storeError('unreachable', { place, doing: 'upload the changes', cause: error });
     });

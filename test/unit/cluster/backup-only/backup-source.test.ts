@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import type { PinnedEndpoint } from '../../../../src/adapters/etcd/client/pinned-endpoint.ts';
 import { storeError } from '../../../../src/adapters/object-stores/store-error.ts';
 import { systemClock as clock } from '../../../../src/base/clock/clock.ts';
@@ -32,20 +32,27 @@ function sourceOf(clusterId: string) {
   const storeReceived = async () => {
     if (outage.isFull) throw storeError('full', { place: 's3://b', doing: 'write' });
   };
-  const backup = { open, storeReceived } as unknown as StoreManager;
+  const prune = vi.fn(async () => undefined);
+  const backup = { open, storeReceived, prune } as unknown as StoreManager;
   const log = { info: () => undefined, warn: () => undefined };
   const source = new BackupSource({ urls: external.endpoints, clock, dial, backup, log });
-  return { store, outage, connect: async () => (await source.connect(signal)).identity.lineage };
+  return {
+    store,
+    outage,
+    prune,
+    connect: async () => (await source.connect(signal)).identity.lineage,
+  };
 }
 
 test('S1: a failover during an outage of the backup store keeps the lineage', async () => {
-  const { store, outage, connect } = sourceOf('c1');
+  const { store, outage, prune, connect } = sourceOf('c1');
   const lineage = await connect();
   store.snapshot(10, { lineage, external, hashKv });
   outage.isOn = true;
   await expect(connect()).rejects.toMatchObject({ code: 'E2D_STORE_UNREACHABLE' });
   Object.assign(outage, { isOn: false, isFull: true });
   await expect(connect()).rejects.toMatchObject({ code: 'E2D_STORE_FULL' });
+  expect(prune).toHaveBeenCalledWith(lineage, expect.any(AbortSignal));
   outage.isFull = false;
   expect(await connect()).toBe(lineage);
 });
