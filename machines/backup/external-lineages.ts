@@ -62,6 +62,10 @@ export function originOf(
   };
 }
 
+export function pairsOf(lineages: readonly ExternalLineage[]) {
+  return lineages.flatMap((a, at) => lineages.slice(at + 1).map((b) => [a, b] as const));
+}
+
 /** Returns the last time at which a lineage stored anything. */
 export function lastActiveMs(
   { newest }: Pick<ExternalLineage, 'newest'>,

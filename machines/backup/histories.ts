@@ -36,7 +36,8 @@ export function historiesOfLineage(
       remaining = remaining.slice(snapshots.length);
     }
     const parent = stored[0]?.record.parent;
-    if (external.length === 0) external = externalAncestry(entries, name);
+    if (external.length === 0 && stored.some(isExternal))
+      external = externalAncestry(entries, name);
     const earlier: string | null | undefined = external.includes(name)
       ? external[external.indexOf(name) + 1]
       : null;
@@ -50,7 +51,7 @@ export function historiesOfLineage(
   return histories;
 }
 
-/** Empty unless `e2d backup` wrote the lineage. S26: other clusters are left out. */
+/** S26: lists the lineages of `e2d backup`, except those of other clusters. */
 function externalAncestry(entries: readonly SnapshotEntry[], lineage: string): readonly string[] {
   const all = externalLineages(entries);
   const own = all.find(({ name }) => name === lineage);

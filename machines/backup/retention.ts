@@ -1,6 +1,13 @@
 import { formatExactDuration } from '../durations.ts';
+import { areClones, snapshotsToCompare } from './clones.ts';
 import { defectOf, reportedTestOutcome } from './defects.ts';
-import { externalLineages, lastActiveMs, lineagesOfCluster } from './external-lineages.ts';
+import {
+  type ExternalLineage,
+  externalLineages,
+  lastActiveMs,
+  lineagesOfCluster,
+  pairsOf,
+} from './external-lineages.ts';
 import { currentLineage, endedAncestorsOf } from './lineages.ts';
 import type { SegmentRange, StoreContents } from './planner/types.ts';
 import { type WindowNeeds, windowNeeds } from './restore-window.ts';
@@ -57,7 +64,7 @@ interface LineageFacts extends Pick<StoreContents, 'logs' | 'times'> {
   /** The snapshots that are always kept, each with the reason. */
   readonly always: ReadonlyMap<E2dEntry, string>;
   /** Of those, the ones that also keep their change log. */
-  readonly parallel: ReadonlySet<E2dEntry>;
+  readonly ofClones: ReadonlySet<E2dEntry>;
   readonly chained: ReadonlySet<string>;
   readonly firstOfHour: ReadonlySet<E2dEntry>;
   readonly firstOfDay: ReadonlySet<E2dEntry>;
@@ -65,8 +72,6 @@ interface LineageFacts extends Pick<StoreContents, 'logs' | 'times'> {
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-/** Two copies of `e2d backup` may overlap for this long while one replaces the other. */
-const MAX_OVERLAP_MS = 10 * 60_000;
 /** Pruning fewer snapshots than this at once is never refused, whatever share of them it is. */
 const MASS_PRUNE_THRESHOLD = 5;
 
@@ -97,7 +102,7 @@ export function planRetention(request: RetentionRequest): RetentionPlan {
     );
     const keepsLog = (entry: E2dEntry) =>
       kept.has(entry) &&
-      (entry === growing || facts.parallel.has(entry) || window.withLog.has(entry));
+      (entry === growing || facts.ofClones.has(entry) || window.withLog.has(entry));
     const unchained = entries.filter((entry) => facts.chained.has(entry.id) && !keepsLog(entry));
     return { verdicts, unchained: unchained.map(({ id }) => id), refusal: null };
   }
@@ -143,21 +148,15 @@ export function prunedAncestors({
 }
 
 /**
- * S6: returns the last snapshot of each lineage that ran alongside another for long. It may be all
- * that is left of a cluster, because a clone has the ID of its original.
+ * S6: a clone must not expire the last backup of its original. Returns the last snapshots of both,
+ * and those whose change logs show that they are two clusters.
  */
-function endsOfParallelLineages(entries: readonly SnapshotEntry[], logs: StoreContents['logs']) {
-  const spans = externalLineages(entries).map((one) => ({
-    ...one,
-    endMs: lastActiveMs(one, logs),
-  }));
-  const parallel = spans.filter((a) =>
-    spans.some((b) => {
-      const overlapMs = Math.min(a.endMs, b.endMs) - Math.max(a.sinceMs, b.sinceMs);
-      return a !== b && a.clusterId === b.clusterId && overlapMs > MAX_OVERLAP_MS;
-    }),
-  );
-  return parallel.map(({ newest }) => newest);
+function snapshotsOfClones(entries: readonly SnapshotEntry[], logs: StoreContents['logs']) {
+  const lastOnes = ({ snapshots }: ExternalLineage) =>
+    [snapshots[0], snapshots.find(isIntact), snapshots.find(isProven)].flatMap((one) => one ?? []);
+  return pairsOf(externalLineages(entries))
+    .filter(([a, b]) => areClones(a, b, logs))
+    .flatMap(([a, b]) => [...lastOnes(a), ...lastOnes(b), ...snapshotsToCompare(a, b, logs)]);
 }
 
 function factsOf(request: RetentionRequest): LineageFacts {
@@ -175,7 +174,7 @@ function factsOf(request: RetentionRequest): LineageFacts {
   };
   keepAlways(lineageEntries[0], 'Newest snapshot of its lineage.');
   keepAlways(intact[0], 'Newest snapshot of its lineage without a known defect.');
-  const verified = lineageEntries.find(({ proof }) => proof?.outcome === 'proven');
+  const verified = lineageEntries.find(isProven);
   keepAlways(verified, 'Newest restore-tested snapshot of its lineage.');
   keepAlways(
     lineageEntries.find(({ id }) => id === underTestId),
@@ -187,12 +186,12 @@ function factsOf(request: RetentionRequest): LineageFacts {
     keepAlways(abandoned, 'Last snapshot before a rollback.');
     keepAlways(since, 'First snapshot after a rollback.');
   }
-  const parallel = new Set(endsOfParallelLineages(entries, logs));
-  for (const entry of parallel) {
-    keepAlways(entry, 'Last snapshot of a lineage that ran alongside another, perhaps of a clone.');
+  const ofClones = new Set(snapshotsOfClones(entries, logs));
+  for (const entry of ofClones) {
+    keepAlways(entry, 'Two clusters with the same ID wrote to the backup store at that time.');
   }
   return {
-    parallel,
+    ofClones,
     entries: all,
     logs,
     times,
@@ -206,6 +205,7 @@ function factsOf(request: RetentionRequest): LineageFacts {
 }
 
 const isIntact = (entry: E2dEntry): boolean => defectOf(entry) === null;
+const isProven = ({ proof }: E2dEntry): boolean => proof?.outcome === 'proven';
 
 /**
  * Returns the minimum age of each snapshot, in a way that tolerates wrong clocks. The age is the

@@ -98,12 +98,12 @@ export const backupOnlyGuards: readonly Guard[] = [
   {
     id: 'S6-external-clone',
     rule: 'S6',
-    guard: 'retention keeps the end of a lineage that ran alongside another',
+    guard: 'retention keeps the last snapshots of a cluster and its clone',
     prevents: 'A clone expires the last backup of its original.',
     file: 'machines/backup/retention.ts',
-    find: 'overlapMs > MAX_OVERLAP_MS',
+    find: 'areClones(a, b, logs)',
     without: 'false',
-    caughtBy: inLineages('keeps the end of a lineage that ran for long'),
+    caughtBy: inLineages('a clone prunes neither its original'),
   },
   {
     id: 'S22-external-failover',

@@ -1,14 +1,16 @@
 import { largest } from '../../largest.ts';
+import { areClones, lastSnapshotBy, snapshotsToCompare } from '../clones.ts';
 import {
   type ExternalLineage,
   externalLineages,
   lastActiveMs,
   lineagesOfCluster,
+  pairsOf,
 } from '../external-lineages.ts';
 import { type History, historyOf } from '../histories.ts';
 import { currentLineage } from '../lineages.ts';
-import { describePointInTime, isBefore } from '../point-in-time.ts';
-import { byTime, type E2dEntry, takenAtMs } from '../snapshot-order.ts';
+import { describePointInTime } from '../point-in-time.ts';
+import { byTime, type E2dEntry } from '../snapshot-order.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusePoint } from './refusals.ts';
 import { newestIn } from './runs.ts';
@@ -18,8 +20,6 @@ import type { Outcome, Refusal, Requester, StoreContents, Unread } from './types
 const maxCompared = 16;
 /** Snapshots and segment names are dated in whole seconds. */
 const secondMs = 1_000;
-/** Two copies that back up one cluster can differ by this much, in their clocks or their lag. */
-const toleranceMs = 30_000;
 
 /**
  * S26: chooses the lineage of `e2d backup` for a request that names none. The one that started last
@@ -44,6 +44,9 @@ export function activeExternalLineage(
   const overlapping = compared.filter(
     (one) => one === last || lastActiveMs(one, logs) >= last.sinceMs + secondMs,
   );
+  const toCompare = pairsOf(overlapping).flatMap(([a, b]) => snapshotsToCompare(a, b, logs));
+  const uncompared = unreadLogs(toCompare, logs);
+  if (uncompared !== null) return uncompared;
   const endMs = largest(overlapping.map((one) => lastActiveMs(one, logs)));
   if (areOfSeveralClusters(overlapping, logs))
     return ambiguous(overlapping.map(({ name }) => name));
@@ -63,61 +66,12 @@ function unreadLogs(snapshots: readonly E2dEntry[], logs: StoreContents['logs'])
 }
 
 function areOfSeveralClusters(lineages: readonly ExternalLineage[], logs: StoreContents['logs']) {
-  return lineages.some((one) =>
-    lineages.some(
-      (other) => one.clusterId !== other.clusterId || (one !== other && isAhead(one, other, logs)),
-    ),
-  );
+  return pairsOf(lineages).some(([a, b]) => a.clusterId !== b.clusterId || areClones(a, b, logs));
 }
 
 function lastRevision({ newest }: ExternalLineage, logs: StoreContents['logs']): number {
   const log = logs.get(newest.id);
   return Math.max(newest.record.revision, log === undefined ? 0 : newestIn(log));
-}
-
-/**
- * Tells whether, while both ran, a lineage had a revision that the other still lacked some time
- * later. They are then of two clusters, because a clone has the cluster ID of its original.
- */
-function isAhead(one: ExternalLineage, other: ExternalLineage, logs: StoreContents['logs']) {
-  const fromMs = other.sinceMs + toleranceMs;
-  if (lastActiveMs(one, logs) < fromMs) return false;
-  const others = progressOf(other, logs);
-  const [ownBy, othersBy] = [revisionsOver(progressOf(one, logs)), revisionsOver(others)];
-  // A copy that was disconnected needs a moment to catch up.
-  return others.some(
-    ({ atMs }) =>
-      atMs - toleranceMs >= fromMs && ownBy(atMs - toleranceMs) > othersBy(atMs + toleranceMs),
-  );
-}
-
-interface Progress {
-  readonly atMs: number;
-  readonly revision: number;
-}
-
-/** Returns the revisions that a lineage is known to have had, sorted by time. */
-function progressOf({ snapshots }: ExternalLineage, logs: StoreContents['logs']): Progress[] {
-  const known = snapshots.flatMap((entry) => {
-    const { listed = [], coverage = [] } = logs.get(entry.id) ?? {};
-    return [
-      { atMs: takenAtMs(entry), revision: entry.record.revision },
-      ...listed.map(({ seenMs, last }) => ({ atMs: seenMs, revision: last })),
-      ...coverage.filter(({ kind }) => kind === 'idle'),
-    ];
-  });
-  return known.sort((a, b) => a.atMs - b.atMs);
-}
-
-/** Returns a function that gives the highest revision up to a time. The times must not decrease. */
-function revisionsOver(progress: readonly Progress[]): (timeMs: number) => number {
-  let [at, highest] = [0, 0];
-  return (timeMs) => {
-    for (let next = progress[at]; next && next.atMs <= timeMs; next = progress[++at]) {
-      highest = Math.max(highest, next.revision);
-    }
-    return highest;
-  };
 }
 
 /**
@@ -137,14 +91,17 @@ export function planAmongCopies(
   const named = ({ lineage }: History) => all.filter(({ name }) => name === lineage);
   const [[chosen], [own]] = [named(history), lived.flatMap(named)];
   if (point.kind !== 'time' || chosen === undefined || own === undefined) return null;
-  const begun = mostRecent(all.filter((one) => one !== chosen && isBefore(one.oldest, point)));
+  const begun = mostRecent(all.filter((one) => one !== chosen && one.sinceMs <= point.timeMs));
   const isReplaced = chosen.clusterId !== own.clusterId;
   if (begun.length === 0 && !isReplaced) return null;
   const replaced = all.filter(({ clusterId }) => isReplaced && clusterId === chosen.clusterId);
   const lastOnes = [chosen, ...begun, ...mostRecent(replaced)].map(({ newest }) => newest);
   const running = begun.filter((one) => lastActiveMs(one, logs) + secondMs >= point.timeMs);
   const copies = [chosen, ...running];
-  const covering = running.length === 0 ? [] : copies.flatMap((one) => lastBefore(point, one));
+  const covering = [
+    ...(running.length === 0 ? [] : copies.flatMap((one) => lastSnapshotBy(point.timeMs, one))),
+    ...pairsOf(copies).flatMap(([a, b]) => snapshotsToCompare(a, b, logs)),
+  ];
   const unread = unreadLogs(lastOnes, logs) ?? unreadLogs(covering, logs);
   if (unread !== null) return unread;
   const refuse = (why: string) =>
@@ -162,8 +119,4 @@ export function planAmongCopies(
     if (outcome.kind !== 'refusal') return outcome;
   }
   return null;
-}
-
-function lastBefore(point: Point, { snapshots }: ExternalLineage): readonly E2dEntry[] {
-  return snapshots.filter((entry) => isBefore(entry, point)).slice(0, 1);
 }

@@ -87,7 +87,21 @@ describe('S26: the planner', () => {
     const later = store.snapshot(1_000, { ...origin, takenAtMs: second(900) });
     await store.log(later, 1_005);
     expect(await lineageFor(store, at(150))).toBe('refusal');
+    expect(await lineageFor(store, { kind: 'latest' })).toBe('refusal');
     expect(await lineageFor(store, at(150), 'l1')).toBe('l1');
+  });
+
+  test('does not take a copy that was catching up for a clone', async () => {
+    const { store } = await storeWith([10, 300]);
+    const copy = await snapshotIn(store, 'l2', 20);
+    const late = (toMs: number) => ({ value: '', seen: { fromMs: second(20), toMs } });
+    await store.segment(copy, [late(second(100))]);
+    await store.segment(
+      copy,
+      Array.from({ length: 130 }, () => late(second(150))),
+    );
+    await store.log(copy, 250);
+    expect(await lineageFor(store, { kind: 'latest' })).toBe('l1');
   });
 
   test('does not answer from another cluster for a time that its own cluster lacks', async () => {
@@ -179,19 +193,30 @@ describe('retention', () => {
     expect(pruned).toEqual(['l1']);
   });
 
-  test.each([
-    ['prunes a lineage that ran briefly', 550, []],
-    ['S6: keeps the end of a lineage that ran for long', 700, ['snapshot', 'log']],
-  ])('%s alongside a possible clone', async (_, lastSecond, kept) => {
-    const store = new BackupFixture();
-    const original = await snapshotIn(store, 'l1', 1);
-    store.record(original, { kind: 'idle', atMs: second(lastSecond) });
-    for (const revision of [10, 2_000, 2_100, 2_200]) await snapshotIn(store, 'l2', revision);
+  /** The lineage `l2` starts while `l1` runs, and goes on for long after it. */
+  async function prunedAlongside(revisionOfSecond: number) {
+    const { store, ids } = await storeWith([100, 120]);
+    const [original] = (await store.reader()).listing.entries;
+    store.record(original.record, { kind: 'idle', atMs: second(700) });
+    const external = originOf([original], 'l2', original.record.external);
+    const origin = { lineage: 'l2', parent: null, external, takenAtMs: second(130) };
+    store.record(store.snapshot(revisionOfSecond, origin), { kind: 'idle', atMs: second(700) });
+    for (const revision of [2_000, 2_100, 2_200]) await snapshotIn(store, 'l2', revision);
     const newest = await snapshotIn(store, 'l2', 2_300);
-    await prune(store, [original.id, newest.id], { nowMs: second(2_310) });
-    const has = (part: string) =>
-      store.objects.keys.some((key) => key.includes(`${original.id}/${part}`));
-    expect([has('e2d.json') && 'snapshot', has('0') && 'log'].filter(Boolean)).toEqual(kept);
+    await store.log(newest, 2_305);
+    const pruned = await prune(store, [...ids, newest.id], { nowMs: second(2_310) });
+    return { store, pruned };
+  }
+
+  test('prunes a copy that ran alongside this one', async () => {
+    expect((await prunedAlongside(120)).pruned).toContain('l1');
+  });
+
+  test('S6: a clone prunes neither its original nor what tells the two apart', async () => {
+    const { store, pruned } = await prunedAlongside(5);
+    expect(pruned).not.toContain('l1');
+    expect(await lineageFor(store, { kind: 'latest' })).toBe('refusal');
+    expect(await lineageFor(store, at(110), 'l1')).toBe('l1');
   });
 
   test('S30: keeps a copy that started before the window and ran into it', async () => {

@@ -1,0 +1,80 @@
+/**
+ * A clone has the cluster ID of its original. If `e2d backup` backs up both into one store, only
+ * their revisions tell them apart, and only for as long as the change logs are kept.
+ */
+import { type ExternalLineage, lastActiveMs } from './external-lineages.ts';
+import type { StoreContents } from './planner/types.ts';
+import { type E2dEntry, takenAtMs } from './snapshot-order.ts';
+
+type Logs = StoreContents['logs'];
+
+/** Two copies that back up one cluster can differ by this much, in their clocks or their lag. */
+const toleranceMs = 30_000;
+
+/** Tells whether one of the lineages is shown to be of a clone of the other's cluster. */
+export function areClones(a: ExternalLineage, b: ExternalLineage, logs: Logs): boolean {
+  if (a === b || a.clusterId !== b.clusterId) return false;
+  const endMs = endOfOverlapMs(a, b, logs);
+  if (endMs < Math.max(a.sinceMs, b.sinceMs)) return false;
+  return isAhead(a, b, logs) || isAhead(b, a, logs);
+}
+
+/** Returns the snapshots whose change logs cover the last moment at which both lineages ran. */
+export function snapshotsToCompare(a: ExternalLineage, b: ExternalLineage, logs: Logs) {
+  const endMs = endOfOverlapMs(a, b, logs);
+  return [a, b].flatMap((one) => lastSnapshotBy(endMs, one));
+}
+
+/** Returns one snapshot, or none. */
+export function lastSnapshotBy(timeMs: number, { snapshots }: ExternalLineage): E2dEntry[] {
+  return snapshots.filter((entry) => takenAtMs(entry) <= timeMs).slice(0, 1);
+}
+
+function endOfOverlapMs(a: ExternalLineage, b: ExternalLineage, logs: Logs): number {
+  return Math.min(lastActiveMs(a, logs), lastActiveMs(b, logs));
+}
+
+/** Tells whether a lineage had a revision that the other still lacked some time later. */
+function isAhead(one: ExternalLineage, other: ExternalLineage, logs: Logs): boolean {
+  const [fromMs, untilMs] = [other.sinceMs + toleranceMs, lastActiveMs(one, logs)];
+  if (untilMs < fromMs) return false;
+  const others = progressOf(other, logs);
+  const [ownBy, othersBy] = [revisionsOver(progressOf(one, logs)), revisionsOver(others)];
+  // A copy that was disconnected stores old revisions, so that counts only if it never catches up.
+  const last = others.findLast(({ atMs }) => atMs <= untilMs + toleranceMs);
+  return others
+    .filter((point) => (point.isCurrent || point === last) && point.atMs - toleranceMs >= fromMs)
+    .some(({ atMs }) => ownBy(atMs - toleranceMs) > othersBy(atMs + toleranceMs));
+}
+
+interface Progress {
+  readonly atMs: number;
+  readonly revision: number;
+  /** True if the cluster had no later revision at that time. */
+  readonly isCurrent: boolean;
+}
+
+/** Returns the revisions that a lineage is known to have had, sorted by time. */
+function progressOf({ snapshots }: ExternalLineage, logs: Logs): readonly Progress[] {
+  const known = snapshots.flatMap((entry) => {
+    const { listed = [], coverage = [] } = logs.get(entry.id) ?? {};
+    const idle = coverage.filter(({ kind }) => kind === 'idle');
+    return [
+      { atMs: takenAtMs(entry), revision: entry.record.revision, isCurrent: true },
+      ...idle.map(({ atMs, revision }) => ({ atMs, revision, isCurrent: true })),
+      ...listed.map(({ seenMs, last }) => ({ atMs: seenMs, revision: last, isCurrent: false })),
+    ];
+  });
+  return known.sort((a, b) => a.atMs - b.atMs);
+}
+
+/** Returns a function that gives the highest revision up to a time. The times must not decrease. */
+function revisionsOver(progress: readonly Progress[]): (timeMs: number) => number {
+  let [at, highest] = [0, 0];
+  return (timeMs) => {
+    for (let next = progress[at]; next && next.atMs <= timeMs; next = progress[++at]) {
+      highest = Math.max(highest, next.revision);
+    }
+    return highest;
+  };
+}
