@@ -2,17 +2,14 @@
  * A clone has the cluster ID of its original. If `e2d backup` backs up both into one store, only
  * their revisions tell them apart, and only for as long as the change logs are kept.
  */
-import { type ExternalLineage, lastActiveMs } from './external-lineages.ts';
-import type { StoreContents } from './planner/types.ts';
+import { type ExternalLineage, type ListedLogs, lastActiveMs } from './external-lineages.ts';
 import { type E2dEntry, takenAtMs } from './snapshot-order.ts';
-
-type Logs = StoreContents['logs'];
 
 /** Two copies that back up one cluster can differ by this much, in their clocks or their lag. */
 const toleranceMs = 30_000;
 
 /** Tells whether one of the lineages is shown to be of a clone of the other's cluster. */
-export function areClones(a: ExternalLineage, b: ExternalLineage, logs: Logs): boolean {
+export function areClones(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs): boolean {
   if (a === b || a.clusterId !== b.clusterId) return false;
   const endMs = endOfOverlapMs(a, b, logs);
   if (endMs < Math.max(a.sinceMs, b.sinceMs)) return false;
@@ -20,7 +17,7 @@ export function areClones(a: ExternalLineage, b: ExternalLineage, logs: Logs): b
 }
 
 /** Returns the snapshots whose change logs cover the last moment at which both lineages ran. */
-export function snapshotsToCompare(a: ExternalLineage, b: ExternalLineage, logs: Logs) {
+export function snapshotsToCompare(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs) {
   const endMs = endOfOverlapMs(a, b, logs);
   return [a, b].flatMap((one) => lastSnapshotBy(endMs, one));
 }
@@ -30,12 +27,12 @@ export function lastSnapshotBy(timeMs: number, { snapshots }: ExternalLineage): 
   return snapshots.filter((entry) => takenAtMs(entry) <= timeMs).slice(0, 1);
 }
 
-function endOfOverlapMs(a: ExternalLineage, b: ExternalLineage, logs: Logs): number {
+function endOfOverlapMs(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs): number {
   return Math.min(lastActiveMs(a, logs), lastActiveMs(b, logs));
 }
 
 /** Tells whether a lineage had a revision that the other still lacked some time later. */
-function isAhead(one: ExternalLineage, other: ExternalLineage, logs: Logs): boolean {
+function isAhead(one: ExternalLineage, other: ExternalLineage, logs: ListedLogs): boolean {
   const [fromMs, untilMs] = [other.sinceMs + toleranceMs, lastActiveMs(one, logs)];
   if (untilMs < fromMs) return false;
   const others = progressOf(other, logs);
@@ -55,7 +52,7 @@ interface Progress {
 }
 
 /** Returns the revisions that a lineage is known to have had, sorted by time. */
-function progressOf({ snapshots }: ExternalLineage, logs: Logs): readonly Progress[] {
+function progressOf({ snapshots }: ExternalLineage, logs: ListedLogs): readonly Progress[] {
   const known = snapshots.flatMap((entry) => {
     const { listed = [], coverage = [] } = logs.get(entry.id) ?? {};
     const idle = coverage.filter(({ kind }) => kind === 'idle');

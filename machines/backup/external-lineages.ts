@@ -1,5 +1,6 @@
 import { largest } from '../largest.ts';
-import type { StoreContents } from './planner/types.ts';
+import type { Segment } from './change-log-segments.ts';
+import type { CoverageRecord } from './coverage-records.ts';
 import type { SnapshotEntry } from './snapshot-entry.ts';
 import {
   byTime,
@@ -21,6 +22,12 @@ export interface ExternalLineage extends Required<ExternalOrigin> {
   readonly newest: E2dEntry;
   readonly oldest: E2dEntry;
 }
+
+/** What a listing shows of the change logs that have been read, by snapshot ID. */
+export type ListedLogs = ReadonlyMap<
+  string,
+  { readonly listed: readonly Segment[]; readonly coverage: readonly CoverageRecord[] }
+>;
 
 export function isExternal(entry: SnapshotEntry): entry is E2dEntry {
   return isE2dEntry(entry) && entry.record.external !== undefined;
@@ -69,7 +76,7 @@ export function pairsOf(lineages: readonly ExternalLineage[]) {
 /** Returns the last time at which a lineage stored anything. */
 export function lastActiveMs(
   { newest }: Pick<ExternalLineage, 'newest'>,
-  logs: StoreContents['logs'],
+  logs: ListedLogs,
 ): number {
   const { listed = [], coverage = [] } = logs.get(newest.id) ?? {};
   const times = [...listed.map(({ seenMs }) => seenMs), ...coverage.map(({ atMs }) => atMs)];
@@ -84,7 +91,7 @@ export function lastActiveMs(
 export function lineagesOfCluster(
   own: ExternalLineage,
   all: readonly ExternalLineage[],
-  logs: StoreContents['logs'] = new Map(),
+  logs: ListedLogs = new Map(),
 ): readonly ExternalLineage[] {
   const ranLater = all.filter((one) => lastActiveMs(one, logs) >= own.clusterSinceMs);
   const laterIds = new Set(ranLater.map(({ clusterId }) => clusterId));
