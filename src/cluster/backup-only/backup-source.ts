@@ -38,6 +38,7 @@ const checkEveryMs = 2_000;
 /** An election takes less. A member that fails for longer is replaced by another. */
 const maxFailingMs = 5_000;
 const uploadTimeoutMs = 30_000;
+const pruneEveryMs = 60_000;
 const finishTimeoutMs = 45_000;
 const finalHashTimeoutMs = 10_000;
 
@@ -63,6 +64,7 @@ export class BackupSource {
   #storedAtStart: readonly ExternalLineage[] | undefined;
   /** Settles once the latest snapshot is either stored or removed again. */
   #taking: Promise<unknown> = Promise.resolve();
+  #prunedAtMs = -Infinity;
 
   constructor(deps: SourceDeps) {
     this.#deps = deps;
@@ -105,8 +107,19 @@ export class BackupSource {
       return { identity, reading };
     } catch (error) {
       endpoint.close();
+      if (isFullError(error)) await this.#makeRoom(signal);
       throw error;
     }
+  }
+
+  /** S30: the chart prunes only while it is connected, and connecting waits for an upload. */
+  async #makeRoom(signal: AbortSignal): Promise<void> {
+    const { backup, clock, log } = this.#deps;
+    if (this.#current === null || clock.nowMs() - this.#prunedAtMs < pruneEveryMs) return;
+    await backup
+      .prune(this.#current.lineage, signal)
+      .catch((error: unknown) => log.warn(`Cannot prune the full backup store: ${textOf(error)}`));
+    this.#prunedAtMs = clock.nowMs();
   }
 
   /** Checks the source until the connection is lost, and then resolves to the cause. */
@@ -201,12 +214,10 @@ export class BackupSource {
   async #uploadReceived(signal: AbortSignal): Promise<void> {
     if (this.#current === null) return;
     await this.#taking;
-    const [{ backup }, { lineage }] = [this.#deps, this.#current];
+    const { backup } = this.#deps;
     const { place } = (await backup.open()).catalogue.store.objects;
     const limit = deadline(uploadTimeoutMs, signal);
-    await backup.storeReceived(limit).catch(async (error: unknown) => {
-      // S30: the chart prunes only while it is connected, and connecting waits for this upload.
-      if (isFullError(error)) await backup.prune(lineage, limit).catch(() => undefined);
+    await backup.storeReceived(limit).catch((error: unknown) => {
       if (!hasExpired(limit)) throw error;
       throw storeError('unreachable', { place, doing: 'upload the changes', cause: error });
     });
