@@ -11,9 +11,21 @@ const toleranceMs = 30_000;
 /** Tells whether one of the lineages is shown to be of a clone of the other's cluster. */
 export function areClones(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs): boolean {
   if (a === b || a.clusterId !== b.clusterId) return false;
-  const endMs = endOfOverlapMs(a, b, logs);
-  if (endMs < Math.max(a.sinceMs, b.sinceMs)) return false;
-  return isAhead(a, b, logs) || isAhead(b, a, logs);
+  const [startMs, endMs] = [Math.max(a.sinceMs, b.sinceMs), endOfOverlapMs(a, b, logs)];
+  if (endMs < startMs) return false;
+  const during = logsBetween(startMs, endMs + 2 * toleranceMs, [a, b], logs);
+  const runOf = (one: ExternalLineage): Run => ({
+    sinceMs: one.sinceMs,
+    untilMs: lastActiveMs(one, logs),
+    progress: progressOf(one, during),
+  });
+  const [first, second] = [runOf(a), runOf(b)];
+  return isAhead(first, second) || isAhead(second, first);
+}
+
+/** Tells whether both lineages ran at the same time, even if their clocks differ a little. */
+export function haveOverlapped(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs): boolean {
+  return endOfOverlapMs(a, b, logs) > Math.max(a.sinceMs, b.sinceMs) + toleranceMs;
 }
 
 /** Returns the snapshots whose change logs cover the last moment at which both lineages ran. */
@@ -31,12 +43,31 @@ function endOfOverlapMs(a: ExternalLineage, b: ExternalLineage, logs: ListedLogs
   return Math.min(lastActiveMs(a, logs), lastActiveMs(b, logs));
 }
 
+/** A week of change logs is too much to sort again for each pair of lineages. */
+function logsBetween(
+  fromMs: number,
+  toMs: number,
+  lineages: readonly ExternalLineage[],
+  logs: ListedLogs,
+): ListedLogs {
+  const snapshots = lineages.flatMap((one) => [
+    ...lastSnapshotBy(fromMs, one),
+    ...one.snapshots.filter((entry) => takenAtMs(entry) > fromMs && takenAtMs(entry) <= toMs),
+  ]);
+  return new Map(snapshots.map(({ id }) => [id, logs.get(id) ?? { listed: [], coverage: [] }]));
+}
+
+interface Run {
+  readonly sinceMs: number;
+  readonly untilMs: number;
+  readonly progress: readonly Progress[];
+}
+
 /** Tells whether a lineage had a revision that the other still lacked some time later. */
-function isAhead(one: ExternalLineage, other: ExternalLineage, logs: ListedLogs): boolean {
-  const [fromMs, untilMs] = [other.sinceMs + toleranceMs, lastActiveMs(one, logs)];
+function isAhead({ untilMs, progress }: Run, { sinceMs, progress: others }: Run): boolean {
+  const fromMs = sinceMs + toleranceMs;
   if (untilMs < fromMs) return false;
-  const others = progressOf(other, logs);
-  const [ownBy, othersBy] = [revisionsOver(progressOf(one, logs)), revisionsOver(others)];
+  const [ownBy, othersBy] = [revisionsOver(progress), revisionsOver(others)];
   // A copy that was disconnected stores old revisions, so that counts only if it never catches up.
   const last = others.findLast(({ atMs }) => atMs <= untilMs + toleranceMs);
   return others

@@ -1,5 +1,5 @@
 import { largest } from '../../largest.ts';
-import { areClones, lastSnapshotBy, snapshotsToCompare } from '../clones.ts';
+import { areClones, haveOverlapped, lastSnapshotBy, snapshotsToCompare } from '../clones.ts';
 import {
   type ExternalLineage,
   externalLineages,
@@ -50,9 +50,15 @@ export function activeExternalLineage(
   const endMs = largest(overlapping.map((one) => lastActiveMs(one, logs)));
   if (areOfSeveralClusters(overlapping, logs))
     return ambiguous(overlapping.map(({ name }) => name));
+  const lastToStop = overlapping.filter((one) => lastActiveMs(one, logs) >= endMs - secondMs);
+  // The copy that stopped last may still have been catching up with another.
   const [active = last] = overlapping
-    .filter((one) => lastActiveMs(one, logs) >= endMs - secondMs)
-    .sort((a, b) => lastRevision(b, logs) - lastRevision(a, logs));
+    .filter((one) => lastToStop.some((other) => one === other || haveOverlapped(one, other, logs)))
+    .sort(
+      (a, b) =>
+        lastRevision(b, logs) - lastRevision(a, logs) ||
+        lastActiveMs(b, logs) - lastActiveMs(a, logs),
+    );
   return active.name;
 }
 

@@ -104,6 +104,14 @@ describe('S26: the planner', () => {
     expect(await lineageFor(store, { kind: 'latest' })).toBe('l1');
   });
 
+  test('takes the latest writes from a copy that stopped before another had caught up', async () => {
+    const { store } = await storeWith([10, 200]);
+    const copy = await snapshotIn(store, 'l2', 20);
+    await store.log(copy, 30);
+    await store.segment(copy, [{ value: '', seen: { fromMs: second(30), toMs: second(260) } }]);
+    expect(await lineageFor(store, { kind: 'latest' })).toBe('l1');
+  });
+
   test('does not answer from another cluster for a time that its own cluster lacks', async () => {
     const { store } = await storeWith([10, 30], [20, 70, { clusterId: 'c2' }], [80, 90]);
     expect(await lineageFor(store, at(50))).toBe('refusal');
