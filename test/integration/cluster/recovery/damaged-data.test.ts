@@ -21,11 +21,13 @@ const loseWalDisk = (node: TestNode) => rm(walDirOf(node), { recursive: true });
 /** A cluster whose backup holds only what the test saves, so that it is known what may be lost. */
 class Scenario {
   readonly cluster: TestCluster;
+  readonly #shelf;
   #round = 0;
 
   constructor(size: number, { hasWalDisk = false } = {}) {
     const { shelf, remove } = fileTestStore();
     onTestFinished(remove);
+    this.#shelf = shelf;
     const manual = ['--snapshot-interval', '1h', '--backup-delay', 'off'];
     const flags = [...shelf.flags, ...manual, '--health-check-timeout', '5m'];
     this.cluster = new TestCluster({ size, flags });
@@ -53,6 +55,18 @@ class Scenario {
       });
     }
     return appPairs(endpoint);
+  }
+
+  /** Waits for the snapshot that a new lineage gets automatically. */
+  async awaitFirstSnapshot(): Promise<void> {
+    const { lineage } = await waitUntil(
+      async () => {
+        const { cluster } = await this.cluster.node(0).report();
+        return cluster.lineage === null ? null : cluster;
+      },
+      { what: 'the cluster has a lineage', withinMs },
+    );
+    await this.#shelf.hasSnapshot(0, { lineage, cluster: this.cluster });
   }
 
   async backUp(): Promise<void> {
@@ -226,6 +240,9 @@ test('a damaged WAL in a cluster of one is recovered from its database', async (
   const scenario = new Scenario(1);
   const { nodes } = scenario.cluster;
   for (const damage of [flipWalByte, zeroWalPage, zeroWalValue]) {
+    // A snapshot that has all the writes would be preferred to the damaged disk.
+    await scenario.expectHealthy();
+    await scenario.awaitFirstSnapshot();
     const pairs = await scenario.write();
     await scenario.damage(damage, nodes);
     const [report] = await scenario.diagnosis(nodes);
