@@ -34,7 +34,7 @@ export function planRestore(
     if (request.kind === 'snapshot' || request.kind === 'latest') return planLatest(contents, own);
     const lived = historiesOf(contents.entries, own);
     if ('kind' in lived) return lived;
-    const history = historyAt(request, contents, own);
+    const history = chooseHistory(request, lived, contents);
     if ('kind' in history) return history;
     // An operator who names a lineage may know that the others are of a clone.
     const isNamed = requester.isLineageCertain && requester.lineages[0] === history.lineage;
@@ -70,11 +70,18 @@ export function historiesOf(
 /** Finds the history that the cluster was in at a point, even if it was rolled back later. */
 export function historyAt(
   point: Point,
-  { entries }: StoreContents,
+  contents: StoreContents,
   requester: Requester,
 ): History | Refusal {
-  const histories = historiesOf(entries, requester);
-  if ('kind' in histories) return histories;
+  const histories = historiesOf(contents.entries, requester);
+  return 'kind' in histories ? histories : chooseHistory(point, histories, contents);
+}
+
+function chooseHistory(
+  point: Point,
+  histories: readonly History[],
+  { entries }: StoreContents,
+): History | Refusal {
   const history =
     histories[historyIndexAt(point, histories)] ?? historiesFor(point, histories).at(-1);
   const pointText = describePointInTime(point);
