@@ -4,6 +4,7 @@ import { E2dError, textWithRemedy } from '../../base/errors/e2d-error.ts';
 import type { Bounds, ObjectStore } from './object-store.ts';
 import { untilAborted } from './retry.ts';
 import { type StoreCheck, storeChecks, type TestArea } from './store-checks.ts';
+import { isUnreachableError } from './store-error.ts';
 
 const cleanupTimeoutMs = 30_000;
 
@@ -67,7 +68,7 @@ async function runCheck(check: StoreCheck, area: TestArea): Promise<CheckResult>
   const problem = await check.run(area).catch((error: unknown) => {
     area.bounds.signal.throwIfAborted();
     // An outage says nothing about what the service supports (S1).
-    if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
+    if (!(error instanceof E2dError) || isUnreachableError(error)) throw error;
     return textWithRemedy(error);
   });
   if (problem === null) return resultOf(check, 'passed');

@@ -18,7 +18,7 @@ export async function lineageToContinue(
   const { evidence, claim } = found;
   const doubt = await whyUnproved(evidence, comparison).catch((error: unknown) => {
     if (isUnreachableError(error)) throw error;
-    // One unreadable object must not stop the backup for good (S28).
+    // One unreadable object must not stop the backup permanently (S28).
     return `the comparison failed: ${textOf(error).replace(/\.$/, '')}`;
   });
   if (doubt !== null) return `lineage ${evidence.lineage} cannot be continued: ${doubt}`;

@@ -5,6 +5,7 @@ import {
   type StoreReport,
 } from '../../adapters/object-stores/check-store.ts';
 import type { Bounds } from '../../adapters/object-stores/object-store.ts';
+import { isUnreachableError } from '../../adapters/object-stores/store-error.ts';
 import { E2dError, textWithRemedy } from '../../base/errors/e2d-error.ts';
 import { searchVersions, undetectedConsequence } from './listing/hidden-backups.ts';
 import type { OpenSnapshots } from './open-snapshots.ts';
@@ -88,7 +89,7 @@ function runCheck(
 ): Promise<Finding | null> {
   return run(snapshots, bounds).catch((error: unknown) => {
     bounds.signal.throwIfAborted();
-    if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
+    if (!(error instanceof E2dError) || isUnreachableError(error)) throw error;
     return { ...onError, problem: textWithRemedy(error) };
   });
 }

@@ -5,7 +5,7 @@ import { isNested, nestedWalName } from './member-layout.ts';
 /** The types of the records in etcd's write-ahead log (field 1 of each). */
 export const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
-const frameHeaderBytes = 8;
+export const frameHeaderBytes = 8;
 const walName = /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/;
 
 /** Lists the WAL files, oldest first, as paths relative to `directory`. */

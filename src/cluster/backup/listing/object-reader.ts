@@ -4,6 +4,7 @@ import type {
   ObjectStore,
   StoredObject,
 } from '../../../adapters/object-stores/object-store.ts';
+import { isUnreachableError } from '../../../adapters/object-stores/store-error.ts';
 import { E2dError, textOf } from '../../../base/errors/e2d-error.ts';
 import { truncateText } from '../../../base/errors/sanitize.ts';
 
@@ -59,7 +60,7 @@ export class ObjectReader<Value> {
       return text === null ? tooLarge : parse(text, this.#schema, this.#writer);
     } catch (error) {
       bounds.signal.throwIfAborted();
-      if (!(error instanceof E2dError) || error.code === 'E2D_STORE_UNREACHABLE') throw error;
+      if (!(error instanceof E2dError) || isUnreachableError(error)) throw error;
       const isMissing = error.code === 'E2D_STORE_MISSING';
       const problem = isMissing
         ? 'was deleted while it was being read'

@@ -1,11 +1,10 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { crc32c } from '../../../adapters/etcd/data-dir/crc32c.ts';
 import { MessageWriter, message } from '../../../adapters/etcd/data-dir/protobuf.ts';
-import { recordTypes } from '../../../adapters/etcd/data-dir/wal-records.ts';
+import { frameHeaderBytes, recordTypes } from '../../../adapters/etcd/data-dir/wal-records.ts';
 
 /** The size of the write buffer. */
 const blockBytes = 1024 * 1024;
-const frameHeaderBytes = 8;
 /** A varint may be longer than it needs to be, so the checksum always takes five bytes. */
 const checksumBytes = 5;
 
