@@ -71,8 +71,10 @@ function looksPlain(body: Uint8Array): boolean {
   try {
     if (plain[0] === MessageType.compound) plain = splitCompound(plain).parts[0] ?? plain;
     if (plain[0] === MessageType.compress) return startsCompressed(plain);
-    // Any bytes decode as a user message, so that proves nothing.
-    return plain[0] !== MessageType.user && decodeMessage(plain).type !== 'user';
+    const message = decodeMessage(plain);
+    // Any bytes decode as a user message. Encryption version 0 has the first byte of a ping, and
+    // many nonces decode as a ping without a target.
+    return message.type === 'ping' ? message.node !== '' : message.type !== 'user';
   } catch (error) {
     if (error instanceof WireError) return false;
     throw error;

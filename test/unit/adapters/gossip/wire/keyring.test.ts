@@ -81,16 +81,24 @@ describe('encrypted packets', () => {
     // The version byte is not authenticated: a version 1 blob passes as one of version 0.
     const open = (lastByte: number) => {
       const plaintext = Uint8Array.of(...Array(15).fill(8), lastByte);
-      const seal = () => encrypt(plaintext, { keyring, aad: new Uint8Array() });
-      let blob = seal();
-      // If the nonce starts like a msgpack map, the packet looks like an unencrypted ping.
-      while (((blob[1] ?? 0) & 0xf0) === 0x80 || [0xde, 0xdf].includes(blob[1] ?? 0)) blob = seal();
+      const blob = encrypt(plaintext, { keyring, aad: new Uint8Array(), nonce: () => testKey(12) });
       blob[0] = 0;
       return decodePacket(blob, { keyring });
     };
     expect(open(15).messages).toEqual([{ type: 'user', body: new Uint8Array() }]);
     expect(open(0).problems).toMatchObject([{ code: 'undecryptable' }]);
     expect(open(17).problems).toMatchObject([{ code: 'undecryptable' }]);
+  });
+
+  test('a nonce that decodes as a ping does not make a wrong key look like plaintext', () => {
+    for (let first = 0; first < 256; first += 1) {
+      const nonce = () => Uint8Array.of(first, ...testKey(11));
+      const options = { keyring: new Keyring([newKey]), aad: new Uint8Array(), nonce };
+      const packet = encrypt(Uint8Array.of(8), { ...options, version: 0 });
+      expect(decodePacket(packet, { keyring }).problems).toMatchObject([{ code: 'undecryptable' }]);
+    }
+    const ping = encodePacket([{ type: 'ping', seqNo: 7, node: 'n1' }]);
+    expect(decodePacket(ping, { keyring }).problems).toMatchObject([{ code: 'not-encrypted' }]);
   });
 
   test('plaintext is refused unless the pool is migrating to encryption', () => {
