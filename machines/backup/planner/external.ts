@@ -81,6 +81,25 @@ function lastRevision({ newest }: ExternalLineage, logs: StoreContents['logs']):
 }
 
 /**
+ * S26: returns the lineages in `lived` that are of another cluster. Their snapshots look like those
+ * of a cluster that this one replaced, but their change logs show that both ran at once.
+ */
+export function lineagesOfOtherClusters(
+  lived: readonly History[],
+  { entries, logs }: StoreContents,
+): readonly string[] | Unread {
+  const all = externalLineages(entries);
+  const ancestry = lived.flatMap(({ lineage }) => all.filter(({ name }) => name === lineage));
+  const [own] = ancestry;
+  if (own === undefined) return [];
+  const replaced = ancestry.filter(({ clusterId }) => clusterId !== own.clusterId);
+  const lastSnapshots = mostRecent(replaced).map(({ newest }) => newest);
+  const ofCluster = lineagesOfCluster(own, all, logs);
+  const others = replaced.filter((one) => !ofCluster.includes(one));
+  return unreadLogs(lastSnapshots, logs) ?? others.map(({ name }) => name);
+}
+
+/**
  * S26: plans a time in `history` or in a copy that ran alongside it. It refuses if they backed up
  * different clusters. A clone that ran briefly cannot be recognized, so the copy that stopped last
  * comes first. Returns null if only `history` can answer, or no copy covers the time. `lived` has

@@ -10,11 +10,18 @@ import { currentLineage } from '../lineages.ts';
 import { describePointInTime } from '../point-in-time.ts';
 import type { SnapshotEntry } from '../snapshot-entry.ts';
 import { isE2dEntry } from '../snapshot-order.ts';
-import { activeExternalLineage, planAmongCopies } from './external.ts';
+import { activeExternalLineage, lineagesOfOtherClusters, planAmongCopies } from './external.ts';
 import { planEndOfHistory, planLatest, snapshotOnlyPlan } from './latest.ts';
 import { type Point, planPoint } from './point.ts';
 import { ambiguous, refusal, refusePoint } from './refusals.ts';
-import type { Outcome, Refusal, Requester, RestoreRequest, StoreContents } from './types.ts';
+import type {
+  Outcome,
+  Refusal,
+  Requester,
+  RestoreRequest,
+  StoreContents,
+  Unread,
+} from './types.ts';
 
 /**
  * S26: decides what to restore for a request. The answer is an exact plan, a refusal that names the
@@ -27,10 +34,8 @@ export function planRestore(
 ): Outcome {
   const id = request.kind === 'snapshot' ? request.id : request.from;
   if (id === undefined) {
-    const active = activeExternalLineage(contents, requester);
-    if (active !== null && typeof active !== 'string') return active;
-    const own =
-      active === null ? requester : { ...requester, lineages: [active], isLineageCertain: true };
+    const own = withActiveLineage(requester, contents);
+    if ('kind' in own) return own;
     if (request.kind === 'snapshot' || request.kind === 'latest') return planLatest(contents, own);
     const lived = historiesOf(contents.entries, own);
     if ('kind' in lived) return lived;
@@ -56,8 +61,33 @@ export function planRestore(
   return planPoint(request, historyOf(entry, contents.entries), contents, requester);
 }
 
+/** Gives a requester that knows no lineage the one of `e2d backup` with the latest writes. */
+function withActiveLineage(
+  requester: Requester,
+  contents: StoreContents,
+): Requester | Refusal | Unread {
+  const active = activeExternalLineage(contents, requester);
+  if (typeof active !== 'string') return active ?? requester;
+  return { ...requester, lineages: [active], isLineageCertain: true };
+}
+
 /** Returns the histories that the requester's cluster went through, the latest first. */
-export function historiesOf(
+export function livedHistories(
+  contents: StoreContents,
+  requester: Requester,
+): readonly History[] | Refusal | Unread {
+  const own = withActiveLineage(requester, contents);
+  if ('kind' in own) return own;
+  const lived = historiesOf(contents.entries, own);
+  const others = 'kind' in lived ? lived : lineagesOfOtherClusters(lived, contents);
+  if ('kind' in others) return others;
+  const isOwn = (entry: SnapshotEntry) =>
+    !isE2dEntry(entry) || !others.includes(entry.record.lineage);
+  return others.length === 0 ? lived : historiesOf(contents.entries.filter(isOwn), own);
+}
+
+/** Like `livedHistories`, but from the snapshots alone. */
+function historiesOf(
   entries: readonly SnapshotEntry[],
   { lineages: [lineage], isLineageCertain }: Pick<Requester, 'lineages' | 'isLineageCertain'>,
 ): readonly History[] | Refusal {

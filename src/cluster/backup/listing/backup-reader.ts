@@ -3,8 +3,7 @@ import type {
   WriteTimeRange,
 } from '../../../../machines/backup/change-log-segments.ts';
 import type { History } from '../../../../machines/backup/histories.ts';
-import { activeExternalLineage } from '../../../../machines/backup/planner/external.ts';
-import { historiesOf, planRestore } from '../../../../machines/backup/planner/plan-restore.ts';
+import { livedHistories, planRestore } from '../../../../machines/backup/planner/plan-restore.ts';
 import type {
   ChangeRange,
   Refusal,
@@ -129,13 +128,9 @@ export class BackupReader {
   /** Returns the histories that the requester's cluster went through, the latest first. */
   async histories(requester: RestoreRequester): Promise<readonly History[] | Refusal> {
     for (;;) {
-      const active = activeExternalLineage(this.contents, requester);
-      const { entries } = this.#listing;
-      if (active === null) return historiesOf(entries, requester);
-      if (typeof active === 'string')
-        return historiesOf(entries, { lineages: [active], isLineageCertain: true });
-      if (active.kind === 'refusal') return active;
-      await this.#read(active);
+      const lived = livedHistories(this.contents, this.requester(requester));
+      if (!('kind' in lived) || lived.kind === 'refusal') return lived;
+      await this.#read(lived);
     }
   }
 

@@ -121,6 +121,16 @@ describe('S26: the planner', () => {
     expect(lived).toMatchObject([{ lineage: 'l3' }, { lineage: 'l1' }]);
   });
 
+  test('leaves out the history of a cluster whose change log outlasts the start of ours', async () => {
+    const livedAfter = async (last: number) => {
+      const { store } = await storeWith([10, last, { clusterId: 'c0' }], [30, 75], [80, 90]);
+      const requester = { lineages: ['l3'], isLineageCertain: true, etcdVersion: '3.6.14' };
+      return (await (await store.reader()).histories(requester)).map(({ lineage }) => lineage);
+    };
+    expect(await livedAfter(25)).toEqual(['l3', 'l2', 'l1']);
+    expect(await livedAfter(50)).toEqual(['l3', 'l2']);
+  });
+
   test('answers from a cluster with another ID only if this one replaced it', async () => {
     const earlier = (last: number, origin: object) =>
       storeWith([10, last, origin], [30, 75], [80, 90]).then(({ store }) =>
