@@ -62,6 +62,7 @@ function writePackageTree(directory: string, metadata: PackageMetadata, version:
     'usr/share/e2d/e2d.yaml': optionsFile(serviceDirectories),
     'usr/lib/systemd/system/e2d.service': systemdUnit('e2d.service'),
     'usr/lib/systemd/system/e2d@.service': systemdUnit('e2d@.service'),
+    'usr/lib/systemd/system/e2d-backup.service': systemdUnit('e2d-backup.service'),
     'usr/share/bash-completion/completions/e2d': bashCompletion(commands),
     'usr/share/zsh/vendor-completions/_e2d': zshCompletion(commands),
     'usr/share/fish/vendor_completions.d/e2d.fish': fishCompletion(commands),

@@ -43,6 +43,16 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
       { what: 'systemd has started e2d again', withinMs: 60_000 },
     );
 
+  const waitForBackupBy = (version: string) =>
+    waitUntil(
+      async () => {
+        const status = await machine.run('e2d status --state-dir /var/lib/e2d-backup || true');
+        const records = await machine.run('find /mnt/backup -name _etcd_backup.meta');
+        return records !== '' && status.includes(`(e2d ${version}, `);
+      },
+      { what: `e2d ${version} backs up etcd`, withinMs: 60_000 },
+    );
+
   beforeAll(async () => {
     machine = await BootedMachine.boot();
   });
@@ -141,12 +151,27 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
     expect(await etcdPid()).toBe(etcd);
   });
 
+  test('has a service that backs up an etcd', async () => {
+    const variables = [
+      'ETCDCTL_ENDPOINTS=127.0.0.1:2379',
+      'E2D_SNAPSHOT_BACKUP_URL=file:///mnt/backup',
+      'E2D_ETCD_BIN_DIR=/opt/etcd',
+      'E2D_ETCD_RELEASES_URL=http://127.0.0.1:9',
+    ];
+    await machine.run('mkdir /etc/e2d-backup; cat > /etc/e2d-backup/env', variables.join('\n'));
+    await machine.run('install -d -o e2d /mnt/backup; systemctl start e2d-backup');
+    await waitForBackupBy('1.0');
+    expect(await machine.run('systemctl is-active e2d-backup')).toBe('active');
+  });
+
   test('S16: is upgraded while etcd keeps running', async () => {
     const [etcd, before] = [await etcdPid(), await property('MainPID')];
     await install('1.1');
     await waitForNewPid(before);
     expect(await machine.run('e2d status')).toContain('(e2d 1.1, ');
     expect(await etcdPid()).toBe(etcd);
+    await waitForBackupBy('1.1');
+    expect(await machine.run('journalctl --unit e2d-backup')).not.toContain('KILL');
   });
 
   test('S9: starts automatically after a reboot, with its data', async () => {
@@ -161,7 +186,8 @@ describe.skipIf(blocker !== null)(`the package, below systemd (${blocker ?? 'rea
   });
 
   test('stops etcd on removal, and keeps the data even after a purge', async () => {
-    await machine.run('dpkg --remove e2d; ! pgrep --exact etcd');
+    await machine.run('systemctl start e2d-backup; dpkg --remove e2d; ! pgrep --exact etcd');
+    expect(await machine.run('systemctl is-active e2d-backup || true')).toBe('inactive');
     const output = await machine.run('dpkg --purge e2d');
     expect(output).toContain("etcd's data was kept in /var/lib/e2d");
     await machine.run('test ! -e /etc/e2d.yaml; test -s /var/lib/e2d/etcd/member/snap/db');
