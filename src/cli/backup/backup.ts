@@ -47,7 +47,7 @@ async function loadBackupConfig(invocation: Invocation) {
   const help = helpOf(command);
   const environment = realHostEnvironment();
   const values = await loadValues({ help, flags, isOfNode: false }, environment);
-  const { urls: endpoints, credentials } = externalEtcdOf(invocation, { values, environment });
+  const { urls, clientCertFile, credentials } = externalEtcdOf(invocation, { values, environment });
   if (values['snapshot-backup-url'] === undefined) {
     throw usageError('--snapshot-backup-url is required.', invocation);
   }
@@ -64,7 +64,7 @@ async function loadBackupConfig(invocation: Invocation) {
   }
   // A wrong file is reported now, and not only in the log of a running service.
   await Promise.all([credentials(), readKeys(snapshots.readKeyFiles)]);
-  const config = { endpoints, stateDir, http: httpOf(values), snapshots };
+  const config = { endpoints: urls, clientCertFile, stateDir, http: httpOf(values), snapshots };
   return { config, credentials, logging: loggingOf(values, environment) };
 }
 

@@ -19,6 +19,7 @@ import { endpointList } from './endpoints-flag.ts';
 /** How to reach a cluster that e2d does not manage. */
 export interface ExternalEtcd {
   readonly urls: readonly string[];
+  readonly clientCertFile: string | null;
   /** Reads the certificate files again. Throws `E2D_TLS_FILE`. */
   readonly credentials: () => Promise<ConnectionOptions & { readonly tls: EndpointTls }>;
 }
@@ -55,7 +56,7 @@ export function externalEtcdOf(invocation: Invocation, settings: Settings): Exte
     if (certificate && key) checkKeyPair(tls, { certificate, key });
     return { tls, login, timeoutMs: callTimeoutMs };
   };
-  return { urls, credentials };
+  return { urls, clientCertFile: certificate ?? null, credentials };
 }
 
 const callTimeoutMs = 5_000;

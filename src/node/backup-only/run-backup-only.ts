@@ -35,12 +35,14 @@ import { Inspection } from '../reports/inspect.ts';
 import { logSteps } from '../reports/log-lines.ts';
 import type { StopSignals } from '../run.ts';
 import { eventLogWarnings, randomStartValues, whenAborted } from '../run-deps.ts';
+import { ClientCertificateWatch } from './client-certificate.ts';
 import { markBackupStateDir } from './state-dir.ts';
 import { backupOnlyStatus } from './status.ts';
 
 export interface BackupOnlyConfig {
   /** The client URLs of the cluster. */
   readonly endpoints: readonly string[];
+  readonly clientCertFile: string | null;
   readonly stateDir: string;
   readonly http: Endpoint | null;
   readonly snapshots: SnapshotConfig;
@@ -74,11 +76,13 @@ export async function runBackupOnly(config: BackupOnlyConfig, deps: BackupOnlyDe
 
 async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: ResourceStack) {
   const { log, stop, control } = deps;
-  const { stateDir, http } = config;
+  const { stateDir, http, clientCertFile } = config;
   let lastThrown: unknown = null;
   const settings = settingsOf(config);
   const journal = owned.add(openEventLog(config, settings, log), (one) => one.close());
   const { backup, source } = openBackup(config, deps, owned);
+  const certificate = clientCertFile ? new ClientCertificateWatch(clientCertFile, clock) : null;
+  await owned.add(certificate, (one) => one?.stop())?.refresh();
   const inspection = new Inspection(clock);
   const logStep = logSteps(log, ({ snapshot }) => backup.health.noteStep(snapshot));
   const driver = new Driver({
@@ -104,7 +108,13 @@ async function runChart(config: BackupOnlyConfig, deps: BackupOnlyDeps, owned: R
       processId: process.pid,
       clock,
       clientUrl: source.current?.endpoint.url ?? settings.clientUrl,
-      warnings: [...source.warnings, ...backup.warnings(), ...eventLogWarnings(journal)],
+      certificates: certificate?.report() ?? [],
+      warnings: [
+        ...source.warnings,
+        ...backup.warnings(),
+        ...(certificate?.warnings() ?? []),
+        ...eventLogWarnings(journal),
+      ],
     });
   const methods = {
     status,

@@ -8,7 +8,7 @@ import { snapshotWarnings } from '../../cluster/backup/reports/snapshot-status.t
 import { checkWarning, nothingToDo } from '../reports/health.ts';
 import { type StatusInputs, statusReport } from '../reports/status.ts';
 
-interface BackupOnlyInputs extends Omit<StatusInputs, 'search' | 'room' | 'certificates'> {
+interface BackupOnlyInputs extends Omit<StatusInputs, 'search' | 'room'> {
   /** The endpoint that is in use, or was in use last. */
   readonly clientUrl: string;
 }
@@ -18,7 +18,7 @@ const notConnected = { cause: 'not-checked', error: 'e2d is connecting to etcd' 
 /** The status of `e2d backup`. It knows the backup and one member, but not the cluster's health. */
 export function backupOnlyStatus(snapshot: NodeSnapshot, inputs: BackupOnlyInputs): StatusReport {
   const { context } = snapshot;
-  const report = statusReport(snapshot, { ...inputs, search: null, room: null, certificates: [] });
+  const report = statusReport(snapshot, { ...inputs, search: null, room: null });
   const failed = context.probe === null ? notConnected : whyNoStatus(context);
   const verdict = <State extends string>(state: State) =>
     failed ? unknown(failed, inputs.etcdSinceMs ?? 0) : observed(state, inputs.probeAgeMs ?? 0);

@@ -280,6 +280,7 @@ describe.skipIf(partitionBlocker() !== null)(
       expect(output).toContain('Check --client-cert');
       expect(output).not.toContain('SSL routines');
       expectAlerts(section(output, 'healthy'), []);
+      expect(section(output, 'healthy')).toMatch(/^e2d_certificate_left_seconds.*"client"/m);
       expectAlerts(section(output, 'no-certificate'), ['E2dNeedsOperator']);
       expectAlerts(section(output, 'no-store'), ['E2dNeedsOperator']);
       expectAlerts(section(output, 'lost-store'), ['E2dSnapshotsFail']);
