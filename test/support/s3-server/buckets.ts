@@ -45,6 +45,8 @@ export class Bucket {
   /** The versions of each key, newest first. Null until versioning is enabled. */
   #versions: Map<string, readonly Version[]> | null = null;
   #staleListing: readonly BucketObject[] | null = null;
+  /** Sorting a large bucket again for each page would take longer than S3 needs for the page. */
+  #sorted: readonly BucketObject[] | null = null;
 
   /** As in S3, the objects that exist already keep the version ID `null`. */
   enableVersioning(): void {
@@ -74,7 +76,7 @@ export class Bucket {
       value === null ? [] : [[name, value] as const],
     );
     const object = { ...before, headers: Object.fromEntries(headers) };
-    this.objects.set(key, object);
+    this.#show(key, object);
     const versions = this.#versions?.get(key) ?? [];
     this.#versions?.set(
       key,
@@ -84,14 +86,17 @@ export class Bucket {
 
   /** What a listing shows, sorted as S3 sorts. */
   listed(prefix: string): readonly BucketObject[] {
-    const objects = this.#staleListing ?? [...this.objects.values()];
-    return objects
-      .filter((each) => each.key.startsWith(prefix))
-      .sort((a, b) => compareKeys(a.key, b.key));
+    const objects = this.#staleListing ?? this.#sortedObjects();
+    return objects.filter((each) => each.key.startsWith(prefix));
+  }
+
+  #sortedObjects(): readonly BucketObject[] {
+    this.#sorted ??= [...this.objects.values()].sort((a, b) => compareKeys(a.key, b.key));
+    return this.#sorted;
   }
 
   freezeListing(isStale: boolean): void {
-    this.#staleListing = isStale ? [...this.objects.values()] : null;
+    this.#staleListing = isStale ? this.#sortedObjects() : null;
   }
 
   object(key: string): BucketObject {
@@ -144,6 +149,7 @@ export class Bucket {
   }
 
   #show(key: string, object: BucketObject | null): void {
+    this.#sorted = null;
     if (object === null) this.objects.delete(key);
     else this.objects.set(key, object);
   }

@@ -43,7 +43,7 @@ export const listObjects: Handler = (work) => {
   const token = query.get('continuation-token');
   const after = token === null ? (query.get('start-after') ?? '') : decode(token);
   const all = rowsOf(bucketOf(work).listed(prefix), prefix, query.get('delimiter') ?? '');
-  const remaining = all.filter((row) => compareKeys(row.key, after) > 0);
+  const remaining = all.slice(all.findLastIndex((row) => compareKeys(row.key, after) <= 0) + 1);
   const size = Math.min(Number(query.get('max-keys') ?? 1000), work.faults.pageSize);
   const page = remaining.slice(0, size);
   const isTruncated = page.length < remaining.length;
